@@ -227,6 +227,7 @@ def kube_burner(load_file: Path, folder: Path, *, seconds: float = 120) -> None:
 def _round(work: Campaign, kind: str, wanted: list[faults.Fault], number: int, where: Path) -> None:
     for one in work.possible(wanted):
         console.print(f"[bold]{one.name}[/] {number}, {kind}: {one.title}")
+        work.refresh()
         alteration = USUAL if kind == "usual" else None
         work.run(one, store.folder(where / kind, one.name), alteration=alteration)
     work.alterer.undo()

@@ -18,6 +18,12 @@ class ApiError(Exception):
         self.status = status
         """HTTP status; None when there was no answer."""
 
+    @property
+    def retriable(self) -> bool:
+        """Whether asking again may help: the server was silent, busy or failing."""
+        status = self.status or http.client.SERVICE_UNAVAILABLE
+        return status >= http.client.INTERNAL_SERVER_ERROR or status == http.client.TOO_MANY_REQUESTS
+
 
 class Api:
     """Requests to one API server, or to the endpoint."""

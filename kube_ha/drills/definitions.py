@@ -1,7 +1,6 @@
 """Many CustomResourceDefinitions at once, as an installer of operators makes them: each API server opens a watch for
 every one, and reads all of them anew when its connections to etcd end."""
 
-import http.client
 import time
 from typing import Any, Final
 
@@ -31,7 +30,7 @@ def define(api: Api, count: int) -> None:
                 api.ensure(COLLECTION, definition(number))
                 break
             except ApiError as error:
-                if _refused(error) or time.monotonic() > until:
+                if not error.retriable or time.monotonic() > until:
                     raise
 
 
@@ -66,14 +65,8 @@ def forget(api: Api) -> None:
                 return
             api.call("DELETE", OURS, timeout=PATIENCE_SECONDS)
         except ApiError as error:
-            if _refused(error) or time.monotonic() > until:
+            if not error.retriable or time.monotonic() > until:
                 raise
         if time.monotonic() > until:
             raise ApiError(f"CustomResourceDefinitions with the label {LABEL} are not gone after {FORGET_SECONDS:g} s")
         time.sleep(RETRY_SECONDS)
-
-
-def _refused(error: ApiError) -> bool:
-    """Whether asking again would not help."""
-    status = error.status or http.client.SERVICE_UNAVAILABLE
-    return status < http.client.INTERNAL_SERVER_ERROR and status != http.client.TOO_MANY_REQUESTS

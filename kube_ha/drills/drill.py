@@ -24,6 +24,7 @@ from kube_ha.drills import (
     verdict,
 )
 from kube_ha.drills import fault as faults
+from kube_ha.drills.api import ApiError
 from kube_ha.drills.child import Child, child
 from kube_ha.drills.cluster import API_PORT, Cluster, UnhealthyError, UnreadyError, scenario
 from kube_ha.drills.conditions import Conditions, conditions
@@ -255,7 +256,10 @@ class Drill:
         histories = linearizability.histories(found)
         broken = (name for name, history in histories.items() if not linearizability.linearizable(history))
         durability = read_back(found, self.cluster, self.injector)
-        registers.clear(self.cluster.api)
+        try:
+            registers.clear(self.cluster.api)
+        except ApiError as error:
+            self.tell(f"ConfigMaps stay in namespace {probe.NAMESPACE} until the next drill: {error}")
         missing = self._still_whole(trace)
         first = trace.marks[0].at
         share = generator.achieved(load.read_text(encoding="utf-8").splitlines(), first) if self.load else None

@@ -17,8 +17,7 @@ REGISTER: Final = "register"
 """Label of the registers."""
 PARTS: Final = (REGISTER, *map(probe.journal, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
-LATE: Final = frozenset({None, http.client.GATEWAY_TIMEOUT, http.client.INTERNAL_SERVER_ERROR})
-"""No answer in time: to the client, from the API server, or from etcd."""
+RETRY_SECONDS: Final = 0.5
 PATIENCE: Final = 60.0
 REQUEST_SECONDS: Final = 60.0
 """When an API server gives a request up; one request deletes the journal entry by entry."""
@@ -59,8 +58,9 @@ def _clear(api: Api, until: float, part: str) -> None:
         try:
             api.call("DELETE", f"{CONFIGMAPS}?labelSelector={probe.LABEL}%3D{part}", timeout=REQUEST_SECONDS)
         except ApiError as error:
-            if error.status not in LATE or time.monotonic() > until:
+            if not error.retriable or time.monotonic() > until:
                 raise
+            time.sleep(RETRY_SECONDS)
         else:
             return
 

@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.drills import drill as drill_module
 from kube_ha.drills import store
 from kube_ha.drills.__main__ import _conclude
+from kube_ha.drills.api import ApiError
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
 from kube_ha.drills.drill import Drill, Drilled
 from kube_ha.drills.fault import Fault
@@ -166,3 +168,11 @@ def test_a_machine_that_does_not_come_back_is_said(drill: Drill, monkeypatch: py
     monkeypatch.setattr(drill.injector, "power_off", lambda _: None, raising=False)
     with pytest.raises(UnhealthyError, match="master-1 was shut down and is not replaced"):
         drill.replace("master-1")
+
+
+def test_a_failed_clean_up_is_said_and_the_result_stays(drill, tmp_path, monkeypatch):
+    monkeypatch.setattr("kube_ha.drills.registers.clear", Mock(side_effect=[None, ApiError("timed out", 500)]))
+    told = []
+    drilled = replace(drill, tell=told.append).run(FAULT, tmp_path)
+    assert drilled.run.durability.acknowledged > 0
+    assert f"ConfigMaps stay in namespace {NAMESPACE} until the next drill: timed out" in told
