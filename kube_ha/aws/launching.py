@@ -8,6 +8,8 @@ from typing import Final
 import pulumi
 from pulumi_aws import ec2
 
+from kube_ha.aws.sizes import ROOT_DEVICE
+
 MONITORING: Final = ec2.LaunchTemplateMonitoringArgs(enabled=True)
 
 
@@ -91,7 +93,7 @@ def root_volume(gib: int, key_arn: pulumi.Input[str]) -> ec2.LaunchTemplateBlock
     """An encrypted disk that goes with its machine."""
     return ec2.LaunchTemplateBlockDeviceMappingArgs(
         # The root of Debian's images. Of an image with another it would be a second disk.
-        device_name="/dev/xvda",
+        device_name=ROOT_DEVICE,
         ebs=ec2.LaunchTemplateBlockDeviceMappingEbsArgs(
             volume_type="gp3",
             volume_size=gib,

@@ -48,6 +48,8 @@ LEAST_NODE_MIB: Final = 4096
 LEAST_WORKER_MIB: Final = 2048
 """Of which the system takes half."""
 
+ROOT_DEVICE: Final = "/dev/xvda"
+"""The disk that launch templates size and encrypt."""
 ROOT_GIB: Final = {Role.MASTER: 30, Role.MEMBER: 20}
 """Debian's own image has 8. A master has beside it images of containers, packed and unpacked, an audit log of at most
 1.1 GB (kube_ha/node/kubernetes/audit.py) and logs of pods; a member a snapshot or two on their way."""

@@ -62,13 +62,12 @@ class Api:
             raise KubectlError(self.refusal)
         return ""
 
-    def items(self, _: str) -> list[dict[str, Any]]:
+    def items(self, what: str) -> list[dict[str, Any]]:
+        if "webhook" in what:
+            return []
         if self.down:
             raise ReadError("connection refused")
         return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.versions.items()]
-
-    def get(self, *_: str) -> dict[str, Any]:
-        return {"items": []}
 
 
 GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"

@@ -2,12 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from typing import Final
 
 from botocore.exceptions import ClientError
 
 from kube_ha.aws import needs
-from kube_ha.aws.sizes import best, lacking, missing
+from kube_ha.aws.sizes import ROOT_DEVICE, best, lacking, missing
 from kube_ha.cli.aws import eks, existing_network, plugin, public_buckets, quotas
 from kube_ha.cli.aws.session import Aws, explained
 from kube_ha.cli.costs import costs
@@ -15,9 +14,6 @@ from kube_ha.cli.finding import Finding, fact, note, problem, room
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.clouds import Management
 from kube_ha.settings.stack import NAMESPACE, Settings
-
-ROOT_DEVICE: Final = "/dev/xvda"
-"""The disk that launch templates size and encrypt (kube_ha/aws/launching.py)."""
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from kube_ha.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
-from kube_ha.aws.sizes import ROOT_GIB
+from kube_ha.aws.sizes import ROOT_DEVICE, ROOT_GIB
 from kube_ha.cli.deletion import Resource
 from kube_ha.node.boot.machine import Role
 
@@ -38,7 +38,7 @@ def command(stack: str, region: str, zone: str, profile: str, resources: Sequenc
         "security-group-ids": named(GROUP, "-workers")["id"],
         "iam-instance-profile": f"Name={profile}",
         "metadata-options": "HttpTokens=required,HttpPutResponseHopLimit=1",
-        "block-device-mappings": f"DeviceName=/dev/xvda,Ebs={{{disk}}}",
+        "block-device-mappings": f"DeviceName={ROOT_DEVICE},Ebs={{{disk}}}",
         "tag-specifications": json.dumps(
             [
                 {"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in found.items()]}

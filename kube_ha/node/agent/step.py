@@ -49,6 +49,11 @@ class Paths:
         return self.root / "etc/systemd/system"
 
     @property
+    def authority(self) -> Path:
+        """The cluster's CA certificates, on a control plane node that has its keys."""
+        return self.root / "etc/kubernetes/pki/ca.crt"
+
+    @property
     def etcd_volume(self) -> Path:
         """Mount point of the volume; one folder per membership inside."""
         return self.root / "var/lib/etcd"

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.kubernetes import storage
 from kube_ha.node.agent.kubernetes.addons import put_objects
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import ebs, storage_class
@@ -28,7 +27,7 @@ def cluster(api: ApiServer) -> Iterator[ApiServer]:
 
 def there(cluster: ApiServer) -> tuple[set[str], set[str]]:
     """StorageClasses, and the workloads of the driver."""
-    classes = storage.listed(cluster.kubectl, "storageclasses")
+    classes = cluster.kubectl.items("storageclasses")
     found = (cluster.kubectl.get("deployments,daemonsets", SYSTEM) or {"items": []})["items"]
     workloads = {one["metadata"]["name"] for one in found}
     return {one["metadata"]["name"] for one in classes}, workloads & {ebs.CONTROLLER, ebs.NODE}
@@ -41,7 +40,7 @@ def test_claims_get_encrypted_volumes_under_the_stacks_key(cluster: ApiServer) -
     put_objects(cluster.kubectl, ON)
     put_objects(cluster.kubectl, ON)
     assert there(cluster) == WHOLE
-    (made,) = storage.listed(cluster.kubectl, "storageclasses")
+    (made,) = cluster.kubectl.items("storageclasses")
     assert storage_class.defaults([made]) == {"encrypted"}
     assert made["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "alias/kube-ha/prod-aws"}
     put_objects(cluster.kubectl, OFF)

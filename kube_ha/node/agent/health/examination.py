@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.kubernetes.api_server import unmet
-from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import API_PORT
@@ -35,7 +34,7 @@ def examine(context: Context) -> Mapping[Part, str | None]:
     if context.services.active(containerd.UNIT):
         checks[Part.CONTAINERD] = lambda: _containerd(context)
     address = context.machine.address
-    trusting = ssl.create_default_context(cafile=str(context.paths.root / PKI / "ca.crt")) if _keys(context) else None
+    trusting = ssl.create_default_context(cafile=str(context.paths.authority)) if _keys(context) else None
     if pods and trusting and _wanted(context, Part.API_SERVER):
         checks[Part.API_SERVER] = lambda: _asked(
             http.client.HTTPSConnection(address, API_PORT, timeout=TIMEOUT_SECONDS, context=trusting), LIVE
@@ -47,7 +46,7 @@ def examine(context: Context) -> Mapping[Part, str | None]:
 
 
 def _keys(context: Context) -> bool:
-    return (context.paths.root / PKI / "ca.crt").is_file()
+    return context.paths.authority.is_file()
 
 
 def _wanted(context: Context, part: Part) -> bool:

@@ -18,7 +18,6 @@ from kube_ha.node.agent.etcd import downgrade
 from kube_ha.node.agent.etcd.cluster import LIVING, answers
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.api_server import not_ready
-from kube_ha.node.agent.kubernetes.master import authority
 from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Role
@@ -149,7 +148,7 @@ class Rolling:
         context, machine = self._context, self._context.machine
         if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._begun < BOOT_SECONDS:
             return False
-        if machine.role is Role.BALANCER or not_ready(machine.address, authority(context)) is None:
+        if machine.role is Role.BALANCER or not_ready(machine.address, context.paths.authority) is None:
             return False
         if not machine.carries_member or not answers(metrics_url(machine.address, LIVING), timeout=2):
             return True
@@ -168,10 +167,10 @@ class Rolling:
         if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement:
             return ""
         try:
-            listed = local(self._context, 5).get("nodes", f"--selector={nodes.CONTROL_PLANE}") or {}
+            listed = local(self._context, 5).items("nodes", f"--selector={nodes.CONTROL_PLANE}")
         except KubectlError:
             return ""
-        lacking = [nodes.name(node) for node in listed.get("items", ()) if nodes.lacks_network(node)]
+        lacking = [nodes.name(node) for node in listed if nodes.lacks_network(node)]
         return "" if machine.name in lacking else ", ".join(f"{name} has no pod network yet" for name in lacking)
 
     def _unwell(self) -> str:

@@ -11,7 +11,7 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import dns_version, metrics, nodes, of_aws, storage
-from kube_ha.node.agent.kubernetes.master_keys import PKI, secret
+from kube_ha.node.agent.kubernetes.master_keys import secret
 from kube_ha.node.agent.kubernetes.phases import KubeadmError, kubeadm_init
 from kube_ha.node.agent.kubernetes.pod_network import configure
 from kube_ha.node.agent.machine import host, images
@@ -106,7 +106,7 @@ class Addons(Step):
             self._checked = time.monotonic()
             kubectl = local(context)
             try:
-                found = (kubectl.get("nodes") or {}).get("items", [])
+                found = kubectl.items("nodes")
                 self._unwell = self._look_after(context, kubectl, found)
             except (KubectlError, KubeadmError, CloudError, NotYetError) as error:
                 self._unwell = str(error)
@@ -168,7 +168,7 @@ def fingerprint(context: Context, token: str) -> str:
         of_aws.offered(machine),
         hashlib.sha256(json.dumps(kubeadm.token(token)).encode()).hexdigest(),
         # It is in cluster-info, by which workers join.
-        (context.paths.root / PKI / "ca.crt").read_text(),
+        context.paths.authority.read_text(),
     ]
     return hashlib.sha256(json.dumps(inputs, sort_keys=True).encode()).hexdigest()
 
@@ -185,7 +185,7 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
 
 def of_addons(kubectl: Kubectl) -> list[str]:
     """The images of the addons as they are installed."""
-    found = (kubectl.get("daemonsets,deployments", f"--namespace={addons.NAMESPACE}") or {}).get("items", [])
+    found = kubectl.items("daemonsets,deployments", f"--namespace={addons.NAMESPACE}")
     return [
         container["image"]
         for one in found
@@ -203,7 +203,7 @@ def wants_install(context: Context, kubectl: Kubectl, wanted: str) -> bool:
     if marker is not None and context.instance.template != context.instance.desired_template:
         # A master that is about to be replaced does not put back what its successors brought.
         return False
-    found = (kubectl.get("nodes", f"--selector={nodes.CONTROL_PLANE}") or {}).get("items", [])
+    found = kubectl.items("nodes", f"--selector={nodes.CONTROL_PLANE}")
     versions = nodes.versions(found)
     return addons.may_install(context.machine.kubernetes.version, versions)
 

@@ -45,7 +45,7 @@ class Departed(Looking):
         if instances == self._seen:
             return
         kubectl = local(context)
-        if gone := departed((kubectl.get("nodes") or {}).get("items", []), instances):
+        if gone := departed(kubectl.items("nodes"), instances):
             take_over(kubectl, gone, gone, ())
             context.log(self.name, f"{', '.join(gone)}: the machine is gone, and pods go elsewhere")
         self._seen = instances

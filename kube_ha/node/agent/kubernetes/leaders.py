@@ -104,8 +104,8 @@ def refused(kubectl: Kubectl, lease: str) -> str | None:
     else:
         return None
     with suppress(KubectlError):
-        found = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations") or {"items": []}
-        if names := asked_about_leases(found["items"]):
+        found = kubectl.items("validatingwebhookconfigurations,mutatingwebhookconfigurations")
+        if names := asked_about_leases(found):
             words += f"; asked about leases: {', '.join(names)}"
     return words
 

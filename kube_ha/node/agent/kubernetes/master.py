@@ -2,7 +2,6 @@
 
 import contextlib
 import time
-from pathlib import Path
 from typing import Final
 
 from kube_ha.node import shutdown
@@ -11,7 +10,7 @@ from kube_ha.node.agent.base.kubectl import KubectlError, local
 from kube_ha.node.agent.base.standalone import command
 from kube_ha.node.agent.kubernetes import phases, pod_network
 from kube_ha.node.agent.kubernetes.api_server import not_ready
-from kube_ha.node.agent.kubernetes.master_keys import PKI, keep_etcd_client, write_authorities
+from kube_ha.node.agent.kubernetes.master_keys import keep_etcd_client, write_authorities
 from kube_ha.node.agent.kubernetes.renewal import Renewal, restart
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.kubernetes.shutdown import leave
@@ -60,7 +59,7 @@ class Kubernetes(Step):
 
     def tick(self, context: Context) -> str | None:
         self._renewal.tick(context)
-        reason = not_ready(context.machine.address, authority(context))
+        reason = not_ready(context.machine.address, context.paths.authority)
         return None if reason is None else f"API server: {reason}"
 
     def leave(self, context: Context) -> None:
@@ -72,7 +71,7 @@ class Kubernetes(Step):
 
     def _wait(self, context: Context) -> None:
         end = time.monotonic() + READY_SECONDS
-        while (reason := not_ready(context.machine.address, authority(context))) is not None:
+        while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
             if time.monotonic() > end:
                 raise NotYetError(f"API server of this master: {reason}")
             time.sleep(0.1)
@@ -85,11 +84,6 @@ def restart_running(context: Context) -> None:
         context.services.restart(kubelet.UNIT, wait=False)
         for component in ELECTED:
             restart(context, component)
-
-
-def authority(context: Context) -> Path:
-    """Certificate of the Kubernetes CA on this machine."""
-    return context.paths.root / PKI / "ca.crt"
 
 
 def start_containerd(context: Context, found: Host) -> None:

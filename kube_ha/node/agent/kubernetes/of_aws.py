@@ -24,9 +24,9 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     found = offered(machine)
     made = [one for wanted, objects in found if wanted for one in objects]
     if machine.kubernetes.load_balancers:
-        made += service_balancers.waiting((kubectl.get("services", "--all-namespaces") or {}).get("items", []))
+        made += service_balancers.waiting(kubectl.items("services", "--all-namespaces"))
     unwanted = [objects for wanted, objects in found if not wanted]
     kinds, here = "mutatingadmissionpolicies,deployments", f"--namespace={NAMESPACE}"
-    there = (kubectl.get(kinds, here) or {}).get("items", []) if unwanted else []
+    there = kubectl.items(kinds, here) if unwanted else []
     names = {one["metadata"]["name"] for one in there}
     return made, [one for objects in unwanted if objects[0]["metadata"]["name"] in names for one in objects]

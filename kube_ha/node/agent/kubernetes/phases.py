@@ -93,7 +93,7 @@ def trust_every_generation(context: Context) -> None:
     certificate another generation signed."""
     for name in KUBECONFIGS:
         path = context.paths.root / f"etc/kubernetes/{name}.conf"
-        authorities = f"--certificate-authority={context.paths.root / PKI / 'ca.crt'}"
+        authorities = f"--certificate-authority={context.paths.authority}"
         target = (f"--kubeconfig={path}", authorities, "--embed-certs=true")
         _run(context, "kubectl", "config", "set-cluster", context.machine.cluster, *target)
 

@@ -18,9 +18,9 @@ def withdraw(kubectl: Kubectl, node: str) -> None:
     Raises:
         KubectlError: the API server refused or did not answer.
     """
-    found = kubectl.get("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}") or {"items": []}
+    found = kubectl.items("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")
     names = defaultdict(list)
-    for pod in found["items"]:
+    for pod in found:
         # Whoever has the machine's address is asked there, as the API server is, and not through a Service.
         if not pod["spec"].get("hostNetwork"):
             names[pod["metadata"]["namespace"]].append(pod["metadata"]["name"])

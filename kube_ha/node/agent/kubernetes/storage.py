@@ -16,7 +16,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     wanted, *objects = offered(machine)
     if machine.cloud == "aws" and (there := kubectl.get("csidriver", ebs.DRIVER)) is not None and not ours(there):
         return [], []
-    classes = listed(kubectl, "storageclasses")
+    classes = kubectl.items("storageclasses")
     made = [one for one in classes if ours(one)]
     others = [one for one in classes if one not in made]
     if machine.kubernetes.storage:
@@ -25,7 +25,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
             return [], []
         # A class that is there stays as its user has it: most of it cannot be changed back.
         return ([*objects] if taken or made else [*objects, wanted]), []
-    in_use = used(wanted["provisioner"], others, listed(kubectl, "persistentvolumes"))
+    in_use = used(wanted["provisioner"], others, kubectl.items("persistentvolumes"))
     return [], [*made, *([] if in_use else objects)]
 
 
@@ -40,11 +40,6 @@ def installed(kubectl: Kubectl, objects: Iterable[Document]) -> bool:
     """Whether what makes the volumes is there."""
     names = [one["metadata"]["name"] for one in objects if one["kind"] == "Deployment"]
     return kubectl.get("deployments", *names, "--namespace=kube-system") is not None
-
-
-def listed(kubectl: Kubectl, kind: str) -> list[Document]:
-    """All of a kind."""
-    return list((kubectl.get(kind) or {}).get("items", []))
 
 
 def used(provisioner: str, classes: Iterable[Mapping[str, Any]], volumes: Iterable[Mapping[str, Any]]) -> bool:

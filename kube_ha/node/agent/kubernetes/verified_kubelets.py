@@ -67,7 +67,7 @@ def has_nodes(context: Context) -> bool:
 
 def unverified(context: Context, reader: Reader) -> list[str]:
     """Nodes whose kubelet has no certificate of the CA, or does not answer."""
-    trusting = ssl.create_default_context(cafile=str(context.paths.root / PKI / "ca.crt"))
+    trusting = ssl.create_default_context(cafile=str(context.paths.authority))
     nodes = reader.items("/api/v1/nodes")
     return [node["metadata"]["name"] for node in nodes if not _verified(address(node), trusting)]
 

@@ -24,11 +24,7 @@ class Envoy(Checked):
         # First: Envoy refuses a configuration whose file of endpoints is missing.
         self._lead(up)
         configuration = envoy.render(context.machine, context.paths.root)
-        written = context.paths.root / envoy.CONFIGURATION.lstrip("/")
-        # This runs in every round until a master is ready, and validating takes as much as a second Envoy does.
-        changed = not written.is_file() or written.read_text() != configuration
-        if changed:
-            install(context, envoy.CONFIGURATION, configuration, envoy.JUDGE)
+        changed = install(context, envoy.CONFIGURATION, configuration, envoy.JUDGE)
         changed |= context.services.install(UNIT, envoy.service(context.machine))
         start(context, UNIT, changed=False, restart=changed)
 

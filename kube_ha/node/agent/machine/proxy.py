@@ -24,6 +24,9 @@ def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -
         ConfigurationError: it does not; the one that runs stays.
     """
     target = context.paths.root / path.lstrip("/")
+    # Validating takes as much as a second proxy does, and agents come here in every round until a master is ready.
+    if target.is_file() and target.read_bytes() == content.encode():
+        return False
     with tempfile.TemporaryDirectory() as folder:
         candidate = Path(folder) / target.name
         # Keepalived refuses what others could write, and warns of what they could execute.

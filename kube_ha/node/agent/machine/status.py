@@ -13,7 +13,6 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.health.examination import PORTS
 from kube_ha.node.agent.kubernetes.api_server import not_ready
-from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context
 from kube_ha.node.health import AGENT_PORT, READINESS_PATH
@@ -95,8 +94,7 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             elif (component := self.path.removeprefix("/metrics/")) in PORTS:
                 self._relay(component)
             elif self.path == READINESS_PATH:
-                authority = context.paths.root / PKI / "ca.crt"
-                out = context.unfit or not_ready(context.machine.address, authority)
+                out = context.unfit or not_ready(context.machine.address, context.paths.authority)
                 self.send_error(503) if out else self._answer("text/plain", "ok")
             elif self.path == "/status" and reporter.said is not None:
                 self._answer("application/json", json.dumps(asdict(reporter.said)))
