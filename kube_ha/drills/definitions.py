@@ -14,6 +14,7 @@ GROUPS: Final = 40
 PATIENCE_SECONDS: Final = 60.0
 """For one request: slow is allowed."""
 FORGET_SECONDS: Final = 900.0
+"""Without progress: deleting them all can take an overloaded cluster longer."""
 RETRY_SECONDS: Final = 2.0
 
 
@@ -56,13 +57,15 @@ def forget(api: Api) -> None:
     """Delete what drills defined, and wait until it is gone; harmless when there is nothing.
 
     Raises:
-        ApiError: the API refused, or some are still there after a quarter of an hour.
+        ApiError: the API refused, or the first of them stays for a quarter of an hour.
     """
-    until = time.monotonic() + FORGET_SECONDS
+    first, until = "", time.monotonic() + FORGET_SECONDS
     while True:
         try:
-            if not api.call("GET", f"{OURS}&limit=1")["items"]:
+            if not (left := api.call("GET", f"{OURS}&limit=1")["items"]):
                 return
+            if (name := left[0]["metadata"]["name"]) != first:
+                first, until = name, time.monotonic() + FORGET_SECONDS
             api.call("DELETE", OURS, timeout=PATIENCE_SECONDS)
         except ApiError as error:
             if not error.retriable or time.monotonic() > until:

@@ -1,5 +1,8 @@
 """What an overload defines is there as often as it was asked for, and goes again without what others defined."""
 
+from itertools import count
+from unittest.mock import Mock
+
 import pytest
 
 from kube_ha.drills import definitions, kubeconfig
@@ -34,3 +37,15 @@ def test_an_api_that_refuses_is_not_asked_again(api: FakeApi, client: Api) -> No
     api.answers[COLLECTION] = [403]
     with pytest.raises(ApiError, match="403"):
         define(client, 50)
+
+
+def test_a_slow_deletion_is_waited_for_and_a_stuck_one_is_not(monkeypatch):
+    monkeypatch.setattr(definitions, "time", Mock(monotonic=count(step=400).__next__))
+
+    def listing(names):
+        pages = ({"items": [{"metadata": {"name": name}}]} for name in names)
+        return Mock(call=lambda method, *_, **__: method == "GET" and next(pages, {"items": []}))
+
+    forget(listing("abcde"))
+    with pytest.raises(ApiError, match="are not gone"):
+        forget(listing("aaaaa"))
