@@ -76,6 +76,9 @@ def in_pods(stack: Stack) -> Counter[str]:
 @contextmanager
 def under_load(stack: Stack, what: str, *, gap_max: float = FLOOR_SECONDS, failed_max: float = 0.005) -> Iterator[None]:
     """Until the cluster is whole again; prints and judges what clients saw, which wait for a second and retry once."""
+    # `make upgrade` refuses while a disruption budget lets no pod go.
+    budgets = ("get", "poddisruptionbudgets", "--all-namespaces", "--output=jsonpath={..disruptionsAllowed}")
+    eventually(lambda: "0" not in stack.kubectl(*budgets).split(), lambda: stack.kubectl(*budgets[:3]), ADDONS_SECONDS)
     with Writer(stack.kubeconfig, pause=0.2, retries=1) as writer:
         time.sleep(CALM_SECONDS)
         calm, before, begun = len(writer.taken), in_pods(stack), time.monotonic()
@@ -181,8 +184,7 @@ def test_a_machine_dies_in_every_step(stack: Stack) -> None:
 
 @pytest.mark.parametrize("run", range(RUNS))
 def test_a_minor_version_back_and_up(stack: Stack, run: int) -> None:
-    go(stack, NEWEST)
-    for release in (OLDER, NEWEST):
+    for release in (OLDER, NEWEST) if running(stack) == of(NEWEST) else (NEWEST, OLDER):
         with under_load(stack, f"to {release.kubernetes}"):
             go(stack, release)
         by_age = [one.role for one in sorted(stack.machines().values(), key=lambda one: one.up_since)]
