@@ -22,8 +22,16 @@ LINKS: Final = tuple(Link(path=f"usr/sbin/{name}", target=Path(XTABLES).name) fo
 
 PROGRAMS: Final = ("usr/sbin/nft", XTABLES, "usr/sbin/conntrack")
 
+PROTOCOLS: Final = "etc/protocols"
+"""Without it nft lists `6` where kube-proxy wrote `tcp`. kube-proxy then takes every Service for left over and deletes
+it, when it restarts and in its hourly full sync."""
+
 
 def content(root: Path) -> list[File | Link]:
     """Debian's netfilter programs with every shared library that they load."""
     extensions = sorted(str(path.relative_to(root)) for path in root.glob("usr/lib/*/xtables/*.so"))
-    return [*debian_programs.content(root, [*PROGRAMS, *extensions]), *LINKS]
+    return [
+        *debian_programs.content(root, [*PROGRAMS, *extensions]),
+        *LINKS,
+        File(path=PROTOCOLS, source=root / PROTOCOLS),
+    ]

@@ -20,6 +20,9 @@ Binary = Callable[[str], Path]
 
 PURPOSE: Final = "images"
 
+REVISION: Final = 2
+"""Raise it when what goes into an image changes: archives are kept by name."""
+
 LOADED: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*", "usr/lib/*/xtables/*.so")
 """The loader, and what Debian's programs load."""
 
@@ -41,7 +44,7 @@ def build(references: Sequence[str], architecture: str, binary: Binary, fetcher:
 
 def place(reference: str, architecture: str) -> Path:
     """Where an image's archive is."""
-    return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-made-here.tar"
+    return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-r{REVISION}-made-here.tar"
 
 
 def unpacked(architecture: str, root: Path, fetcher: Fetcher) -> Path:
@@ -57,7 +60,7 @@ def unpacked(architecture: str, root: Path, fetcher: Fetcher) -> Path:
 
 def netfilter_of(root: Path) -> list[File | Link]:
     """What kube-proxy starts, and every library there is: only a run could tell which of them it loads."""
-    paths = {path for pattern in (*netfilter.PROGRAMS, *LOADED) for path in root.glob(pattern)}
+    paths = {path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LOADED) for path in root.glob(pattern)}
     return [
         *(entry(root, path) for path in sorted(paths)),
         *netfilter.LINKS,
