@@ -3,6 +3,7 @@
 import hashlib
 import json
 import time
+from collections.abc import Sequence
 from datetime import UTC, datetime
 from itertools import chain
 from typing import Any, Final
@@ -113,7 +114,7 @@ class Addons(Step):
         # What refuses writes is a concern of `leaders`, and another machine would not mend it.
         return None if context.refusal is not None else self._unwell
 
-    def _look_after(self, context: Context, kubectl: Kubectl, found: list[nodes.Node]) -> str | None:
+    def _look_after(self, context: Context, kubectl: Kubectl, found: Sequence[nodes.Node]) -> str | None:
         me = next((node for node in found if nodes.name(node) == context.machine.name), None)
         if me is None:
             # Deleted by hand, or while this machine was silent for long.

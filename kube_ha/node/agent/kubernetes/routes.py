@@ -83,7 +83,7 @@ class Routes(Step):
 
 def nodes_of(context: Context) -> list[nodes.Node]:
     """All Nodes, as etcd's quorum has them."""
-    return local(context).items("nodes")
+    return list(local(context).items("nodes"))
 
 
 def keep(context: Context, found: Callable[[], list[nodes.Node]]) -> None:
