@@ -15,9 +15,9 @@ from tests.rendering.conftest import BALANCERS, document, scripted
 
 
 class Front:
-    """Runs until `stack` ends. Nobody answers checks for /readyz here: that a port takes connections is enough."""
+    """Runs until `stack` ends. Unless it `asks` for /readyz, without TLS, a port that takes connections is enough."""
 
-    def __init__(self, masters: Sequence[Peer], address: str, folder: Path, stack: ExitStack) -> None:
+    def __init__(self, masters: Sequence[Peer], address: str, folder: Path, stack: ExitStack, *, asks: bool = False):
         binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
         if binary is None:
             pytest.skip("haproxy is not installed")
@@ -33,7 +33,7 @@ class Front:
         ):
             assert ours in text
             text = text.replace(ours, here)
-        kept = [line for line in text.splitlines() if "httpchk" not in line and "http-check" not in line]
+        kept = [line for line in text.splitlines() if asks or ("httpchk" not in line and "http-check" not in line)]
         (folder / "cfg").write_text(scripted("\n".join(kept) + "\n", folder))
         process = subprocess.Popen([binary, "-db", "-f", folder / "cfg"], stderr=subprocess.DEVNULL)
         stack.callback(process.wait)

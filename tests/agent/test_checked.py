@@ -13,6 +13,7 @@ import pytest
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.agent.machine import checked
 from kube_ha.node.balancers.active_checks import STILL_SECONDS
+from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS
 from kube_ha.node.boot.machine import Proxy
 from tests.agent.processes import eventually
 from tests.agent.proxies import Balancer, NginxService, lives
@@ -30,8 +31,11 @@ def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_thei
     balancer.leads_to("master-1", "master-2", "master-3")
     before = balancer.connections(6)
     balancer.nodes.running["master-2"].ready = False
+    eventually(lambda: "master-2" not in balancer.front.up(), 5, "it is left out")
+    time.sleep(0.3)
+    assert lives(before["master-2"]), "it answers what it has"
     balancer.leads_to("master-1", "master-3")
-    time.sleep(0.2)
+    time.sleep(FINISH_MILLISECONDS / 1000)
     assert {name: lives(connection) for name, connection in before.items()} == {
         "master-1": True, "master-2": False, "master-3": True,
     }  # fmt: skip
@@ -45,7 +49,7 @@ def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_thei
 def test_the_agent_says_where_the_proxy_leads_and_with_how_many_connections(balancer: Balancer) -> None:
     balancer.nodes.running["master-2"].ready = False
     balancer.leads_to("master-1", "master-3")
-    time.sleep(STILL_SECONDS)
+    time.sleep(FINISH_MILLISECONDS / 1000 + STILL_SECONDS)
     balancer.connections(6)
     balancer.front.up()
     lines = dict(line.rsplit(" ", 1) for line in balancer.context.metrics.render().splitlines())
@@ -93,5 +97,6 @@ def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_fo
     with socket.create_server(("127.0.0.1", 0)) as hanging:
         monkeypatch.setattr(checked, "API_PORT", hanging.getsockname()[1])
         begin = time.monotonic()
-        assert not checked.ready("127.0.0.1")
+        assert checked.ready("127.0.0.1") is False
         assert time.monotonic() - begin < 4 * checked.HANDSHAKE_SECONDS
+    assert checked.ready("127.0.0.1") is None

@@ -1,16 +1,18 @@
 """What becomes of connections when a master falls silent: HAProxy itself, before ports that stop answering."""
 
+import http.client
 import socket
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
 
-from kube_ha.node.balancers.dead_sessions import RETURN_MILLISECONDS
+from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS, RETURN_MILLISECONDS
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import API_PORT
 from tests.agent.front import Front
@@ -120,3 +122,51 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
     time.sleep(RETURN_MILLISECONDS / 1000)
     for connections in (before, meanwhile):
         assert [lives(connections[peer.address]) for peer in MASTERS] == [True, True, False]
+
+
+class Readiness(BaseHTTPRequestHandler):
+    """Answers checks as its server is told to, and clients with its address."""
+
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        self.send_response(self.server.status if self.path.startswith("/readyz") else 200)
+        self.send_header("Node", self.server.server_address[0])
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+def answered_by(connection: http.client.HTTPConnection) -> str | None:
+    try:
+        connection.request("GET", "/version")
+        with connection.getresponse() as answer:
+            return answer.getheader("Node")
+    except OSError:
+        return None
+
+
+@pytest.mark.parametrize("leaderless", [False, True])
+def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_no_leader_there(
+    tmp_path: Path, open_things: ExitStack, leaderless: bool
+) -> None:
+    servers = [open_things.enter_context(ThreadingHTTPServer((one.address, API_PORT), Readiness)) for one in MASTERS]
+    for server in servers:
+        server.status = 200
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        open_things.callback(server.shutdown)
+    front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True)
+    eventually(lambda: len(front.up()) == len(MASTERS), 5, "all are up")
+    made = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]
+    kept = {answered_by(connection): connection for connection in made}[MASTERS[0].address]
+    servers[0].status = 500
+    if leaderless:
+        front.tell("set server masters/m1 agent down")
+    eventually(lambda: "m1" not in front.up(), 5, "it is left out")
+    time.sleep(FINISH_MILLISECONDS / 2000)
+    if not leaderless:
+        assert answered_by(kept) == MASTERS[0].address
+        time.sleep(FINISH_MILLISECONDS / 1000)
+    assert answered_by(kept) is None

@@ -10,7 +10,6 @@ import pytest
 
 from kube_ha.node.balancers import dead_sessions, haproxy
 from kube_ha.node.boot.machine import Artifact, Balancing, Etcd, Kubernetes, Machine, Peer, Retention, Role, Snapshots
-from kube_ha.node.health import FRONT
 from kube_ha.toolchain import artifacts, cache
 
 ZONES = ("zone-a", "zone-b", "zone-c")
@@ -81,8 +80,8 @@ STACKS = {
 def scripted(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -> str:
     """A configuration whose script is in `folder`."""
     script = folder / "dead-sessions.lua"
-    connecting = FRONT.timeout_connect if backend == haproxy.BACKEND else 0
-    script.write_text(dead_sessions.render(backend, connecting=connecting))
+    waits = {} if backend == haproxy.BACKEND else {"connecting": 0, "finishing": 0}
+    script.write_text(dead_sessions.render(backend, **waits))
     return configuration.replace(dead_sessions.SCRIPT, str(script))
 
 

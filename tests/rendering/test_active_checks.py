@@ -1,7 +1,7 @@
 """Where the agent asks masters for a balancer, the verdict is HAProxy's."""
 
 from kube_ha.node.balancers.active_checks import Endings, Verdict
-from kube_ha.node.balancers.dead_sessions import PATIENCE_SECONDS, RETURN_MILLISECONDS
+from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS, PATIENCE_SECONDS, RETURN_MILLISECONDS
 from kube_ha.node.health import FRONT
 
 MASTERS = ("a", "b", "c")
@@ -35,6 +35,16 @@ def test_a_master_without_a_leader_is_down_though_it_says_that_it_is_ready() -> 
     verdict = heard(True)
     verdict.leaderless = True
     assert not verdict.up
+
+
+def test_only_a_master_that_takes_connections_and_has_a_leader_gets_time_for_its_requests() -> None:
+    leaderless = heard(False)
+    leaderless.leaderless = True
+    assert [heard(False).alive, heard(False, None).alive, leaderless.alive] == [True, False, False]
+    endings, finish = Endings(), FINISH_MILLISECONDS / 1000
+    assert endings.due(MASTERS, ["a"], 10, alive=["b"]) == ["c"]
+    assert endings.due(MASTERS, ["a", "c"], 10 + 0.9 * finish, alive=["b"]) == []
+    assert endings.due(MASTERS, ["a", "c"], 10 + 1.1 * finish, alive=["b"]) == ["b"]
 
 
 def test_connections_to_a_busy_master_end_once_and_then_ever_more_rarely() -> None:

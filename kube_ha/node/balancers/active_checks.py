@@ -3,7 +3,12 @@
 from collections.abc import Collection
 from typing import Final
 
-from kube_ha.node.balancers.dead_sessions import MOST_PATIENCE_SECONDS, PATIENCE_SECONDS, RETURN_MILLISECONDS
+from kube_ha.node.balancers.dead_sessions import (
+    FINISH_MILLISECONDS,
+    MOST_PATIENCE_SECONDS,
+    PATIENCE_SECONDS,
+    RETURN_MILLISECONDS,
+)
 from kube_ha.node.health import FRONT
 
 STILL_SECONDS: Final = 1.0
@@ -17,6 +22,7 @@ class Verdict:
         self.leaderless = False
         self._ready: bool | None = None
         self._against = 0
+        self._connects = False
 
     @property
     def known(self) -> bool:
@@ -29,14 +35,20 @@ class Verdict:
         return bool(self._ready) and not self.leaderless
 
     @property
+    def alive(self) -> bool:
+        """Whether it may still answer the requests that it has."""
+        return self._connects and not self.leaderless
+
+    @property
     def pause_seconds(self) -> float:
         """Until it is asked again: sooner while an answer stands against the verdict."""
         if self._against:
             return FRONT.fastinter / 1000
         return (FRONT.inter if self._ready else FRONT.downinter) / 1000
 
-    def hear(self, ready: bool) -> None:
-        """Take an answer; the first one counts at once."""
+    def hear(self, answer: bool | None) -> None:
+        """Take an answer, or None where it took no connection; the first one counts at once."""
+        ready, self._connects = bool(answer), answer is not None
         if self._ready is None:
             self._ready = ready
         self._against = 0 if ready is self._ready else self._against + 1
@@ -52,13 +64,14 @@ class Endings:
         self._ended: dict[str, float] = {}
         self._patience: dict[str, float] = {}
 
-    def due(self, masters: Collection[str], up: Collection[str], now: float) -> list[str]:
-        """Those whose connections end now. None where no other master could take them over."""
+    def due(self, masters: Collection[str], up: Collection[str], now: float, alive: Collection[str] = ()) -> list[str]:
+        """Those whose connections end now, later if they are `alive`. None where no other could take them over."""
         if not up:
             self._down = dict.fromkeys(masters, now + RETURN_MILLISECONDS / 1000)
             return []
         self._down = {name: self._down.get(name, now) for name in masters if name not in up}
-        return [name for name, since in self._down.items() if now >= since and self._ends(name, now)]
+        due = {name: since + FINISH_MILLISECONDS / 1000 * (name in alive) for name, since in self._down.items()}
+        return [name for name, at in due.items() if now >= at and self._ends(name, now)]
 
     def _ends(self, name: str, now: float) -> bool:
         since = now - self._ended.get(name, float("-inf"))

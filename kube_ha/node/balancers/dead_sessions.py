@@ -23,6 +23,10 @@ POLL_MILLISECONDS: Final = 50
 RETURN_MILLISECONDS: Final = 2 * FRONT.downinter
 """When the first of several busy servers is back, the others have as long to answer a check."""
 
+FINISH_MILLISECONDS: Final = 1000
+"""How much longer connections last to an API server that is down and still takes connections. One that leaves on
+purpose answers the requests that it has, and one that was late for three checks keeps its watches."""
+
 PATIENCE_SECONDS: Final = 10
 """After a server's connections were ended they are left alone for so long, then for twice as long, and so on. Whoever
 is dead has none that matter by then; whoever is busy gets the time to become well."""
@@ -30,9 +34,13 @@ is dead has none that matter by then; whoever is busy gets the time to become we
 MOST_PATIENCE_SECONDS: Final = 640
 
 
-def render(backend: str, *, connecting: int) -> str:
-    """The script, for the servers of `backend`, where it may take so many milliseconds to send a connection to another
-    server than the one that does not take it.
+def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: int = FINISH_MILLISECONDS) -> str:
+    """The script, for the servers of `backend`; by default a load balancer's.
+
+    Args:
+        backend: its name.
+        connecting: milliseconds that it may take to send a connection on that a server does not take.
+        finishing: milliseconds more for a server whose check fails above TCP, unless its agent says that it is down.
     """
     return f"""\
 local down, ended, patience = {{}}, {{}}, {{}}
@@ -50,12 +58,14 @@ end
 
 local function look(servers, active)
   for name, server in pairs(servers) do
-    local status = server:get_stats().status
+    local stats = server:get_stats()
+    local status = stats.status
     if active == 0 then
       down[name] = -{RETURN_MILLISECONDS}
     elseif status:find("^DOWN") and not status:find("/") then -- "DOWN 1/2" has answered again
       down[name] = (down[name] or 0) + {POLL_MILLISECONDS}
-      if down[name] > {connecting} and ends(name, core.now().sec) then
+      local alive = not status:find("agent") and (stats.check_status or ""):find("L[67]")
+      if down[name] > {connecting} + (alive and {finishing} or 0) and ends(name, core.now().sec) then
         server:shut_sess()
         servers[name .. "{UNASKED}"]:shut_sess()
       end

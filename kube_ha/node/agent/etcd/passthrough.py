@@ -24,7 +24,7 @@ class Passthrough(Step):
 
     def run(self, context: Context) -> None:
         path = context.paths.root / passthrough.CONFIGURATION.lstrip("/")
-        script = dead_sessions.render(passthrough.BACKEND, connecting=0)
+        script = dead_sessions.render(passthrough.BACKEND, connecting=0, finishing=0)
         configuration = write(context.paths.root / dead_sessions.SCRIPT.lstrip("/"), script.encode(), mode=0o644)
         configuration |= write(path, passthrough.render(context.machine).encode(), mode=0o644)
         unit = context.services.install(passthrough.UNIT, passthrough.service())

@@ -11,7 +11,6 @@ from kube_ha.node.agent.machine.proxy import ask, install, start
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
-from kube_ha.node.health import FRONT
 
 LISTENING_SECONDS: Final = 2.0
 """How long a Keepalived that was just started is waited for within one round of the agent."""
@@ -39,9 +38,7 @@ class Haproxy:
         """See `Front`."""
         context = self._context
         script = context.paths.root / dead_sessions.SCRIPT.lstrip("/")
-        changed = write(
-            script, dead_sessions.render(haproxy.BACKEND, connecting=FRONT.timeout_connect).encode(), mode=0o644
-        )
+        changed = write(script, dead_sessions.render(haproxy.BACKEND).encode(), mode=0o644)
         configuration = haproxy.render(context.machine)
         changed |= install(context, haproxy.CONFIGURATION, configuration, ("haproxy", "-c", "-q", "-f"))
         restart = context.services.install(haproxy.UNIT, keepalived.balancer_service())

@@ -77,7 +77,8 @@ class Checked(ABC):
         with self._lock:
             if up != self._leads_to:
                 self._apply(self._lead, up)
-        if due := self._endings.due(self._addresses, up, time.monotonic()):
+        alive = [name for name, verdict in self._verdicts.items() if verdict.alive]
+        if due := self._endings.due(self._addresses, up, time.monotonic(), alive):
             self._end({self._addresses[name] for name in due})
 
     @abstractmethod
@@ -141,11 +142,15 @@ class Checked(ABC):
         return ask
 
 
-def ready(address: str) -> bool:
-    """Whether an API server says so. Clients verify its certificate; this asks whether it is ready, not who it is."""
+def ready(address: str) -> bool | None:
+    """Whether an API server says so; None where it takes no connection. Its certificate is for clients to verify."""
     until = time.monotonic() + FRONT.timeout_check / 1000
     try:
-        with socket.create_connection((address, API_PORT), FRONT.timeout_connect / 1000) as plain:
+        plain = socket.create_connection((address, API_PORT), FRONT.timeout_connect / 1000)
+    except OSError:
+        return None
+    try:
+        with plain:
             plain.settimeout(HANDSHAKE_SECONDS)
             with trusting().wrap_socket(plain) as connection:
                 connection.settimeout(max(until - time.monotonic(), 0.001))
