@@ -2,7 +2,7 @@
 
 import gc
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -32,10 +32,17 @@ def run() -> None:
     gc.disable()
     stack = pulumi.get_stack()
     file = Path(pulumi.get_root_directory()) / "stacks" / f"Pulumi.{stack}.yaml"
-    plane = control_plane(stack, stack_configuration.CONFIG.get(), file)
+    plane = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
     contract.export(plane)
     if declarations := for_own_balancer(stack, plane):
         pulumi.export("balancer", declarations)
+
+
+def guard_upgrade(target: str) -> None:
+    """Check the cluster and take a snapshot, as `make upgrade` does. Raises `RunError`."""
+    if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
+        # The commands are slow to import, and most runs have no use for them.
+        import_module("kube_ha.cli.upgrade_by_hand").guard(target)
 
 
 def for_own_balancer(stack: str, plane: Any) -> dict[str, str]:
@@ -53,9 +60,14 @@ def for_own_balancer(stack: str, plane: Any) -> dict[str, str]:
 
 
 def control_plane(
-    name: str, config: Mapping[str, Any], file: Path, opts: pulumi.ResourceOptions | None = None
+    name: str,
+    config: Mapping[str, Any],
+    file: Path,
+    opts: pulumi.ResourceOptions | None = None,
+    guard: Callable[[str], None] | None = None,
 ) -> contract.ControlPlane:
     """A control plane of these settings; `file` is the stack's, in which the engine keeps how secrets are encrypted.
+    `guard` is called with a new version of Kubernetes, before anything is registered.
 
     Raises:
         RunError: what they say cannot be, or the running control plane cannot become it.
@@ -66,6 +78,7 @@ def control_plane(
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
         before = memory.recall(name)
+        target = kubernetes_version.asked_for(settings, before)
         settings = etcd_version.kept(kubernetes_version.kept(settings, before), before)
         topology = settings.topology
         said = lasting.said(settings, topology)
@@ -80,6 +93,8 @@ def control_plane(
             said |= kubernetes_version.remembered(given, before)
     except ValueError as error:
         raise pulumi.RunError(typed(f"stack {name}:\n{error}")) from None
+    if guard and target:
+        guard(target)
 
     # A cloud's SDK is slow to import and large: only the one that the stack chose is.
     cloud = import_module(f"kube_ha.{settings.cloud}.{settings.control_plane.module}.control_plane")

@@ -132,7 +132,7 @@ def memory(engine: Engine) -> Memory:
 def _local(engine: Engine, bucket: Mapping[str, Any]) -> Store:
     client = Client()
     try:
-        ownership.refuse(client.root, engine.stack, engine.env["PULUMI_BACKEND_URL"])
+        ownership.refuse(client.root, engine.stack, ownership.own(engine.env))
     except ownership.StrangerError as error:
         raise EngineError(str(error)) from None
     return LocalStore(BucketClient(client, engine.stack, bucket["name"]))

@@ -1,25 +1,31 @@
 """`make upgrade`: another version of Kubernetes, up or back, after checks and a restore-tested snapshot."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from importlib import import_module
 
 from kube_ha.cli import check, configuration, snapshots, upgrade_checks
 from kube_ha.cli.azure import invoking
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
+from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.object_store import memory
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.up import up
-from kube_ha.cli.upgrade_roll import choose, progress, roll, running, ways
-from kube_ha.cli.upgrade_state import Running, Told, involved, origin, unfinished
+from kube_ha.cli.upgrade_roll import choose, progress, roll, ways
+from kube_ha.cli.upgrade_state import Running, Told, involved, origin, running, unfinished
 from kube_ha.cli.way_in import administrator
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.releases import RELEASES
-from kube_ha.settings.kubernetes_version import VERSION, minor, out_of_reach
+from kube_ha.settings.kubernetes_version import UNCHECKED, VERSION, minor, out_of_reach
 from kube_ha.settings.stack import NAMESPACE, SettingsError, load
 from kube_ha.toolchain.progress import console
+
+
+class StaysError(RefusedError):
+    """The checks found a problem."""
 
 
 def upgrade(engine: Engine, to: str) -> int:
@@ -120,14 +126,14 @@ def judge(engine: Engine, told: Told, now: Running, target: str) -> None:
 
 
 def refuse(engine: Engine, found: Sequence[Finding], now: str, target: str) -> None:
-    """Say what was found. Raises `RefusedError` where it is a problem."""
+    """Say what was found. Raises `StaysError` where it is a problem."""
     if not found:
         console.print(f"stack {engine.stack}: nothing stands in the way of {target}", soft_wrap=True)
         return
     if check.tell(engine.stack, list(found)) != 0:
-        raise RefusedError(
-            f"stack {engine.stack} stays with {now}. Without these checks: set {NAMESPACE}:{VERSION} to {target}, then"
-            f" make up STACK={engine.stack}"
+        raise StaysError(
+            f"stack {engine.stack} stays with {now}. To go on without checks and a snapshot: {UNCHECKED}, with"
+            f" {NAMESPACE}:{VERSION} at {target}"
         )
 
 
@@ -146,21 +152,36 @@ def of_cloud(engine: Engine, to: str) -> int:
     Raises:
         RefusedError: it may not, and nothing was changed; or a node pool of GKE does not follow.
     """
-    cloud = configuration.settings(engine).cloud
-    with (invoking.administrator if cloud is Cloud.AZURE else administrator)(engine) as kubectl:
-        major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))
-        now = f"{major}.{number}"
-        if not to:
-            following = f"make upgrade STACK={engine.stack} TO={major}.{number + 1}"
-            console.print(f"stack {engine.stack} runs Kubernetes {now}; the next one: {following}", soft_wrap=True)
-            return 0
-        target = accepted(engine, to)
-        if why := out_of_reach(target, {VERSION: now}, managed=True):
-            raise RefusedError(f"TO={to}: got {why}")
-        refuse(engine, list(upgrade_checks.of_cluster(kubectl, target, 1, drains=True)), now, target)
+    if not to:
+        with managed(engine) as (_, now):
+            major, number = minor(now)
+        following = f"make upgrade STACK={engine.stack} TO={major}.{number + 1}"
+        console.print(f"stack {engine.stack} runs Kubernetes {now}; the next one: {following}", soft_wrap=True)
+        return 0
+    target = accepted(engine, to)
+    judge_managed(engine, target)
     choose(engine, target)
     status = up(engine)
-    if cloud is Cloud.GCP:
+    if configuration.settings(engine).cloud is Cloud.GCP:
         # Its SDK is slow to import.
         import_module("kube_ha.cli.gcp.node_pools").follow(engine, target)
     return status
+
+
+def judge_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None:
+    """Raise `StaysError` where something would stop it. A file that is edited `by_hand` may name what runs already."""
+    with managed(engine) as (kubectl, now):
+        if why := out_of_reach(target, {VERSION: now}, managed=True):
+            given = f"{NAMESPACE}:{VERSION}" if by_hand else f"TO={target}"
+            raise StaysError(f"{given}: got {why}")
+        if not by_hand or target != now:
+            refuse(engine, list(upgrade_checks.of_cluster(kubectl, target, 1, drains=True)), now, target)
+
+
+@contextmanager
+def managed(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
+    """kubectl for a managed cluster, and its minor version. Raises `RefusedError`."""
+    cloud = configuration.settings(engine).cloud
+    with (invoking.administrator if cloud is Cloud.AZURE else administrator)(engine) as kubectl:
+        major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))
+        yield kubectl, f"{major}.{number}"

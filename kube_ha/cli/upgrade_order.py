@@ -1,12 +1,12 @@
-"""Keeps a second `make up` from overtaking the first: in a cloud, groups of control plane nodes and of workers do not
-wait for each other, and the program sees no Node.
+"""Keeps a second `up` from overtaking the first: in a cloud, groups of control plane nodes and of workers do not
+wait for each other.
 """
 
 from kube_ha.cli import configuration
+from kube_ha.cli.deletion import remembered
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.upgrade_state import STASH, Running, Told
-from kube_ha.cli.way_in import administrator
+from kube_ha.cli.upgrade_state import Told, running
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.settings.kubernetes_version import VERSION, kept
 
@@ -17,15 +17,14 @@ def refuse_too_early(engine: Engine) -> None:
     Raises:
         RefusedError: this `up` would begin the second step of an upgrade while the first is under way.
     """
-    if not any(one["type"] == STASH for one in engine.resources()):
+    if not remembered(engine.resources()):
         return
     told, settings = Told.of(engine), configuration.settings(engine)
     if told.managed or settings.cloud is Cloud.LOCAL or not settings.workers or told.before[VERSION] == told.workers:
         return
     target = kept(settings, told.before).kubernetes_version
     try:
-        with administrator(engine) as kubectl:
-            now = Running.of(kubectl.get("nodes")["items"])
+        now = running(engine)
     except RefusedError:
         return
     first = {told.before[VERSION]: now.control_plane, told.workers: now.grouped}.get(target, {})

@@ -9,9 +9,9 @@ from typing import Final
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.up import up
-from kube_ha.cli.upgrade_state import Running, Told
+from kube_ha.cli.upgrade_state import Running, Told, running
 from kube_ha.cli.way_in import administrator
-from kube_ha.settings.kubernetes_version import VERSION
+from kube_ha.settings.kubernetes_version import CHECKS, VERSION
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import console
 
@@ -23,7 +23,8 @@ POLL_SECONDS: Final = 5.0
 
 
 def choose(engine: Engine, version: str) -> None:
-    """Write it into the stack's file."""
+    """Write it into the stack's file; the program does not check again what was checked."""
+    engine.env[CHECKS] = "no"
     engine.read("config", "set", f"{NAMESPACE}:{VERSION}", version, "--stack", engine.stack)
 
 
@@ -78,12 +79,6 @@ def await_first(engine: Engine, told: Told, target: str) -> None:
 def all_have(machines: Mapping[str, str], version: str) -> bool:
     """Whether none has another."""
     return set(machines.values()) <= {version}
-
-
-def running(engine: Engine) -> Running:
-    """What machines run. Raises `RefusedError` where the API does not answer."""
-    with administrator(engine) as kubectl:
-        return Running.of(kubectl.get("nodes")["items"])
 
 
 def await_machines(engine: Engine, told: Told, done: Callable[[Running, Told], bool]) -> Running:

@@ -2,17 +2,16 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final, Self
+from typing import Any, Self
 
-from kube_ha.cli.deletion import declared
+from kube_ha.cli.deletion import declared, remembered
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.way_in import administrator
 from kube_ha.control_plane.clouds import Management
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.kubernetes_version import VERSION, WORKERS
-
-STASH: Final = "pulumi:index:Stash"
 
 
 @dataclass(frozen=True)
@@ -31,8 +30,7 @@ class Told:
         plane = declared(resources)
         if plane is None:
             raise RefusedError(f"stack {engine.stack} is not up: make up STACK={engine.stack}")
-        stashes = (one["outputs"]["input"] for one in resources if one["type"] == STASH)
-        return cls(plane, {VERSION: plane[VERSION], **next(stashes, {})})
+        return cls(plane, {VERSION: plane[VERSION], **remembered(resources)})
 
     @property
     def managed(self) -> bool:
@@ -95,6 +93,12 @@ class Running:
         """Control plane nodes that have no Node: in a cloud it goes with its machine."""
         count = len(told.declared["masters"]) - len(self.control_plane)
         return {"control plane nodes": f"{count} missing"} if count > 0 else {}
+
+
+def running(engine: Engine) -> Running:
+    """What machines run. Raises `RefusedError` where the API does not answer."""
+    with administrator(engine) as kubectl:
+        return Running.of(kubectl.get("nodes")["items"])
 
 
 def is_grouped(node: nodes.Node) -> bool:

@@ -14,6 +14,8 @@ HIGHEST: Final = "highestVersion"
 """What a stack remembers: of its control plane, of its groups of workers, and the newest that it has had."""
 SKEW: Final = 3
 """Minor versions that a kubelet may be older than an API server."""
+CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
+UNCHECKED: Final = f"set {CHECKS}=no in the environment of `up`"
 
 Said = Mapping[str, Any]
 
@@ -34,6 +36,14 @@ def kept(settings: Settings, before: Said) -> Settings:
     if not running or settings.control_plane is Management.MANAGED or "kubernetes_version" in settings.model_fields_set:
         return settings
     return settings.model_copy(update={"kubernetes_version": releases.following(running)})
+
+
+def asked_for(settings: Settings, before: Said) -> str | None:
+    """The version that the stack's file names, where the running stack, or its workers, have another."""
+    if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
+        return None
+    wanted = settings.managed_version if settings.control_plane is Management.MANAGED else settings.kubernetes_version
+    return None if wanted == before[VERSION] == before.get(WORKERS, wanted) else wanted
 
 
 def given(settings: Settings, before: Said) -> Versions:

@@ -18,8 +18,7 @@ def recall(name: str = "") -> dict[str, Any]:
     nothing, of an older program's its zones and how many machines.
     """
     stack = pulumi.get_stack()
-    own = f"{pulumi.get_organization()}/{pulumi.get_project()}/{stack}"
-    found = read(own)
+    found = read(own())
     for urn, resource in found.items():
         if resource["type"] == STASH and urn.endswith(f"::{name or stack}"):
             return dict(resource["outputs"]["input"])
@@ -29,6 +28,11 @@ def recall(name: str = "") -> dict[str, Any]:
     masters, members = outputs.get("masters", []), outputs.get("members", [])
     counts = {"masters": 0, "etcd.members": len(members)} if masters != members else {"masters": len(masters)}
     return {"zones": outputs["zones"], **counts}
+
+
+def own() -> str:
+    """The full name of the stack whose program runs."""
+    return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 
 
 def read(stack: str) -> dict[str, Any]:

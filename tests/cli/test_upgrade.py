@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import pytest
 
-from kube_ha.cli import configuration, upgrade, upgrade_order, upgrade_roll
+from kube_ha.cli import configuration, upgrade, upgrade_by_hand, upgrade_order, upgrade_roll, upgrade_state
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
@@ -43,6 +43,7 @@ class Stack:
         self.declared = version
         self.nodes = {name: node(name, version) for name in (*MASTERS, WORKER)}
         self.stuck = ""
+        self.env: dict[str, str] = {}
         self.seen: list[tuple[set[str], set[str]]] = []
         """Versions of API servers and of the worker's kubelet, at each look."""
 
@@ -88,7 +89,7 @@ def _no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     def administrator(engine: Stack) -> Any:
         yield engine
 
-    for module in (upgrade, upgrade_order, upgrade_roll):
+    for module in (upgrade, upgrade_roll, upgrade_state):
         monkeypatch.setattr(module, "administrator", administrator)
     monkeypatch.setattr(upgrade, "judge", lambda *_: None)
     monkeypatch.setattr(upgrade, "save", lambda engine: engine.seen.clear())
@@ -342,3 +343,57 @@ def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
     found.clear()
     assert run(stack, "1.36") == 0
     assert stack.declared == "1.36"
+
+
+@pytest.fixture
+def done(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """What the program of a plain `pulumi up` does about an upgrade."""
+    found: list[str] = []
+    monkeypatch.setattr(upgrade_by_hand, "get_kubectl", lambda: None)
+    monkeypatch.setattr(upgrade, "judge", lambda *_: found.append("checks"))
+    monkeypatch.setattr(upgrade, "save", lambda _: found.append("snapshot"))
+    monkeypatch.setattr("pulumi.warn", found.append)
+    return found
+
+
+def test_a_plain_up_checks_and_saves_once_and_keeps_the_order_of_its_two_steps(done: list[str]) -> None:
+    stack: Any = Stack(OLDER)
+    stack.config["kubernetesVersion"] = NEWEST
+    upgrade_by_hand.prepare(stack, NEWEST, preview=True)
+    assert done == ["checks"]
+    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
+    stack.up()
+    with pytest.raises(RefusedError, match=f"master-3 .* must have {NEWEST} first"):
+        upgrade_by_hand.prepare(stack, NEWEST, preview=False)
+    stack.get("nodes")
+    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
+    assert done == ["checks", "checks", "snapshot"]
+
+
+def test_a_plain_up_without_a_way_to_the_api_warns_and_still_saves(
+    done: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: str) -> Any:
+        raise RefusedError("no way in")
+
+    stack: Any = Stack(OLDER)
+    monkeypatch.setattr(stack, "get", refuse)
+    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
+    assert done == [f"nothing was checked for Kubernetes {NEWEST}: no way in", "snapshot"]
+
+
+def test_a_plain_up_of_a_managed_cluster_is_checked_unless_it_only_names_the_version_that_runs(
+    done: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stack: Any = Managed()
+    monkeypatch.setattr("kube_ha.cli.upgrade_checks.of_cluster", lambda *_, **__: [problem("webhook guard refuses")])
+    upgrade_by_hand.prepare(stack, "1.35", preview=False)
+    with pytest.raises(upgrade.StaysError, match="KUBE_HA_UPGRADE_CHECKS=no"):
+        upgrade_by_hand.prepare(stack, "1.36", preview=False)
+    assert done == []
+
+
+def test_the_program_does_not_repeat_the_checks_of_make_upgrade() -> None:
+    stack = Stack(OLDER)
+    run(stack, NEWEST)
+    assert stack.env == {versions.CHECKS: "no"}

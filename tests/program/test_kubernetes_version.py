@@ -82,3 +82,11 @@ def test_a_control_plane_goes_to_a_neighbour_that_reads_what_it_stored(
 def test_the_newest_version_that_a_stack_has_had_is_remembered() -> None:
     before = versions.remembered(Versions("1.37.2", "1.37.2"), {"kubernetesVersion": "1.36.4"})
     assert versions.remembered(Versions("1.36.4", "1.36.4"), before)["highestVersion"] == "1.37.2"
+
+
+def test_only_a_version_that_the_file_names_and_some_machines_lack_is_an_upgrade() -> None:
+    older, half = {"kubernetesVersion": OLDER}, {"kubernetesVersion": NEWEST, "workersVersion": OLDER}
+    assert [versions.asked_for(settings(NEWEST), before) for before in (older, half)] == [NEWEST, NEWEST]
+    assert versions.asked_for(settings(OLDER), older) is None
+    assert versions.asked_for(settings(NEWEST), {}) is None
+    assert versions.asked_for(load(stack()), older) is None

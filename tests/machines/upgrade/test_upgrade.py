@@ -91,7 +91,8 @@ def under_load(stack: Stack, what: str, *, gap_max: float = FLOOR_SECONDS, faile
         for some in (writer.taken[:calm], writer.taken[calm:])
     ]
     print(
-        f"{what}: {seconds:.0f} s; outside {len(writer.acknowledged)} written, {len(writer.retried)} retried,"
+        f"{what}: {seconds:.0f} s; outside {len(writer.acknowledged)} written, {len(writer.retried)} retried"
+        f" {dict(Counter(one.rpartition(': ')[2][:30] for one in writer.retried))},"
         f" {len(writer.failed)} failed {writer.failed[-1:]}, gap {writer.longest_gap:.2f} s,"
         f" p99 {p99[0]:.0f} ms before and {p99[1]:.0f} ms meanwhile; in the pod {dict(pod)}"
     )
@@ -191,6 +192,21 @@ def test_a_minor_version_back_and_up(stack: Stack, run: int) -> None:
             go(stack, release)
         by_age = [one.role for one in sorted(stack.machines().values(), key=lambda one: one.up_since)]
         assert by_age[-1 if release is NEWEST else -4] == "worker", "a kubelet was newer than an API server"
+
+
+def test_a_plain_pulumi_up_is_checked_and_tests_a_snapshot_first(stack: Stack) -> None:
+    other = OLDER if running(stack) == of(NEWEST) else NEWEST
+    stack.kubectl("create", "poddisruptionbudget", CLIENT, f"--selector=app={CLIENT}", "--min-available=1")
+    stack.pulumi("config", "set", "kube-ha:kubernetesVersion", other.kubernetes)
+    refused = stack.pulumi("up", "--yes", "--skip-preview", fails=True).output
+    assert f"PodDisruptionBudget default/{CLIENT} lets no pod go" in refused
+    assert not any(is_old(one) for one in stack.machines().values())
+    stack.run("env", "KUBE_HA_UPGRADE_CHECKS=no", "pulumi", "preview", "--stack", stack.name, timeout=300)
+    stack.kubectl("delete", "poddisruptionbudget", CLIENT)
+    with under_load(stack, f"plain pulumi up to {other.kubernetes}"):
+        said = stack.run("pulumi", "up", "--yes", "--stack", stack.name, timeout=UP_SECONDS).output
+        assert "restore test passed" in said
+        go(stack, other)
 
 
 def etcds(stack: Stack) -> set[str]:
