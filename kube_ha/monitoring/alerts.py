@@ -10,6 +10,7 @@ from typing import Any, Final
 from kube_ha.control_plane.topology import Topology
 from kube_ha.monitoring import objectives
 from kube_ha.monitoring.dashboards import BETWEEN_ZONES
+from kube_ha.monitoring.scraping import PROMPT
 from kube_ha.node.agent.cloud import OUTAGES
 
 PAGE: Final = "docs/on-call.md"
@@ -19,6 +20,8 @@ CRITICAL: Final = "critical"
 """Clients notice, or the next fault will be an outage that does not end by itself."""
 WARNING: Final = "warning"
 """Today, in working hours."""
+INFO: Final = "info"
+"""For whoever looks, or has just changed something: it wakes nobody."""
 LEADER_CHANGES: Final = "etcd_server_leader_changes_seen_total"
 DEGRADED: Final = ("aggregated-apis", "many-crds", "many-events", "many-namespaces")
 """Subjects of concerns that the cluster's users cause, and that no agent repairs."""
@@ -60,6 +63,16 @@ UNAVAILABLE: Final = Alert(
     says="no API server answers: nothing can be changed; pods keep running",
     place="first-look",
 )
+
+NOTICE: Final = Alert(
+    name="ClusterProblemNoticed",
+    when=f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted({*OUTAGES, *DEGRADED}))}"}}) == 1',
+    lasting="0s",
+    severity=INFO,
+    says="{{ $labels.subject }}: new, inside the cluster; `make machines` or an agent's /status names the cause",
+    place="kubernetes",
+)
+"""What the next two say when it has lasted. It also speaks of an add-on that moves while a machine is replaced."""
 
 SELF_MANAGED: Final = (
     Alert(
@@ -177,7 +190,7 @@ def burning(topology: Topology) -> Sequence[Alert]:
 
 def alerts(topology: Topology) -> Sequence[Alert]:
     """Those of a control plane. Where the cloud keeps the members to itself, it watches them."""
-    own = (*SELF_MANAGED, redundancy_lost(topology), snapshot_is_old(topology)) if topology.members else ()
+    own = (NOTICE, *SELF_MANAGED, redundancy_lost(topology), snapshot_is_old(topology)) if topology.members else ()
     return (UNAVAILABLE, *own, *burning(topology))
 
 
@@ -188,9 +201,12 @@ def rules(topology: Topology) -> dict[str, Any]:
     sent = f"rate(etcd_network_peer_sent_bytes_total[5m]) * on (To) group_left (to_zone) {theirs}"
     traffic = {"record": BETWEEN_ZONES, "expr": f"sum by (zone, to_zone) ({sent})"}
     recorded = [*objectives.recorded(), *([traffic] if topology.members else [])]
+    lasting = [alert.rule() for alert in alerts(topology) if alert is not NOTICE]
+    notices = {"name": "kube-ha-notices", "interval": PROMPT, "rules": [NOTICE.rule()]}
     return {
         "groups": [
             {"name": "kube-ha-records", "interval": "30s", "rules": recorded},
-            {"name": "kube-ha-alerts", "interval": "10s", "rules": [alert.rule() for alert in alerts(topology)]},
+            {"name": "kube-ha-alerts", "interval": "10s", "rules": lasting},
+            *([notices] if topology.members else []),
         ]
     }

@@ -10,7 +10,7 @@ from typing import Any, Final
 from kube_ha.control_plane.topology import Topology
 from kube_ha.monitoring import alerts, grafana, scraping
 from kube_ha.monitoring.dashboards import Dashboard
-from kube_ha.monitoring.scraping import INTERVAL, TIMEOUT, Job
+from kube_ha.monitoring.scraping import Job
 from kube_ha.node.kubernetes.monitoring import NAMESPACE
 
 READER: Final = "kube-ha-monitoring"
@@ -63,8 +63,8 @@ def scrape_config(job: Job) -> Document:
         "metadata": metadata(f"kube-ha-{job.name.removeprefix('kube-ha-')}"),
         "spec": {
             "jobName": job.name,
-            "scrapeInterval": INTERVAL,
-            "scrapeTimeout": TIMEOUT,
+            "scrapeInterval": job.interval,
+            "scrapeTimeout": job.timeout,
             "metricsPath": job.path,
             **(secure if job.token else {}),
             "kubernetesSDConfigs": [{"role": {"node": "Node", "endpointslice": "EndpointSlice"}[job.role]}],

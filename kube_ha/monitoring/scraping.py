@@ -14,6 +14,8 @@ from kube_ha.node.kubernetes.monitoring import AGENT, ETCD_METRICS, NAMESPACE, S
 INTERVAL: Final = "15s"
 TIMEOUT: Final = "5s"
 """A target that is silent is down by its next scrape: an outage is told that much sooner."""
+PROMPT: Final = "2s"
+"""For what agents have found, which they bring up to date as often."""
 KUBELET_PORT: Final = 10250
 
 Document = dict[str, Any]
@@ -35,6 +37,8 @@ class Job:
     """Namespace, name and port, where targets are endpoints."""
     called: str = ""
     """The job that its targets belong to, where another one has the name."""
+    interval: str = INTERVAL
+    timeout: str = TIMEOUT
 
     @property
     def role(self) -> str:
@@ -46,7 +50,7 @@ MASTERS: Final = (
     Job(name="apiserver", port=API_PORT, token=True),
     Job(name="kube-controller-manager", port=AGENT_PORT, path="/metrics/kube-controller-manager"),
     Job(name="kube-scheduler", port=AGENT_PORT, path="/metrics/kube-scheduler"),
-    Job(name="kube-ha", port=AGENT_PORT),
+    Job(name="kube-ha", port=AGENT_PORT, interval=PROMPT, timeout=PROMPT),
     Job(name="etcd", service=(NAMESPACE, SERVICE, ETCD_METRICS)),
 )
 MEMBERS: Final = Job(name="kube-ha-members", service=(NAMESPACE, SERVICE, AGENT), called="kube-ha")
@@ -126,6 +130,8 @@ def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
             {
                 "job_name": job.name,
                 "metrics_path": job.path,
+                "scrape_interval": job.interval,
+                "scrape_timeout": job.timeout,
                 **(secure if job.token else {}),
                 "kubernetes_sd_configs": [{"role": job.role, **where}],
                 "relabel_configs": labelled(job),

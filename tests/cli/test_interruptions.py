@@ -10,10 +10,12 @@ from typing import Any, cast
 
 import pytest
 
+from kube_ha import waiting
 from kube_ha.cli import pending, stale_lock
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import LOCAL, resource
+from tests.toolchain.test_language_host import PULUMI, Project
 
 
 def lock(backend: Path, stack: str, **content: object) -> None:
@@ -82,3 +84,23 @@ def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them
     engine = Interrupted(*operations)
     pending.forget(cast(Engine, engine))
     assert engine.told == told
+
+
+@pytest.mark.engine
+@pytest.mark.skipif(PULUMI is None, reason="pulumi is not on PATH")
+def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_path: Path) -> None:
+    project = Project.begun(tmp_path)
+    project.program("import os, time\nwhile os.path.exists('busy'):\n    time.sleep(0.1)\n")
+    busy, state, locks = tmp_path / "busy", tmp_path / "state", ".pulumi/locks/**/*.json"
+    busy.touch()
+    engine = cast(Engine, SimpleNamespace(stack="test", env=project.env, read=project.run))
+    with project.start("up", "--yes", "--skip-preview") as first:
+        try:
+            assert waiting.comes_true(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
+            with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
+                stale_lock.release(engine)
+        finally:
+            first.kill()
+            busy.unlink()
+    stale_lock.release(engine)
+    assert not stale_lock.read_locks(state, "test")

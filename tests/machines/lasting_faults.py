@@ -86,22 +86,28 @@ def dead_api(stack: Stack) -> Iterator[None]:
 
 
 @contextmanager
-def failing_requests(stack: Stack) -> Iterator[None]:
-    """A client keeps asking for what a webhook without a server has to judge."""
-    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["podtemplates"]}
+def webhook_without_server(stack: Stack, group: str = "coordination.k8s.io", what: str = "leases") -> Iterator[None]:
+    rule = {"apiGroups": [group], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"], "resources": [what]}
     hook = {"name": "drill.example.com", "clientConfig": {"url": "https://127.0.0.1:1/"}, "rules": [rule]}
     hook |= {"admissionReviewVersions": ["v1"], "sideEffects": "None"}
     kind, named = "ValidatingWebhookConfiguration", {"metadata": {"name": "drill"}}
     stack.apply({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, **named, "webhooks": [hook]})
+    yield
+    eventually(lambda: stack.kubectl("delete", kind, "drill", "--ignore-not-found") is not None, stack.missing, 300)
+
+
+@contextmanager
+def failing_requests(stack: Stack) -> Iterator[None]:
+    """A client keeps asking for what a webhook without a server has to judge."""
+    named = {"metadata": {"name": "drill"}}
     template, file = {"spec": {"containers": [{"name": "none", "image": "none"}]}}, stack.clone / "template.json"
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "PodTemplate", **named, "template": template}))
 
     def ask() -> None:
         stack.kubectl("create", f"--filename={file}", "--validate=false", fails=True)
 
-    with heartbeat(2, ask):
+    with webhook_without_server(stack, "", "podtemplates"), heartbeat(2, ask):
         yield
-    eventually(lambda: stack.kubectl("delete", kind, "drill", "--ignore-not-found") is not None, stack.missing, 300)
 
 
 @contextmanager

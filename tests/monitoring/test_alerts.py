@@ -57,6 +57,7 @@ FAULTS: Mapping[str, tuple[Mapping[str, str], float]] = {
     "ControlPlaneUnavailable": ({f'up{{job="apiserver",machine="{name}"}}': from_then(1, 0) for name in MASTERS}, 1),
     "EtcdHasNoLeader": ({f'etcd_server_has_leader{{machine="{name}"}}': from_then(1, 0) for name in MASTERS}, 1),
     "ControllersDnsOrServicesDown": ({'kube_ha_concern{machine="master-1",subject="leaders"}': from_then(0, 1)}, 1),
+    "ClusterProblemNoticed": ({DEAD_API: from_then(0, 1)}, 0.05),
     "ClusterDegraded": ({DEAD_API: from_then(0, 1)}, 2.5),
     "RedundancyLost": ({'up{job="etcd",machine="master-2"}': from_then(1, 0)}, 11),
     "MachineNotReady": ({'kube_ha_ready{machine="master-2"}': from_then(1, 0)}, 11),
@@ -147,7 +148,8 @@ def test_a_cause_of_the_users_has_one_prompt_alert(subject: str, promtool: str, 
 
 def test_an_aggregated_api_may_restart_with_each_machine_of_a_roll(promtool: str, tmp_path: Path) -> None:
     roll = {DEAD_API: f"0x{2 * FAULT} {'1 1 1 0 ' * len(MASTERS)}0x20"}
-    judge(promtool, tmp_path, {**QUIET, **roll}, [firing(".*", FAULT + step / 6, wanted=False) for step in range(48)])
+    waking = "|".join(alert.name for alert in alerts.alerts(TOPOLOGY) if alert.severity != alerts.INFO)
+    judge(promtool, tmp_path, {**QUIET, **roll}, [firing(waking, FAULT + step / 6, wanted=False) for step in range(48)])
 
 
 def test_nobody_is_woken_in_quiet_hours(promtool: str, tmp_path: Path) -> None:

@@ -8,15 +8,18 @@ import urllib.parse
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack
+from statistics import median
 from typing import Any
 
 import pytest
 
 from kube_ha.cli.monitor import PORT
 from kube_ha.drills import raised
+from kube_ha.monitoring.alerts import INFO, NOTICE
 from kube_ha.monitoring.dashboards import dashboards
 from kube_ha.node.boot.machine import Proxy
 from tests.machines import lasting_faults
+from tests.machines.drilling import RUNS
 from tests.machines.stack import Stack, eventually
 from tests.program.stacks import settings_of
 
@@ -61,7 +64,29 @@ def test_every_panel_has_data_and_nothing_is_wrong(monitored: Stack) -> None:
 
     eventually(lambda: not empty(), empty, DATA_SECONDS)
     assert [target["labels"] for target in ask("query", query="up == 0")] == []
-    assert [alert["labels"] for alert in ask("alerts") if alert["state"] == "firing"] == []
+    waking = [alert for alert in ask("alerts") if alert["labels"]["severity"] != INFO]
+    assert [alert["labels"] for alert in waking if alert["state"] == "firing"] == []
+
+
+@pytest.mark.campaign
+def test_what_users_break_is_named_by_an_alert_within_fifteen_seconds(monitored: Stack) -> None:
+    def noticed() -> set[str]:
+        return {one["labels"]["subject"] for one in ask("alerts") if one["name"] == NOTICE.name}
+
+    faults = {
+        "aggregated-apis": lasting_faults.dead_api,
+        "dns": lasting_faults.no_dns,
+        "leaders": lasting_faults.webhook_without_server,
+    }
+    seconds: dict[str, list[float]] = {subject: [] for subject in faults}
+    for subject, fault in [*faults.items()] * RUNS:
+        eventually(lambda: not noticed(), noticed, 180)
+        with fault(monitored):
+            begun = time.monotonic()
+            eventually(lambda subject=subject: subject in noticed(), monitored.missing, 90)
+            seconds[subject].append(round(time.monotonic() - begun, 1))
+    print(seconds)
+    assert max(map(median, seconds.values())) < 15
 
 
 @pytest.mark.campaign
