@@ -90,8 +90,9 @@ def described_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_vol
     """
     described = ec2.get_instance_type(instance_type=name, opts=opts)
     if described.memory_size < LEAST_MIB[role]:
+        machine = "a control plane node" if role is Role.MASTER else "an etcd member"
         raise SettingsError(
-            f"kube-ha:machines.{SETTING[role]}: {name} has {described.memory_size} MiB of memory; a {role} needs "
+            f"kube-ha:machines.{SETTING[role]}: {name} has {described.memory_size} MiB of memory; {machine} needs "
             f"{LEAST_MIB[role]} MiB or more."
         )
     if has_volume and described.ebs_nvme_support == "unsupported":

@@ -35,7 +35,7 @@ Buffer = mmap.mmap | bytes
 
 
 class DatabaseError(ValueError):
-    """The file is no whole database of etcd."""
+    """The file is not a complete etcd database."""
 
 
 class Entry(NamedTuple):
@@ -116,7 +116,7 @@ def newest_first(file: Path) -> Iterator[Entry]:
     except DatabaseError as error:
         raise DatabaseError(f"{file.name}: {error}") from None
     except (struct.error, ValueError) as error:
-        raise DatabaseError(f"{file.name}: no whole database of etcd: {error}") from None
+        raise DatabaseError(f"{file.name}: not a complete etcd database: {error}") from None
 
 
 class _Tree:

@@ -89,7 +89,7 @@ def stored(known: Memory, name: str | None, at: str | None) -> Source:
     told = (
         f"snapshot  {snapshot.name}, {span(now - metadata.time)} old",
         f"holds     revision {metadata.revision}, {metadata.keys} keys, {readable(metadata.bytes)}",
-        f"proven    {verdict(store.proof(snapshot.name), now)}",
+        f"tested    {verdict(store.proof(snapshot.name), now)}",
     )
     survivor = metadata.member if metadata.reason is Reason.SURVIVOR else None
     key = store.keys.database(snapshot.name)
@@ -146,7 +146,7 @@ def fit(known: Memory, held: Summary, file: Path) -> str:
     except CloudError as error:
         return f"not tried, as the stack's own cannot be read: {error}"
     if stored is None:
-        return "not tried: no master has stored the stack's own yet"
+        return "not tried: no control plane node has stored the stack's own yet"
     provider, _, name, box = held.secret.removeprefix(ENCRYPTED).split(b":", 3)
     key = encryption.named(json.loads(stored[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
     if provider == b"secretbox" and key is not None and secretbox.opens(base64.b64decode(key), box):

@@ -168,8 +168,8 @@ def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int
     """Masters of a stacked control plane: each carries one member, so the two counts are one."""
     if masters is not None and members is not None and masters != members:
         raise TopologyError(
-            f"{MEMBERS}: {members} members cannot live on {masters} masters ({MASTERS}): in this scenario each master "
-            "carries one. Set only one of the two, or use the critical scenario."
+            f"{MEMBERS}: {members} members do not fit {masters} control plane nodes ({MASTERS}): in this scenario each "
+            "node runs one. Set only one of the two, or use the critical scenario."
         )
     return next((count for count in (masters, members) if count is not None), shape.masters)
 
@@ -229,8 +229,8 @@ def check_promises(topology: Topology) -> None:
     lonely = set(per_zone) - {master.zone for master in topology.masters}
     if lonely:
         raise TopologyError(
-            f"{MASTERS}: zones {', '.join(sorted(lonely))} would have an etcd member and no master; set "
-            f"{len(topology.zones)} or more masters."
+            f"{MASTERS}: zones {', '.join(sorted(lonely))} would have an etcd member and no control plane node; "
+            f"set {len(topology.zones)} or more."
         )
     if topology.scenario is Scenario.CRITICAL:
         if topology.machines < 5:

@@ -54,7 +54,7 @@ def nodes(api: Api) -> Mapping[str, str]:
     try:
         items = api.call("GET", "/api/v1/nodes")["items"]
     except ApiError as error:
-        raise InjectionError(f"Nodes, by which masters are named: {error}") from error
+        raise InjectionError(f"Nodes, by which control plane nodes are named: {error}") from error
     return {
         entry["address"]: node["metadata"]["name"]
         for node in items

@@ -77,9 +77,11 @@ def missing(
     """
     problems = [f"etcd member {name}: {wrong}" for name, wrong in members.items() if wrong]
     problems += [
-        f"balancer {name} does not serve, or could not take the address" for name, well in balancers.items() if not well
+        f"load balancer {name} does not serve, or could not take the address"
+        for name, well in balancers.items()
+        if not well
     ]
-    problems += [f"master {name}: {wrong}" for name, wrong in masters.items() if wrong]
+    problems += [f"control plane node {name}: {wrong}" for name, wrong in masters.items() if wrong]
     up = ready(nodes)
     problems += [f"node {name} is not Ready" for name in masters if name not in up]
     for pod in pods:

@@ -271,15 +271,14 @@ def chosen(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
 
 def lacking(fault: Fault, view: View) -> str | None:
     """Why this cluster cannot have this fault; None when it can."""
-    have = {
-        "masters": len(view.of("master")),
-        "members": len(view.members),
-        "balancers": len(view.of("balancer")),
-        "workers": len(view.of("worker")),
-    }
-    for what, least in fault.needs.model_dump().items():
-        if have[what] < least:
-            return f"needs {least} {what}, the cluster has {have[what]}"
+    for what, least, have in (
+        ("control plane nodes", fault.needs.masters, view.of("master")),
+        ("etcd members", fault.needs.members, view.members),
+        ("load balancers", fault.needs.balancers, view.of("balancer")),
+        ("workers", fault.needs.workers, view.of("worker")),
+    ):
+        if len(have) < least:
+            return f"needs {least} {what}, the cluster has {len(have)}"
     return None
 
 

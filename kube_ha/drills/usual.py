@@ -109,5 +109,5 @@ vrrp_instance VI_1 {{
 
 def _balancing(machine: Machine) -> Balancing:
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` is no balancer")
+        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` is no load balancer")
     return machine.balancing

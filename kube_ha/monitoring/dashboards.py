@@ -249,9 +249,9 @@ SERVER: Final = "{{machine}}: {{server}}"
 
 def serving(up: str, connections: str) -> tuple[Panel, ...]:
     """Where balancers lead, by these two queries."""
-    told = "By each balancer's own checks; one of the two balancers has the address"
+    told = "By each load balancer's own health checks; one of the two has the virtual address"
     return (
-        Panel("Masters that get requests", "short", {SERVER: up}, told),
+        Panel("Control plane nodes that get requests", "short", {SERVER: up}, told),
         Panel("Connections", "short", {SERVER: connections}),
     )
 

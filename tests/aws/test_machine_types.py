@@ -51,7 +51,7 @@ def test_a_type_that_a_zone_lacks_is_refused_with_the_zone() -> None:
 
 
 def test_a_machine_with_too_little_memory_is_refused_before_anything_is_made() -> None:
-    says = r"kube-ha:machines.masterType: t3.micro has 1024 MiB of memory; a master needs 4096 MiB or more"
+    says = r"kube-ha:machines.masterType: t3.micro has 1024 MiB of memory; a control plane node needs 4096 MiB or more"
     with pytest.raises(pulumi.RunError, match=says):
         register("small-aws", with_types("small-aws", masterType="t3.micro"), aws=Aws(memory_mib=1024))
 

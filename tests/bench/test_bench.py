@@ -63,7 +63,7 @@ def test_the_largest_are_shown_and_nothing_is_lost() -> None:
     assert list(spread.rows_by_name("memory", samples, 1, "MiB", 1024)) == [
         ("memory, a", "1.0 MiB", "2.5 MiB", "4.0 MiB", "2"),
         ("memory, all others", "2.0 MiB", "2.5 MiB", "3.0 MiB", "2"),
-        ("memory, whole", "3.0 MiB", "5.0 MiB", "7.0 MiB", "2"),
+        ("memory, total", "3.0 MiB", "5.0 MiB", "7.0 MiB", "2"),
     ]
 
 

@@ -188,7 +188,10 @@ def test_whoever_is_impatient_does_not_interrupt_the_undoing(monkeypatch: pytest
 @pytest.mark.parametrize(
     ("fault", "says"),
     [
-        ("two-members-kill", "two-members-kill: cannot be drilled here, it needs 3 masters, the cluster has 1"),
+        (
+            "two-members-kill",
+            "two-members-kill: cannot be drilled here, it needs 3 control plane nodes, the cluster has 1",
+        ),
         ("no-such", "fault: 'no-such' is unknown; one of master-kill, "),
     ],
 )

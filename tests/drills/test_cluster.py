@@ -62,7 +62,7 @@ def test_an_add_on_that_the_api_does_without_is_not_waited_for() -> None:
 
 def test_a_balancer_that_does_not_serve_or_could_not_take_the_address_is_missing() -> None:
     found = missing(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
-    assert found == ["balancer balancer-2 does not serve, or could not take the address"]
+    assert found == ["load balancer balancer-2 does not serve, or could not take the address"]
 
 
 def test_what_a_member_lacks_is_said_in_its_own_words() -> None:

@@ -77,7 +77,7 @@ def test_an_aim_that_the_cluster_does_not_have_now_is_refused() -> None:
 
 def test_a_fault_says_what_the_cluster_lacks_for_it() -> None:
     one = fault.load()["two-members-kill"]
-    assert fault.lacking(one, VIEW) == "needs 5 members, the cluster has 3"
+    assert fault.lacking(one, VIEW) == "needs 5 etcd members, the cluster has 3"
     assert fault.lacking(fault.load()["balancer-kill"], VIEW) is None
     assert fault.lacking(fault.load()["worker-kill"], View(MASTERS, None, None)) == "needs 2 workers, the cluster has 0"
 

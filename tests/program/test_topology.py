@@ -106,7 +106,7 @@ def test_scenario_matrix(scenario: Scenario, masters: int, members: int, zones: 
         (Scenario.PRODUCTION, 2, {}, "kube-ha:zones: 2 (zone-a, zone-b) for the production scenario, which needs 3"),
         (Scenario.CRITICAL, 3, {"members": 3}, "kube-ha:etcd.members: 3 for the critical scenario; set an odd number"),
         (Scenario.CRITICAL, 4, {"masters": 3}, "kube-ha:masters: 3 for the critical scenario over 4 zone(s); set 4"),
-        (Scenario.PRODUCTION, 3, {"masters": 3, "members": 5}, "5 members cannot live on 3 masters"),
+        (Scenario.PRODUCTION, 3, {"masters": 3, "members": 5}, "5 members do not fit 3 control plane nodes"),
         (
             Scenario.CRITICAL,
             3,

@@ -44,7 +44,7 @@ def seen(engine: Engine) -> str:
     with explained(aws.profile):
         found = aws.client("elbv2").describe_target_health(TargetGroupArn=groups[0])["TargetHealthDescriptions"]
     ready = sum(one["TargetHealth"]["State"] == "healthy" for one in found)
-    return f"the load balancer finds {ready} of {len(found)} masters ready; "
+    return f"the load balancer finds {ready} of {len(found)} control plane nodes ready; "
 
 
 class SessionManager:

@@ -1,10 +1,10 @@
 name: one-master
-title: Only one master is behind the endpoint
+title: Only one control plane node is behind the endpoint
 alteration: {balancer: one-master}
 found: {what: longest-gap, at-least: 30}
 fault:
   name: one-master
-  title: The master behind the endpoint is cut off
+  title: The control plane node behind the endpoint is cut off
   needs: {balancers: 2}
   steps:
     - {do: cut, target: first-master, how: link}

@@ -1,5 +1,5 @@
 name: master-kill
-title: A master's machine dies
+title: A control plane node dies
 needs: {masters: 1, members: 1}
 steps:
   - {do: kill, target: master}

@@ -1,5 +1,5 @@
 name: master-cut
-title: "A master is cut off: its link goes down"
+title: "A control plane node is cut off: its link goes down"
 steps:
   - {do: cut, target: master, how: link}
   - {do: wait, seconds: 7}

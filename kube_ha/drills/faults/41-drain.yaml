@@ -1,5 +1,5 @@
 name: drain
-title: A master is drained
+title: A control plane node is drained
 steps:
   - {do: drain, target: master, expect: {in_a_row: 1}}
   - {do: wait, seconds: 5}

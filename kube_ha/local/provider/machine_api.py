@@ -241,7 +241,7 @@ class MachineApi:
     def _permit(self, request: Request, action: Action, key: str) -> None:
         group, slot, _ = self._caller(request)
         if group.role == BALANCER and not balancer_may(slot.machine, action, key):
-            raise RefusalError(403, f"{slot.machine} is a balancer: it may not {action} {key!r}")
+            raise RefusalError(403, f"{slot.machine} is a load balancer: it may not {action} {key!r}")
 
     def _bucket(self, request: Request, name: str) -> Bucket:
         self._no_worker(request)

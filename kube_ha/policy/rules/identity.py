@@ -97,10 +97,10 @@ def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[st
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Balancers face every client and need no secret; with etcd's peer CA a machine can become a member."""
+    """Load balancers face every client and need no secret; with etcd's peer CA a machine can become a member."""
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
-        yield "balancers may read it; take them off readers."
+        yield "load balancers may read it; take them off readers."
     if names(secret.properties, PEER_AUTHORITY) and len(set(readers)) > 1:
         yield f"{', '.join(sorted(set(readers)))} may read etcd's peer CA; only machines that run etcd need it."
 

@@ -95,7 +95,7 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
             "type": "number",
             "exclusiveMinimum": 0,
             "default": 10,
-            "description": "Interval times threshold at most: what the slowest cloud's balancer can do.",
+            "description": "Interval times threshold at most: what the slowest cloud's load balancer can do.",
         }
     },
 )
@@ -142,12 +142,12 @@ def several_masters_have_a_balancer(plane: Resource, config: Config) -> Iterator
     severity=Severity.HIGH,
     satisfy=(
         "AWS: enableCrossZoneLoadBalancing. Azure: the Standard SKU, whose addresses span zones. "
-        "Local: balancers in two zones."
+        "Local: load balancers in two zones."
     ),
     identifiers=checkov("CKV_AWS_152"),
 )
 def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
-    """A balancer that ends with its zone, or reaches only its own zone, makes the loss of a zone a full outage."""
+    """A load balancer that ends with its zone, or reaches only its own, makes the loss of a zone a full outage."""
     given = balancer.properties
     if balancer.is_a(AWS_BALANCER):
         if given.text("loadBalancerType") == "network" and given.flag("enableCrossZoneLoadBalancing") is not True:
@@ -155,7 +155,7 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     elif balancer.is_a(LOCAL_GROUP):
         zones = {slot.text("zone") for slot in given.groups("slots")}
         if given.text("role") == "balancer" and len(zones) < 2:
-            yield f"balancers stand in {len(zones)} zone(s); put them into two."
+            yield f"load balancers are in {len(zones)} zone(s); put them into two."
     elif balancer.is_a(AKS):
         if given.text("networkProfile.loadBalancerSku").lower() == "basic":
             yield "networkProfile.loadBalancerSku is basic; set standard."
@@ -170,6 +170,6 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_150"),
 )
 def balancers_refuse_deletion(balancer: Resource, config: Config) -> Iterator[str]:
-    """The balancer's name is in every kubeconfig and every kubelet: a new one is another name."""
+    """The load balancer's name is in every kubeconfig and every kubelet: a new one is another name."""
     if balancer.properties.flag("enableDeletionProtection") is not True and not balancer.protect:
         yield "enableDeletionProtection is not set; set it to true."
