@@ -12,6 +12,7 @@ from pathlib import Path
 
 from kube_ha.toolchain import versions
 from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.release_tools import of_release
 from kube_ha.toolchain.tool import Tool
 
 
@@ -46,7 +47,7 @@ def binary(name: str) -> Path:
         MissingToolError: it is not installed; the message says which command installs it.
     """
     places = [bin_dir() / name, root() / "cni" / name]
-    other = next((tool for tool in versions.of_release(versions.chosen.get()) if name in tool.binaries), None)
+    other = next((tool for tool in of_release(versions.chosen.get()) if name in tool.binaries), None)
     if other is not None and other.machines is not None:  # of another version than the desk's
         places = [folder(other) / other.binaries[name]]
     for place in places:

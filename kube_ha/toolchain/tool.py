@@ -4,8 +4,11 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from typing import Final
 
 from kube_ha.toolchain.platforms import Platform, here
+
+GITHUB: Final = "https://github.com"
 
 
 class Match(StrEnum):
@@ -136,6 +139,11 @@ def good_enough(tool: Tool, found: str | None) -> bool:
         return found == tool.version
     have, want = numbers(found), numbers(tool.version)
     return have[0] == want[0] and have >= want
+
+
+def flat(*binaries: str) -> dict[str, str]:
+    """Executables that lie at the top of the tool's folder."""
+    return {binary: binary for binary in binaries}
 
 
 def numbers(version: str) -> tuple[int, ...]:

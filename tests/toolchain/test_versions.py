@@ -9,12 +9,13 @@ import pytest
 from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, RELEASES, release
 from kube_ha.toolchain import checksums, desk, download, versions
 from kube_ha.toolchain.platforms import Platform
+from kube_ha.toolchain.release_tools import of_release
 from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, Match, PythonPackage, Tool
 from kube_ha.toolchain.versions import TOOLS, tool
 
 REPOSITORY = Path(__file__).parents[2]
 OTHERS = [*RELEASES[1:], *(release(NEWEST.kubernetes, etcd) for etcd in ETCD if etcd != NEWEST_ETCD)]
-EVERY = [*TOOLS, *(tool for one in OTHERS for tool in versions.of_release(one) if tool not in TOOLS)]
+EVERY = [*TOOLS, *(tool for one in OTHERS for tool in of_release(one) if tool not in TOOLS)]
 EVERY_TOOL = pytest.mark.parametrize("each", EVERY, ids=lambda tool: f"{tool.name}-{tool.version}")
 NEEDED = {
     *("pulumi", "kubectl", "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),

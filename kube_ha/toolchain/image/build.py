@@ -20,6 +20,7 @@ from kube_ha.toolchain.image import boot, catalogue, debian, image_store, librar
 from kube_ha.toolchain.image.command import ImageError
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.progress import console, say
+from kube_ha.toolchain.release_tools import of_release
 
 IMPORTS: Final = re.compile(r"^(from|import) .*\n", re.MULTILINE)
 LOCK_FILE: Final = shipped("requirements.lock")
@@ -52,7 +53,7 @@ def provide() -> Artifacts:
     check_root()
     with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
         installer = Installer()
-        for tool in versions.of_release(versions.chosen.get()):
+        for tool in of_release(versions.chosen.get()):
             if not tool.on_demand:
                 installer.install(tool)
         return stages()

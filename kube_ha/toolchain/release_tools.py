@@ -1,0 +1,121 @@
+"""How to get the tools of a release of Kubernetes and etcd. Their versions are in kube_ha/releases.py."""
+
+from dataclasses import replace
+from functools import cache
+from typing import Final
+
+from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, Release
+from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, cloud_tools, flat
+
+KUBERNETES_BINARIES: Final = (
+    "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
+)  # fmt: skip
+
+
+def kubernetes_download() -> Download:
+    """One file per binary."""
+    return Download(url="https://dl.k8s.io/release/v{version}/bin/{os}/{arch}/{name}")
+
+
+def kubernetes(name: str, release: Release) -> Tool:
+    """A binary of Kubernetes that runs in machines."""
+    minor = release.minor.removeprefix("1.")
+    # Without these kubeadm reads its own version as v0.0.0-master and refuses to go on.
+    stamp = {"gitVersion": f"v{release.kubernetes}", "gitMajor": "1", "gitMinor": minor, "gitTreeState": "clean"}
+    ldflags = " ".join(["-s -w", *(f"-X k8s.io/component-base/version.{key}={value}" for key, value in stamp.items())])
+    return Tool(
+        name=name,
+        version=release.kubernetes,
+        binaries=flat(name),
+        match=Match.EXACT,
+        asks=("version", "-o", "short") if name == "kubeadm" else ("--version",),
+        ways=(
+            kubernetes_download(),
+            GoModules(
+                module=f"kubernetes{release.modules}",
+                packages={name: f"k8s.io/kubernetes/cmd/{name}"},
+                ldflags=ldflags,
+            ),
+        ),
+    )
+
+
+def coredns(release: Release) -> Tool:
+    """The cluster's DNS."""
+    return Tool(
+        name="coredns",
+        version=release.coredns,
+        binaries=flat("coredns"),
+        match=Match.EXACT,
+        asks=("-version",),
+        ways=(
+            Download(
+                url=GITHUB + "/coredns/coredns/releases/download/v{version}/coredns_{version}_linux_{arch}.tgz",
+                members=("coredns",),
+            ),
+            GoModules(module=f"coredns{release.modules}", packages={"coredns": "github.com/coredns/coredns"}),
+        ),
+    )
+
+
+def aws_cloud_controller_manager(release: Release) -> Tool:
+    """AWS's controllers for Nodes."""
+    name = "aws-cloud-controller-manager"
+    return Tool(
+        name=name,
+        version=release.aws_cloud_controller_manager,
+        binaries=flat(name),
+        match=Match.EXACT,
+        ways=(
+            # Its project publishes images only.
+            GoModules(
+                module=f"{name}{release.modules}",
+                packages={name: f"k8s.io/cloud-provider-aws/cmd/{name}"},
+                ldflags=f"-s -w -X k8s.io/component-base/version.gitVersion=v{release.aws_cloud_controller_manager}",
+            ),
+        ),
+        on_demand=True,
+        command=cloud_tools("aws"),
+    )
+
+
+def etcd(release: Release) -> Tool:
+    """The database, and what reads it."""
+    return Tool(
+        name="etcd",
+        version=ETCD[release.etcd],
+        binaries=flat("etcd", "etcdctl", "etcdutl"),
+        match=Match.EXACT,
+        ways=(
+            Download(
+                url=GITHUB + "/etcd-io/etcd/releases/download/v{version}/etcd-v{version}-linux-{arch}.tar.gz",
+                members=("*/etcd", "*/etcdctl", "*/etcdutl"),
+                strip=1,
+            ),
+            GoModules(
+                module="etcd" if release.etcd == NEWEST_ETCD else f"etcd-{release.etcd}",
+                packages={
+                    "etcd": "go.etcd.io/etcd/server/v3",
+                    "etcdctl": "go.etcd.io/etcd/etcdctl/v3",
+                    "etcdutl": "go.etcd.io/etcd/etcdutl/v3",
+                },
+            ),
+        ),
+    )
+
+
+@cache
+def of_release(release: Release) -> tuple[Tool, ...]:
+    """What each version of Kubernetes and of etcd has of its own."""
+    found = (
+        *(kubernetes(name, release) for name in KUBERNETES_BINARIES),
+        coredns(release),
+        aws_cloud_controller_manager(release),
+        etcd(release),
+    )
+    if release == NEWEST:
+        return found
+    # PATH has the newest: others are for machines alone.
+    desks = of_release(NEWEST)
+    return tuple(tool if tool in desks else replace(tool, machines=here()) for tool in found)
