@@ -22,6 +22,7 @@ from tests.program.stacks import program, settings_of
 
 NAMES = ("dev-aws", "small-aws", "prod-aws")
 ACCOUNT = "123456789012"
+HIGHLY_AVAILABLE = ("small-aws", "prod-aws")
 
 
 def artifact(name: str, path: str, roles: tuple[str, ...]) -> artifacts.Artifact:
