@@ -2,21 +2,14 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from typing import Final, Protocol
+from typing import Final
 
 from kube_ha.cli.deletion import Resource
+from kube_ha.cli.engine import Engine
 from kube_ha.policy.clusters import GKE
 
 GUARDS: Final[Mapping[str, str]] = {GKE: "deletionProtection"}
 """Type → the property of its outputs that the official provider reads before it deletes."""
-
-
-class Engine(Protocol):
-    """Pulumi's CLI on one stack."""
-
-    stack: str
-
-    def read(self, *arguments: str, typed: str | None = None) -> str: ...
 
 
 def lift(engine: Engine, resources: Sequence[Resource]) -> None:

@@ -67,8 +67,8 @@ def test_a_cluster_goes_once_its_providers_guard_is_lifted(tmp_path: Path) -> No
     Ledger(folder).add("c", CLUSTER, {})
     state = {"version": 3, "deployment": {"manifest": {}, "resources": guarded()}}
     engine.read("stack", "import", typed=json.dumps(state))
-    refused = engine.run("destroy", "--skip-preview")
+    refused = engine.operate("destroy", "--skip-preview")
     assert "deletionProtection is true" in refused.output, refused.output
     provider_guards.lift(engine, engine.resources())
-    assert engine.run("destroy", "--skip-preview").ok
+    assert engine.operate("destroy", "--skip-preview").ok
     assert not list(Ledger(folder).entries())

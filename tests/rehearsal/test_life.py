@@ -36,7 +36,7 @@ class Engine:
         self.project = SimpleNamespace(program=Path("program"), configure=lambda changes: None, settings=SETTINGS)
         self.unprotected, self.made = False, [{"type": GROUP, "urn": "urn::masters"}]
 
-    def run(self, command: str, *arguments: str) -> Outcome:
+    def operate(self, command: str, *arguments: str) -> Outcome:
         if command == "destroy" and not self.unprotected:
             return Outcome(command, False, 1.0, (), "error: masters is protected")
         if command == "destroy":

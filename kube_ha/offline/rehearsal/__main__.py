@@ -2,7 +2,6 @@
 
 import argparse
 import signal
-import subprocess
 import sys
 import tempfile
 import time
@@ -12,6 +11,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Final
 
+from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.topology import TopologyError
 from kube_ha.local.provider.commands import CommandError
@@ -87,10 +87,8 @@ def rehearse(project: Project, report: Path, *, boot: bool = False) -> int:
             for step in life.steps():
                 steps.append(step)
                 print(f"{step.title:20} {step.outcome.seconds:5.1f} s  {step.says}", flush=True)
-        except (RehearsalError, RegionError, RefusedError, CommandError) as refused:
+        except (RehearsalError, RegionError, RefusedError, CommandError, EngineError) as refused:
             error = f"{refused}{stage.log()}"
-        except subprocess.CalledProcessError as failed:
-            error = f"{' '.join(failed.cmd)}: {failed.stderr}"
         checked = stage.checked(life.made)
     report.parent.mkdir(parents=True, exist_ok=True)
     report.write_text(

@@ -170,8 +170,7 @@ class BootedLife(Life):
     def worker(self) -> Step:
         """A machine with the cloud-init of `make worker` joins, and leaves again."""
         begun = time.monotonic()
-        engine: Any = self.engine
-        text = workers.user_data(engine, self.topology.zones[0], worker.kind())
+        text = workers.user_data(self.engine, self.topology.zones[0], worker.kind())
         desk = self.region.machines[next(iter(self.machines(worker=False)))]
         with worker.started(self.aws, desk, text) as identity:
             self.cluster.wait("a worker is a Ready Node", lambda: identity in self.cluster.ready())

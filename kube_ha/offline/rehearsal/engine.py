@@ -1,17 +1,16 @@
 """The real engine, asked to do one thing and to say in events what it did."""
 
 import json
-import subprocess
 import time
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from kube_ha.cli import engine as cli
 from kube_ha.offline.rehearsal import environment
 from kube_ha.offline.rehearsal.project import Project
-from kube_ha.toolchain.cache import binary
 
 
 @dataclass(frozen=True)
@@ -44,36 +43,22 @@ class Outcome:
         return [operation for operation in self.operations if operation.kind == kind]
 
 
-class Engine:
+class Engine(cli.Engine):
     """The CLI on a rehearsal's project."""
 
     def __init__(self, project: Project, cloud: Mapping[str, str]) -> None:
-        self.project, self.stack, self.repository = project, project.stack, project.folder
+        super().__init__(project.stack, project.folder)
+        self.project = project
         self.env = environment.whole(project.home, project.state, cloud)
-        self.pulumi = str(binary("pulumi"))
-        self.read("stack", "select", "--create", project.stack)
+        self.select()
 
-    def read(self, *arguments: str, typed: str | None = None) -> str:
-        """What a quiet command prints; `typed` is its input.
-
-        Raises:
-            CalledProcessError: it failed.
-        """
-        command = [self.pulumi, *arguments, "--non-interactive"]
-        return subprocess.run(
-            command, cwd=self.project.folder, env=self.env, capture_output=True, text=True, check=True, input=typed
-        ).stdout
-
-    def run(self, command: str, *arguments: str) -> Outcome:
+    def operate(self, command: str, *arguments: str) -> Outcome:
         """`up`, `refresh` or `destroy`."""
         events = self.project.folder / "events.json"
         events.unlink(missing_ok=True)
-        line = [
-            self.pulumi, command, "--yes", "--non-interactive", "--suppress-progress", "--stack", self.project.stack,
-            "--event-log", str(events), *arguments,
-        ]  # fmt: skip
+        options = ("--yes", "--suppress-progress", "--stack", self.stack, "--event-log", str(events))
         begun = time.monotonic()
-        done = subprocess.run(line, cwd=self.project.folder, env=self.env, capture_output=True, text=True, check=False)
+        done = self.told(command, *options, *arguments)
         return Outcome(
             command=f"pulumi {command}",
             ok=done.returncode == 0,
@@ -82,16 +67,10 @@ class Engine:
             output=done.stdout + done.stderr,
         )
 
-    def outputs(self) -> dict[str, Any]:
-        """The stack's outputs, secrets in the clear."""
-        found: dict[str, Any] = json.loads(self.read("stack", "output", "--json", "--show-secrets"))
-        return found
-
-    def resources(self) -> Sequence[dict[str, Any]]:
-        """The stack's resources, as its state has them."""
-        exported = json.loads(self.read("stack", "export"))
-        found: list[dict[str, Any]] = (exported.get("deployment") or {}).get("resources") or []
-        return found
+    def resources(self) -> list[dict[str, Any]]:
+        """Exported anew each time: other processes change a rehearsal's state too."""
+        self._deployment = None
+        return super().resources()
 
 
 def operations(events: Path) -> list[Operation]:

@@ -33,7 +33,7 @@ class Life:
         """Each step when it is done."""
         yield self.create("create")
         yield from self.between("create")
-        yield self.nothing_to_do("up again", self.must(self.engine.run("up", *AT_ONCE)))
+        yield self.nothing_to_do("up again", self.must(self.engine.operate("up", *AT_ONCE)))
         yield self.change()
         yield from self.between("change")
         yield self.refresh()
@@ -52,7 +52,7 @@ class Life:
 
     def create(self, title: str) -> Step:
         """From nothing, or from what a destroy left of the stack before."""
-        up = self.must(self.engine.run("up", *AT_ONCE, *self.judged))
+        up = self.must(self.engine.operate("up", *AT_ONCE, *self.judged))
         self.made = list(self.engine.resources())
         # Those that were changed meanwhile, too.
         self.scene.settings = self.engine.project.settings
@@ -68,7 +68,7 @@ class Life:
         """A change of settings leaves everything that runs as it is."""
         before = self.scene.running()
         self.engine.project.configure(self.scene.changes)
-        outcome = self.must(self.engine.run("up", *AT_ONCE, *self.judged))
+        outcome = self.must(self.engine.operate("up", *AT_ONCE, *self.judged))
         replaced = [op for op in outcome.operations if "replace" in op.kind or op.kind == "delete"]
         lost = [op for op in replaced if op.type.endswith(self.scene.kept)]
         if lost:
@@ -85,7 +85,7 @@ class Life:
     def refresh(self) -> Step:
         """A refresh finds what somebody took away."""
         taken = self.scene.take_away()
-        outcome = self.must(self.engine.run("refresh", *AT_ONCE))
+        outcome = self.must(self.engine.operate("refresh", *AT_ONCE))
         if outcome.counts["delete"] != 1:
             gone = ", ".join(op.name for op in outcome.operations if op.kind == "delete") or "nothing"
             raise RehearsalError(f"refresh did not miss {taken} alone, which was taken away, but {gone}")
@@ -94,7 +94,7 @@ class Life:
     def destroy_is_refused(self) -> Step:
         """What is protected makes a destroy refuse in its preview, before it removes anything."""
         before = len(self.engine.resources())
-        outcome = self.engine.run("destroy")
+        outcome = self.engine.operate("destroy")
         after = len(self.engine.resources())
         if outcome.ok or "protected" not in outcome.output or after != before:
             raise RehearsalError(f"destroy did not refuse first: {before} resources before, {after} after")
@@ -104,7 +104,7 @@ class Life:
         """Unprotected on purpose, everything goes but what outlives the stack."""
         self.engine.read("state", "unprotect", "--all", "--yes")
         provider_guards.lift(self.engine, self.engine.resources())
-        outcome = self.must(self.engine.run("destroy", *AT_ONCE, *self.scene.unlock()))
+        outcome = self.must(self.engine.operate("destroy", *AT_ONCE, *self.scene.unlock()))
         left = self.engine.resources()
         if left:
             raise RehearsalError(f"destroy left {len(left)} resources in the state")
