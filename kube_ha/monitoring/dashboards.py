@@ -63,6 +63,13 @@ def per_machine(text: str) -> Mapping[str, str]:
     return {"{{machine}}": text}
 
 
+def errors(*labels: str) -> Panel:
+    """Requests that API servers failed or turned away, among the samples with these labels."""
+    codes = {"server's": 'code=~"5.."', "too many requests": 'code="429"'}
+    queries = {name: total("apiserver_request_total", ",".join((*labels, code))) + NONE for name, code in codes.items()}
+    return Panel("Errors", "reqps", queries)
+
+
 OVERVIEW: Final = Dashboard(
     "overview",
     "Control plane",
@@ -105,14 +112,7 @@ API_SERVER: Final = Dashboard(
     {
         "Requests": [
             Panel("Requests", "reqps", {"{{verb}}": total("apiserver_request_total", by="verb")}),
-            Panel(
-                "Errors",
-                "reqps",
-                {
-                    "server's": total("apiserver_request_total", 'code=~"5.."') + NONE,
-                    "too many requests": total("apiserver_request_total", 'code="429"') + NONE,
-                },
-            ),
+            errors(),
             Panel(
                 "Latency, 99th percentile",
                 "s",
@@ -293,14 +293,10 @@ def of_cloud(ours: str, latency: str = objectives.LATENCY) -> Dashboard:
     """
     requests, ending = "apiserver_request_total", f"{ours},{objectives.ENDING}"
     bad = {window: objectives.share(window, ours, latency) for window in ("5m", "1h")}
-    errors = {
-        "server's": total(requests, f'{ours},code=~"5.."') + NONE,
-        "too many requests": total(requests, f'{ours},code="429"') + NONE,
-    }
     mean = f"{total(f'{latency}_sum', ending, 'verb')} / {total(f'{latency}_count', ending, 'verb')}"
     in_flight = f"sum(apiserver_current_inflight_requests{{{ours}}})"
     rows = {
-        "Service level": [Panel("Bad requests", "percentunit", bad), Panel("Errors", "reqps", errors)],
+        "Service level": [Panel("Bad requests", "percentunit", bad), errors(ours)],
         "Requests": [
             Panel("Requests", "reqps", {"{{verb}}": total(requests, ours, "verb")}),
             Panel("Mean latency", "s", {"{{verb}}": mean}),

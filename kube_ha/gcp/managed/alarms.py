@@ -13,8 +13,6 @@ MINUTE: Final = 60
 
 CLUSTER: Final = "$cluster"
 
-LATENCY: Final = objectives.GKE_LATENCY
-
 SEVERITIES: Final = {"critical": "CRITICAL", "warning": "WARNING"}
 
 
@@ -40,10 +38,11 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
         scenario: whose SLO holds.
     """
     ours = f'cluster="{CLUSTER}",location="{location}"'
+    buckets = f"{objectives.GKE_LATENCY}_bucket{{{ours},{objectives.ENDING}}}"
     yield from burning(ours, objectives.of_managed(Cloud.GCP, scenario))
     yield Alarm(
         name="latency",
-        query=(f"histogram_quantile(0.99, sum by (le) (rate({LATENCY}_bucket{{{ours},{objectives.ENDING}}}[5m]))) > 1"),
+        query=f"histogram_quantile(0.99, sum by (le) (rate({buckets}[5m]))) > 1",
         seconds=10 * MINUTE,
         severity="WARNING",
         says="more than 1% of requests in 5m took over a second, for ten minutes",
@@ -75,10 +74,11 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
 
 def burning(ours: str, objective: float) -> Iterator[Alarm]:
     """The SLO's, as a Prometheus of the team's own has them."""
+    share = partial(objectives.share, ours=ours, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:
         yield Alarm(
             name="errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
-            query=objectives.exceeded(burn, objective, partial(objectives.share, ours=ours, latency=LATENCY)),
+            query=objectives.exceeded(burn, objective, share),
             seconds=objectives.seconds(burn.lasting),
             severity=SEVERITIES[burn.severity],
             says=objectives.says(burn, objective),
