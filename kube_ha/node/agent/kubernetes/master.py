@@ -1,6 +1,7 @@
 """A master: from its keys to an API server that is ready, by kubeadm's phases."""
 
 import contextlib
+import math
 import time
 from typing import Final
 
@@ -29,6 +30,28 @@ READY_SECONDS: Final = 5.0
 ANSWER_SECONDS: Final = 5
 """How long one that is about to end is asked."""
 
+BLACKHOLE_RETRY_SECONDS: Final = 60.0
+"""Between attempts: one that the cloud does not answer holds up the agent's loop until it times out."""
+
+
+class Blackhole:
+    """The route that drops packets for pods without a route. A failure stops nothing: any control plane node may make
+    it, and the API works without it."""
+
+    def __init__(self) -> None:
+        self._due = -math.inf
+
+    def ensure(self, context: Context) -> None:
+        """Ask the cloud for it, unless that has succeeded, or failed a short while ago."""
+        if time.monotonic() < self._due:
+            return
+        try:
+            context.cloud.blackhole(context.machine.kubernetes.pod_cidr)
+        except CloudError:
+            self._due = time.monotonic() + BLACKHOLE_RETRY_SECONDS
+        else:
+            self._due = math.inf
+
 
 class Kubernetes(Step):
     """Containerd, kubelet and the control plane's static pods."""
@@ -37,15 +60,14 @@ class Kubernetes(Step):
 
     def __init__(self) -> None:
         self._renewal = Renewal()
+        self._blackhole = Blackhole()
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
 
     def run(self, context: Context) -> None:
         found = host.detect(context.paths.root)
-        # The API does not wait for it, and any control plane node's word is enough.
-        with contextlib.suppress(CloudError):
-            context.cloud.blackhole(context.machine.kubernetes.pod_cidr)
+        self._blackhole.ensure(context)
         start_containerd(context, found)
         write_authorities(context)
         keep_etcd_client(context)
@@ -63,6 +85,7 @@ class Kubernetes(Step):
 
     def tick(self, context: Context) -> str | None:
         self._renewal.tick(context)
+        self._blackhole.ensure(context)
         reason = not_ready(context.machine.address, context.paths.authority)
         return None if reason is None else f"API server: {reason}"
 
