@@ -1,13 +1,14 @@
 """Pulls an image from a registry into an archive that containerd imports, checked by digest down to the last layer.
 
 The digest is that of the image's index, which names the manifest of each architecture, which names the configuration
-and the layers: whoever knows it knows all of them.
+and the layers: whoever knows it knows all of them. Pulled by a tag, the index is whatever the registry serves.
 """
 
 import json
 import re
 import tarfile
 import tempfile
+import time
 import urllib.parse
 from collections.abc import Mapping
 from pathlib import Path
@@ -22,6 +23,9 @@ MANIFESTS: Final = ", ".join(
     ("application/vnd.oci.image.index.v1+json", f"{DOCKER}.list.v2+json", oci.MANIFEST, f"{DOCKER}.v2+json")
 )
 UNAUTHORIZED: Final = 401
+TOO_MANY_REQUESTS: Final = 429
+PAUSES: Final = (1.0, 2.0, 4.0)
+"""Seconds before each further try: public.ecr.aws allows anonymous clients one pull a second."""
 
 Described = Mapping[str, Any]
 """A blob as manifests name it: media type, digest, size."""
@@ -36,6 +40,8 @@ class Registry:
 
     def pull(self, reference: str, digest: str, architecture: str, archive: Path) -> None:
         """Write the image for Linux on an architecture to `archive`, under the name `reference`.
+
+        `digest` may be a tag.
 
         Raises:
             WayError: the registry has it not, or something else under its digest.
@@ -74,17 +80,33 @@ class Registry:
         digest = described["digest"]
         url = f"{self.address}/v2/{repository}/{kind}/{digest}"
         headers = {"Accept": MANIFESTS} if kind == "manifests" else {}
+        found = self.patiently(url, path, headers)
+        # A tag has no colon, and says nothing of the content.
+        if ":" in digest and f"sha256:{found}" != digest:
+            raise WayError(f"{url} refused: its sha256 is {found}")
+        return path
+
+    def patiently(self, url: str, path: Path, headers: Mapping[str, str]) -> str:
+        """`save`, tried again while the registry limits the rate."""
+        for pause in PAUSES:
+            try:
+                return self.save(url, path, headers)
+            except RefusedError as error:
+                if error.status != TOO_MANY_REQUESTS:
+                    raise
+            time.sleep(pause)
+        return self.save(url, path, headers)
+
+    def save(self, url: str, path: Path, headers: Mapping[str, str]) -> str:
+        """Write a file, with a token where the registry asks for one; its sha256."""
         try:
-            found = self.fetcher.save(url, path, headers)
+            return self.fetcher.save(url, path, headers)
         except RefusedError as error:
             if error.status != UNAUTHORIZED:
                 raise
             # Who asks is nobody in particular, but has to say so with a token.
             token = {"Authorization": f"Bearer {self.token(error)}"}
-            found = self.fetcher.save(error.url, path, {**headers, **token})
-        if f"sha256:{found}" != digest:
-            raise WayError(f"{url} refused: its sha256 is {found}")
-        return path
+            return self.fetcher.save(error.url, path, {**headers, **token})
 
     def token(self, refusal: RefusedError) -> str:
         """The token for anybody, from where the refusal says that there are some.

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from kube_ha.node.agent.machine import images
+from kube_ha.toolchain import registry
 from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.registry import DOCKER, Registry
 from kube_ha.toolchain.way_error import WayError
@@ -38,6 +39,9 @@ class Storage(BaseHTTPRequestHandler):
         kind, _, name = self.path.rpartition("/")
         if self.path.startswith("/token?"):
             return self.answer(200, encoded({"token": "anybody"}) if "scope=pull" in self.path else b"{}")
+        if self.server.throttled:
+            self.server.throttled -= 1
+            return self.answer(429, b"")
         if self.path.startswith("/v2/"):
             return self.answer(307, b"", Location=f"http://localhost:{self.server.server_port}/storage/{self.path[4:]}")
         if kind.endswith("manifests") and self.headers["Authorization"] != "Bearer anybody":
@@ -64,6 +68,8 @@ class Hub(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Storage)
         self.asked: list[tuple[str, dict[str, str]]] = []
         self.blobs: dict[str, bytes] = {}
+        self.throttled = 0
+        """How many more requests are too many."""
         entries = []
         for architecture in ("arm64", "amd64"):
             config = self.put(encoded({"architecture": architecture, "os": "linux"}), f"{DOCKER}.config")
@@ -108,6 +114,22 @@ def test_the_same_image_gives_the_same_bytes(hub: Hub, tmp_path: Path) -> None:
     hub.pull(tmp_path / "one.tar")
     hub.pull(tmp_path / "two.tar")
     assert (tmp_path / "one.tar").read_bytes() == (tmp_path / "two.tar").read_bytes()
+
+
+def test_a_tag_gives_the_image_that_its_digest_does(hub: Hub, tmp_path: Path) -> None:
+    hub.pull(tmp_path / "by-digest.tar")
+    hub.blobs["v1.2.3"], hub.index = hub.blobs[hub.index], "v1.2.3"
+    hub.pull(tmp_path / "by-tag.tar")
+    assert (tmp_path / "by-tag.tar").read_bytes() == (tmp_path / "by-digest.tar").read_bytes()
+
+
+def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(registry, "PAUSES", (0, 0), raising=False)
+    hub.throttled = 2
+    hub.pull(tmp_path / "thing.tar")
+    hub.throttled = 3
+    with pytest.raises(WayError, match="answered 429"):
+        hub.pull(tmp_path / "thing.tar")
 
 
 def test_a_token_goes_to_the_host_that_asked_for_it_alone(hub: Hub, tmp_path: Path) -> None:
