@@ -114,6 +114,7 @@ def inputs(cloud: str, architecture: str) -> str:
         FORMAT,
         [(tool.name, tool.version, tool.revision) for tool in tools],
         sorted((one, cloud_images.DIGESTS[one]) for one in cloud_images.of_release(versions.chosen.get())),
+        cloud_images.NEVER_BUILT,
         (debian_lock.FOLDER / architecture).read_text(),
         cloud_libraries.requirements(cloud),
     )

@@ -1,12 +1,13 @@
-"""The container images of a cloud's masters: the projects' own, pinned by digest.
+"""The container images of a cloud's machines: the projects' own, pinned by digest but for the EBS CSI driver's.
 
-Where no registry can be reached they are made here, see plain_images.py.
+Where no registry can be reached they are made here, see plain_images.py; those of `NEVER_BUILT` are left out.
 """
 
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
+from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import container_images, plain_images
 from kube_ha.offline.images.plain_images import Binary, folder, name_of, version_of
 from kube_ha.releases import Release
@@ -44,15 +45,21 @@ DIGESTS: Final[Mapping[str, str]] = {
     f"{REGISTRY}/provider-aws/cloud-controller-manager:v1.36.1": (
         "bea2cdab2bf136f7fe69ca1767c9cda2b28a6470bf908bda299ec34764fd7ed4"
     ),
+    f"{REGISTRY}/autoscaling/cluster-autoscaler:v1.36.1": (
+        "461388d03eb5b55db58941ee7a81d9a619dd15302b01cbab9f5a9946715994b4"
+    ),
 }
 """Name → sha256 of the image's index, for all architectures: what kubeadm asks for, what enforces
-NetworkPolicies, what `kubectl top` asks, and the clouds' controllers.
+NetworkPolicies, what `kubectl top` asks, the clouds' controllers, and cluster-autoscaler.
 
 Each as others pin it: KubeOne (pkg/templates/images), Talos' and other distributions' configurations, and Kubernetes'
 own promotions (kubernetes/k8s.io, registry.k8s.io/images).
 """
 
 CONTROLLERS: Final = "cloud-controller-manager"
+
+NEVER_BUILT: Final = (ebs.DRIVER_IMAGE, *ebs.SIDECARS.values(), autoscaler.IMAGE)
+"""A control plane runs without them, so no first `pulumi up` waits for their build."""
 
 
 def build(architecture: str, binary: Binary, fetcher: Fetcher) -> list[Artifact]:
@@ -61,12 +68,17 @@ def build(architecture: str, binary: Binary, fetcher: Fetcher) -> list[Artifact]
     Raises:
         WayError: one can be had in no way.
     """
-    references = [reference for reference in of_release(versions.chosen.get()) if CONTROLLERS not in reference]
+    references = [one for one in of_release(versions.chosen.get()) if CONTROLLERS not in one and one not in NEVER_BUILT]
     try:
         archives = {reference: official(reference, architecture, fetcher) for reference in references}
     except WayError as error:
         say(f"official images: {error}; making them from binaries")
         archives = plain_images.build(references, architecture, binary, fetcher)
+    for reference in NEVER_BUILT:
+        try:
+            archives[reference] = official(reference, architecture, fetcher)
+        except WayError as error:
+            say(f"{name_of(reference)}: no official image: {error}; machines pull it themselves")
     return [artifact(reference, archive) for reference, archive in archives.items()]
 
 
@@ -82,18 +94,20 @@ def of_release(release: Release) -> list[str]:
 
 
 def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
-    """The archive of an official image, pulled if it is not there.
+    """The archive of an official image, pulled if it is not there: by its digest, or without one by its tag.
 
     Raises:
         WayError: the registry cannot be reached, or has something else.
     """
-    digest = DIGESTS[reference]
-    archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16]}.tar"
+    host, tag = reference.partition("/")[0], reference.rpartition(":")[2]
+    digest = None if host == ebs.REGISTRY else DIGESTS[reference]
+    archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
     if not archive.exists():
         archive.parent.mkdir(parents=True, exist_ok=True)
-        with step(f"image {reference.removeprefix(f'{REGISTRY}/')} for {architecture}"):
+        with step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"):
             fresh = archive.with_suffix(".new")
-            Registry(f"https://{REGISTRY}", fetcher).pull(reference, f"sha256:{digest}", architecture, fresh)
+            wanted = f"sha256:{digest}" if digest else tag
+            Registry(f"https://{host}", fetcher).pull(reference, wanted, architecture, fresh)
             fresh.replace(archive)
     return archive
 

@@ -14,7 +14,7 @@ from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 
 from kube_ha.offline.images import cloud_controller, container_images, plain_images
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain import artifacts, cloud_artifacts, debian_packages, versions
+from kube_ha.toolchain import artifacts, cloud_artifacts, cloud_images, debian_packages, versions
 from kube_ha.toolchain.image import catalogue
 from tests.agent.authorities import generation
 from tests.program.recorder import Outputs, Registration, build
@@ -52,7 +52,7 @@ IMAGES = [
     artifact(f"image-{name}", f"{catalogue.IMAGES}/{name}.tar", catalogue.MASTER)
     for name in (
         *(*container_images.CONTROL_PLANE, "kube-proxy", "coredns", "pause"),
-        *map(plain_images.name_of, container_images.ADD_ONS),
+        *map(plain_images.name_of, (*container_images.ADD_ONS, *cloud_images.NEVER_BUILT)),
     )
 ]
 MADE = (*BINARIES, *PLUGINS, *IMAGES, PACKAGES, CONTROLLER)

@@ -7,14 +7,16 @@ from typing import Any, cast
 
 import pytest
 
+from kube_ha.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.cli import worker
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.node.agent.machine import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
 from kube_ha.toolchain.image.catalogue import FOR_WORKERS
-from tests.aws.stacks import MADE, NAMES, built, documents, of, user_data
+from tests.aws.stacks import MADE, NAMES, built, documents, machine_documents, of, register, user_data
 from tests.cli.test_worker import ANSWERS, KUBECONFIG
+from tests.program.stacks import settings_of
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -76,7 +78,16 @@ def test_every_file_that_a_machine_wants_is_in_the_bucket_under_that_key(stack: 
         wanted = {file["key"] for file in machine["artifacts"]}
         assert wanted <= uploaded
         names = {file["name"] for file in machine["artifacts"]}
-        assert {file.name for file in MADE if machine["role"] in file.roles} == names
+        assert {file.name for file in MADE if machine["role"] in file.roles} - {AUTOSCALER} == names
+
+
+def test_the_autoscalers_image_is_mirrored_where_it_is_switched_on() -> None:
+    settings = settings_of("dev-aws", addOns={"autoscaler": True}, workers=[{"name": "general", "min": 1, "max": 2}])
+    registered = register("dev-aws", settings)
+    (master,) = machine_documents(one for one in registered if "-workers-" not in one.name).values()
+    (key,) = (file["key"] for file in master["artifacts"] if file["name"] == AUTOSCALER)
+    assert key in {one.inputs["key"] for one in registered if one.type == worker.OBJECT}
+    assert key not in {one.inputs["key"] for one in built("dev-aws") if one.type == worker.OBJECT}
 
 
 def test_masters_get_the_passthrough_that_stock_debian_lacks() -> None:

@@ -7,13 +7,16 @@ from unittest import mock
 
 import pytest
 
-from kube_ha.offline.images import container_images
+from kube_ha.node.kubernetes import autoscaler, ebs
+from kube_ha.offline.images import container_images, plain_images
 from kube_ha.releases import RELEASES, Release
 from kube_ha.toolchain import cloud_artifacts, cloud_images, versions
 from kube_ha.toolchain.artifacts import Artifact
+from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.registry import Registry
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.way_error import WayError
 
@@ -74,9 +77,30 @@ def test_every_image_that_is_made_here_has_an_official_one_of_its_version(releas
         *(f"{name}:v{release.kubernetes}" for name in (*container_images.CONTROL_PLANE, "kube-proxy")),
         f"coredns:v{release.coredns}",
         f"pause:{container_images.PAUSE}",
-        *(reference.rpartition("/")[2] for reference in container_images.ADD_ONS),
+        *(reference.rpartition("/")[2] for reference in (*container_images.ADD_ONS, autoscaler.IMAGE)),
         f"cloud-controller-manager:v{release.aws_cloud_controller_manager}",
     }
+
+
+def test_the_images_of_add_ons_are_pulled_from_their_registries_for_the_machines_architecture() -> None:
+    def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:
+        archive.write_text(f"{registry.address} {digest} {architecture}")
+
+    with mock.patch.object(Registry, "pull", pull):
+        pulled = {one.name: one.source.read_text() for one in cloud_images.build(OTHER, Path, Fetcher())}
+    digest = cloud_images.DIGESTS.get(autoscaler.IMAGE)
+    assert pulled["image-cluster-autoscaler"] == f"https://registry.k8s.io sha256:{digest} {OTHER}"
+    for name, reference in {"aws-ebs-csi-driver": ebs.DRIVER_IMAGE, **ebs.SIDECARS}.items():
+        assert pulled[f"image-{name}"] == f"https://public.ecr.aws {reference.rpartition(':')[2]} {OTHER}"
+
+
+def test_without_a_registry_the_images_of_add_ons_are_left_out_and_not_built() -> None:
+    with (
+        mock.patch.object(Registry, "pull", side_effect=WayError("unreachable")),
+        mock.patch.object(plain_images, "build", return_value={}) as build,
+    ):
+        assert cloud_images.build(OTHER, Path, Fetcher()) == []
+    assert not {autoscaler.IMAGE, ebs.DRIVER_IMAGE} & set(build.call_args.args[0])
 
 
 def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_its(cache_root: Path) -> None:

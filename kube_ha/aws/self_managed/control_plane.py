@@ -53,7 +53,9 @@ class ControlPlane(ControlPlaneOnAws):
         with checking(self.name):
             own = probe.artifacts(self.settings.load_balancer.probe)
         provisions = user_data.provisions(version, etcd, architecture)
-        self.provisions = replace(provisions, files=[*provisions.files, *own])
+        unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
+        files = [file for file in provisions.files if file.name not in unused]
+        self.provisions = replace(provisions, files=[*files, *own])
         of_workers = args.workers_version or version
         self.for_workers = (
             self.provisions if of_workers == version else user_data.provisions(of_workers, etcd, architecture)

@@ -16,6 +16,8 @@ from kube_ha.toolchain.platforms import here
 
 LIBRARIES: Final = "agent-libraries-aws"
 """The archive that the agent's own process needs; the agent fetches the others."""
+AUTOSCALER: Final = "image-cluster-autoscaler"
+"""Left out unless a stack asks for it. The EBS CSI driver never is: switched off, it stays while there are volumes."""
 
 
 @dataclass(frozen=True)

@@ -12,10 +12,7 @@ from kube_ha.node.kubernetes.addons import NAMESPACE
 from kube_ha.node.kubernetes.workloads import CONFINED, Document, allowed, bound, budget, leading, rbac, replicated
 
 NAME: Final = "kube-ha-cluster-autoscaler"
-IMAGE: Final = (
-    "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
-    "@sha256:461388d03eb5b55db58941ee7a81d9a619dd15302b01cbab9f5a9946715994b4"
-)
+IMAGE: Final = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
 TAG: Final = "k8s.io/cluster-autoscaler"
 """How the tags begin by which it finds groups, and learns what Nodes an empty one has."""
 PORT: Final = 8085

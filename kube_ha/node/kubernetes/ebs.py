@@ -1,8 +1,7 @@
 """Volumes on AWS: the EBS CSI driver, and the default StorageClass under the stack's own key.
 
 The driver's controller runs on control plane nodes, in their network: it acts with the machine's role, which no pod's
-network reaches. Its images come from AWS's public registry when a machine first runs it, so that none boots later for
-it.
+network reaches.
 """
 
 from collections.abc import Mapping, Sequence
@@ -39,7 +38,7 @@ SIDECARS: Final = {
     }.items()
 }
 """As the driver's own Helm chart names them, without digests: that of an image for several architectures stands nowhere
-but in the registry."""
+but in the registry. Older releases have published digests, but their images trust a revoked CA."""
 
 CONTROLLER: Final = "kube-ha-ebs-controller"
 NODE: Final = "kube-ha-ebs-node"

@@ -21,7 +21,9 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.kubernetes import (
     addons,
+    autoscaler,
     cloud_controller,
+    ebs,
     kubeadm,
     kubelet,
     local_storage,
@@ -44,6 +46,9 @@ OURS: Final = (
     cloud_controller.NAME,
     metrics_server.NAME,
     local_storage.NAME,
+    ebs.CONTROLLER,
+    ebs.NODE,
+    autoscaler.NAME,
 )
 """Addons whose images machines bring along."""
 PHASES: Final = (("upload-config", "all"), ("bootstrap-token",))
