@@ -7,8 +7,10 @@ from typing import Any
 import pulumi
 import pytest
 
+from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
-from kube_ha.node.kubernetes import draining, failover, worker_drain
+from kube_ha.node.kubernetes import draining, ebs, failover, network_policies, worker_drain
+from kube_ha.offline.images.plain_images import name_of
 from kube_ha.toolchain.image.catalogue import FOR_WORKERS
 from tests.aws.stacks import Aws, register, user_data
 from tests.aws.test_machine_types import aws_without
@@ -157,6 +159,15 @@ def test_the_user_data_is_accepted_fits_and_names_files_that_are_in_the_bucket(
     assert len(wanted) == len(FOR_WORKERS)
     assert wanted <= uploaded
     accepted(text, tool("cloud-init"), "schema", "--config-file", "{}")
+
+
+def test_a_worker_imports_the_images_of_our_pods_before_it_joins(stack: list[Registration]) -> None:
+    config = json.loads(user_data(template(stack, "general")).partition("\n")[2])
+    files = {file["path"].rpartition("/")[2]: file["content"] for file in config["write_files"]}
+    everywhere = [one["image"] for one in ebs.node_daemon_set()["spec"]["template"]["spec"]["containers"]]
+    for name in ("pause", "kube-proxy", "coredns", *map(name_of, (*everywhere, network_policies.IMAGE))):
+        assert f"/image-{name} {worker_files.IMAGES}/{name}.tar" in files["kube-ha-obtain"]
+    assert f"for one in {worker_files.IMAGES}/*.tar; do ctr " in files[worker.JOIN_UNIT]
 
 
 def test_a_type_is_left_out_where_the_region_lacks_it_and_refused_where_a_zone_has_none() -> None:

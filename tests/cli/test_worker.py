@@ -128,8 +128,8 @@ def test_it_fetches_the_masters_binaries_and_not_what_is_theirs_alone() -> None:
     assert "BUCKET=prod-aws-5e6f\n" in script
     wanted = re.findall(r"^  obtain (.*?)(?: &&)?$", script, re.MULTILINE)
     assert wanted == [
-        "artifacts/0b/cni-bridge 0b /opt/cni/bin/bridge",
-        "artifacts/0a/kubelet 0a /opt/kube-ha/bin/kubelet",
+        "artifacts/0b/cni-bridge /opt/cni/bin/bridge",
+        "artifacts/0a/kubelet /opt/kube-ha/bin/kubelet",
     ]
 
 

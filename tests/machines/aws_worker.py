@@ -76,6 +76,6 @@ def user_data(stack: Stack) -> str:
 
 
 def uploads() -> list[dict[str, Any]]:
-    """What a stack on AWS puts into its bucket, as its state has it."""
-    keys = [f"artifacts/{file.sha256}/{file.name}" for file in artifacts.load().artifacts]
+    """What a stack on AWS puts into its bucket, as its state has it; but for images, which a local machine has."""
+    keys = [file.key for file in artifacts.load().artifacts if not file.name.startswith("image-")]
     return [{"type": OBJECT, "outputs": {"key": key}} for key in keys]

@@ -178,15 +178,16 @@ def test_where_the_user_brings_a_network_plugin_a_worker_makes_no_pod_network() 
 
 
 FILE = b"#!/bin/sh\n"
-KUBELET = Artifact(name="kubelet", key="artifacts/k", sha256=hashlib.sha256(FILE).hexdigest(), path="kubelet")
+SHA256 = hashlib.sha256(FILE).hexdigest()
+KUBELET = Artifact(name="kubelet", key=f"artifacts/{SHA256}/kubelet", sha256=SHA256, path="kubelet")
 
 
 @pytest.fixture
 def bucket(tmp_path: Path) -> Path:
     """What `aws s3 cp` copies from; the first time that it is asked it fails."""
     folder = tmp_path / "s3:" / "stack"
-    (folder / "artifacts").mkdir(parents=True)
-    (folder / "artifacts" / "k").write_bytes(FILE)
+    (folder / KUBELET.key).parent.mkdir(parents=True)
+    (folder / KUBELET.key).write_bytes(FILE)
     copied = f"[ -e {tmp_path}/asked ] || {{ touch {tmp_path}/asked; exit 1; }}; cp {tmp_path}/s3:/${{8#s3://}} $9"
     stock = {"aws": copied, "cloud-init": "echo eu-west-1", "sleep": ":"}
     for name, does in stock.items():
@@ -229,7 +230,7 @@ def test_cni_binaries_that_the_users_plugin_replaced_stay_at_a_reboot(
 
 
 def test_a_file_of_another_content_is_not_put_in_place(tmp_path: Path, bucket: Path) -> None:
-    (bucket / "artifacts" / "k").write_bytes(b"another")
+    (bucket / KUBELET.key).write_bytes(b"another")
     with pytest.raises(subprocess.CalledProcessError):
         obtain(tmp_path, KUBELET)
     assert not (tmp_path / "bin" / "kubelet").exists()

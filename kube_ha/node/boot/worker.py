@@ -279,7 +279,7 @@ RequiredBy={containerd.UNIT}
 def join_service(worker: Worker) -> str:
     """The unit that joins once, and begins anew until it has: the API may not answer, or still take the Node of the
     machine before for Ready."""
-    first = f"ExecStartPre={COMPLETE}\n" if worker.secret else ""
+    first = worker_files.imports(worker.files) + (f"ExecStartPre={COMPLETE}\n" if worker.secret else "")
     return f"""\
 [Unit]
 Description=kube-ha: kubeadm join

@@ -32,6 +32,10 @@ ROLES: Final = {
 
 PROGRAMS: Final = {"api-failover": failover, "worker-drain": draining}
 """Ours for workers, each the module that has its source and its path: user data is too short for them."""
+WORKER_IMAGES: Final = (
+    "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",
+)  # fmt: skip
+"""Of our pods that are not kept to control plane nodes."""
 FOR_WORKERS: Final = {
     **{
         name: f"{BINARIES}/{name}"
@@ -39,6 +43,7 @@ FOR_WORKERS: Final = {
         for name in versions.tool(tool).binaries
     },
     **{f"cni-{name}": f"{CNI_PLUGINS}/{name}" for name in versions.tool("cni-plugins").binaries},
+    **{f"image-{name}": f"{IMAGES}/{name}.tar" for name in WORKER_IMAGES},
     **{name: program.PROGRAM for name, program in PROGRAMS.items()},
 }
 """Artifact → where a worker has it."""

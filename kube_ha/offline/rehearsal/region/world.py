@@ -1,4 +1,4 @@
-"""What machines fetch from the world, where there is none: images, and for workers nftables from Debian."""
+"""What machines fetch from the world, where there is none: the EBS CSI driver, and for workers nftables."""
 
 import tarfile
 import time
@@ -15,8 +15,6 @@ from kube_ha.toolchain.image.machine_root import place
 from kube_ha.toolchain.platforms import here
 
 FOLDER: Final = "srv/world"
-IMAGES: Final = ("image-pause", "image-kube-proxy", "image-kube-network-policies")
-"""What every Node runs, and control plane nodes have from their stack's bucket."""
 SOURCE: Final = "etc/apt/sources.list.d/world.list"
 PAUSE_SECONDS: Final = 0.5
 SOCKET: Final = "run/containerd/containerd.sock"
@@ -30,17 +28,15 @@ def provide(machine: Machine, images: Sequence[Path]) -> None:
     """
     folder = machine.disk.root / FOLDER
     folder.mkdir(parents=True)
-    wanted = list(images)
     if machine.instance.worker:
         files = {file.name: file.source for file in cloud_artifacts.provide(Cloud.AWS, here().architecture)}
         packages(machine, files[debian_packages.NAME])
-        wanted += [files[name] for name in IMAGES]
-    for archive in wanted:
+    for archive in images:
         place(archive, folder / archive.name)
     while machine.container.poll() is None and not runs_images(machine):
         time.sleep(PAUSE_SECONDS)
     with suppress(CommandError):
-        for archive in wanted:
+        for archive in images:
             machine.run(*CTR, f"/{FOLDER}/{archive.name}")
 
 
