@@ -18,7 +18,7 @@ from tests.program.recorder import Registration
 from tests.program.stacks import settings_of
 
 GENERAL = {"name": "general", "labels": {"team": "shop"}}
-BATCH = {
+BATCH: dict[str, Any] = {
     "name": "batch",
     "types": ["m7i.2xlarge", "m7a.2xlarge"],
     "zones": ["eu-west-1a", "eu-west-1b"],
