@@ -272,7 +272,7 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
     "proof": {
         "drill": Command(
             'faults, load, verdict, report: [FAULT="name …"], else all; [REPEAT=5] [LOAD=file] [TIMES=1]'
-            " [OUTPUT=folder to go on with]",
+            " [PACE=1] [OUTPUT=folder to go on with]",
             DRILLS,
             (
                 "run",
@@ -281,6 +281,7 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
                 repeat(5),
                 Option("LOAD", "--load"),
                 Option("TIMES", "--times"),
+                Option("PACE", "--pace"),
                 Option("OUTPUT", "--output"),
             ),
             exports=True,

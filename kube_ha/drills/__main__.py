@@ -64,6 +64,7 @@ def run(
     repeat: Often = 1,
     load_file: Annotated[Path | None, Parameter(name="--load")] = None,
     times: Often = 1,
+    pace: Annotated[int, Parameter(validator=Number(gte=1, lte=5))] = 1,
     output: Path | None = None,
     inventory: Path | None = None,
     harm: str | None = None,
@@ -84,6 +85,9 @@ def run(
         A load declaration that runs beside the probe.
     times
         How many times as fast as the load is declared.
+    pace
+        How many times less often clients ask, 1 to 5: for a machine that is too busy otherwise. Outages are measured
+        that much less exactly.
     output
         Folder for records and the report; a campaign that was ended goes on where it stopped when it is given the same
         again. .state/drills/TIME when not given.
@@ -96,7 +100,7 @@ def run(
     with _explained(where):
         wanted = faults.chosen(fault, faults.load())
         declaration = load.times(load.load(load_file), times) if load_file else None
-        with campaign(kubeconfig, place(stack, inventory, harm), declaration, _tell) as work:
+        with campaign(kubeconfig, place(stack, inventory, harm), declaration, _tell, pace) as work:
             if fault:
                 work.insist(wanted)
             short = work.repeat(wanted, repeat, where)

@@ -139,7 +139,7 @@ def due(wanted: Sequence[str], sound: Mapping[str, int], wasted: Mapping[str, in
 
 @contextmanager
 def campaign(
-    kubeconfig: Path, place: Place, declaration: Declaration | None, tell: Callable[[str], None]
+    kubeconfig: Path, place: Place, declaration: Declaration | None, tell: Callable[[str], None], pace: int = 1
 ) -> Iterator[Campaign]:
     """A campaign on a cluster; at its end, also on Ctrl-C, everything is undone.
 
@@ -155,7 +155,7 @@ def campaign(
     injector.heal()
     leftovers.clear(cluster.api)
     alterer.undo()
-    drill = Drill(place.stack, cluster, injector, kubeconfig, declaration, random.Random(), tell)  # noqa: S311
+    drill = Drill(place.stack, cluster, injector, kubeconfig, declaration, random.Random(), tell, pace)  # noqa: S311
     with guarded(place, kubeconfig):
         try:
             yield Campaign(cluster, alterer, drill, tell)

@@ -120,6 +120,8 @@ class Drill:
     rng: random.Random
     tell: Callable[[str], None]
     """Progress, for people."""
+    pace: int = 1
+    """How many times less often clients ask."""
 
     def run(self, fault: Fault, folder: Path) -> Drilled:
         """Drill `fault` once; records go to `folder`.
@@ -291,7 +293,7 @@ class Drill:
         return missing
 
     def _streams(self, fault: Fault, deployed: application.Application) -> tuple[probe.Stream, ...]:
-        access, pace = self.cluster.access, self.injector.probe_pace
+        access, pace = self.cluster.access, self.injector.probe_pace * self.pace
         endpoint = (access.host, access.port)
         if fault.clients == APPLICATION:
             # The API's clients are there to see that nothing is lost.

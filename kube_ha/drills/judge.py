@@ -146,7 +146,7 @@ def void(run: Run) -> Iterator[Finding]:
         yield Finding(
             Verdict.VOID,
             f"{run.taken:.0%} of this machine's processors were taken before the fault, {MAX_TAKEN:.0%} allowed: "
-            "client-visible outages measure the machine rather than the cluster",
+            "client-visible outages measure the machine rather than the cluster; with PACE=3 clients ask less often",
         )
     shares: Mapping[str, float | None] = {**rates(run.felt), "load": run.load_share}
     for name, share in shares.items():
