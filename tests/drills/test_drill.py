@@ -176,3 +176,10 @@ def test_a_failed_clean_up_is_said_and_the_result_stays(drill, tmp_path, monkeyp
     drilled = replace(drill, tell=told.append).run(FAULT, tmp_path)
     assert drilled.run.durability.acknowledged > 0
     assert f"ConfigMaps stay in namespace {NAMESPACE} until the next drill: timed out" in told
+
+
+def test_at_another_pace_clients_ask_less_often_and_its_runs_are_no_repeats(drill: Drill) -> None:
+    slower = replace(drill, pace=3)
+    usual, rare = ([stream.interval for stream in one._streams(FAULT, Mock())] for one in (drill, slower))
+    assert rare == pytest.approx([3 * interval for interval in usual])
+    assert slower.conditions(FAULT) != drill.conditions(FAULT)
