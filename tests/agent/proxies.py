@@ -64,7 +64,8 @@ class NginxService(Processes):
 
     def reload(self, unit: str) -> None:
         self.reloads += 1
-        self._running[unit].send_signal(signal.SIGHUP)
+        # As systemd, which does not wait for the new worker.
+        threading.Timer(0.05, self._running[unit].send_signal, [signal.SIGHUP]).start()
 
 
 class EnvoyService(Processes):

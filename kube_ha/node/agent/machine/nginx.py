@@ -31,8 +31,9 @@ class Nginx(Checked):
         configuration = nginx.render(self._context.machine, up)
         # One that was written, and not taken because Nginx was just being started, is taken the next time.
         changed = install(self._context, nginx.CONFIGURATION, configuration, nginx.JUDGE) or self._leads_to is None
+        if changed:
+            end_old_workers(self._context.paths.root / nginx.PID_FILE.lstrip("/"))
         start(self._context, UNIT, changed=changed, restart=restart)
-        end_old_workers(self._context.paths.root / nginx.PID_FILE.lstrip("/"))
 
     def _ping(self) -> None:
         with socket.create_connection(("127.0.0.1", nginx.STATUS_PORT), SOCKET_SECONDS) as connection:
@@ -41,12 +42,12 @@ class Nginx(Checked):
 
 
 def end_old_workers(pid_file: Path) -> None:
-    """Leave as many as there may be, the newest."""
+    """Make room for one more, before a reload: after it, the new worker may not be there yet."""
     if not pid_file.is_file():  # It is just being started.
         return
     found = subprocess.run(
         ["pgrep", "--parent", pid_file.read_text().strip()], capture_output=True, text=True, check=False
     )
-    for worker in found.stdout.split()[:-MOST_WORKERS]:
+    for worker in found.stdout.split()[: 1 - MOST_WORKERS]:
         with suppress(ProcessLookupError):
             os.kill(int(worker), signal.SIGTERM)
