@@ -23,7 +23,7 @@ ADDRESS = "192.0.2.10"
 def exported(settings: Settings) -> Any:
     """By the program of a stack on AWS."""
 
-    def plane(*_: Any) -> ControlPlane:
+    def plane(*_: Any, **__: Any) -> ControlPlane:
         return ControlPlane("s", contract.ControlPlaneArgs(settings=settings, topology=settings.topology))
 
     outputs: dict[str, Any] = {}
