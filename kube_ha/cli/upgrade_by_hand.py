@@ -5,6 +5,7 @@ stack's file.
 import os
 import shutil
 from functools import cached_property, partial
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +40,7 @@ class OwnStack(Engine):
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
         """The same, of the stack's own organization, and while the engine writes its state."""
-        named = (memory.own() if one == self.stack else one for one in arguments)
+        named = (memory.own() if before == "--stack" else one for before, one in pairwise(("", *arguments)))
         attempt = partial(super().read, *named, typed=typed)
         return waiting.retried(attempt, EngineError, lambda error: memory.HALF in str(error), 5, 0.2)
 

@@ -393,6 +393,14 @@ def test_a_plain_up_of_a_managed_cluster_is_checked_unless_it_only_names_the_ver
     assert done == []
 
 
+def test_a_plain_up_reads_a_stack_that_is_named_like_a_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    own = upgrade_by_hand.OwnStack.__new__(upgrade_by_hand.OwnStack)
+    own.stack = "export"
+    monkeypatch.setattr("kube_ha.settings.memory.own", lambda: "acme/kube-ha/export")
+    monkeypatch.setattr("kube_ha.cli.engine.Engine.read", lambda _, *arguments, typed: " ".join(arguments))
+    assert own.read("stack", "export", "--stack", "export") == "stack export --stack acme/kube-ha/export"
+
+
 def test_the_program_does_not_repeat_the_checks_of_make_upgrade() -> None:
     stack = Stack(OLDER)
     run(stack, NEWEST)
