@@ -3,7 +3,7 @@
 What repairs itself wakes nobody until it should have: machines are replaced within minutes.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -55,6 +55,11 @@ class Alert:
         }
 
 
+def concerned(subjects: Iterable[str]) -> str:
+    """PromQL: those of the subjects about which any agent has a concern."""
+    return f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted(subjects))}"}}) == 1'
+
+
 UNAVAILABLE: Final = Alert(
     name="ControlPlaneUnavailable",
     when='(sum(up{job="apiserver"}) or vector(0)) == 0',
@@ -66,13 +71,14 @@ UNAVAILABLE: Final = Alert(
 
 NOTICE: Final = Alert(
     name="ClusterProblemNoticed",
-    when=f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted({*OUTAGES, *DEGRADED}))}"}}) == 1',
+    when=concerned({*OUTAGES, *DEGRADED}),
     lasting="0s",
     severity=INFO,
     says="{{ $labels.subject }}: new, inside the cluster; `make machines` or an agent's /status names the cause",
     place="kubernetes",
 )
-"""What the next two say when it has lasted. It also speaks of an add-on that moves while a machine is replaced."""
+"""At once, what `ControllersDnsOrServicesDown` and `ClusterDegraded` say when it has lasted. It also speaks of an
+add-on that moves while a machine is replaced."""
 
 SELF_MANAGED: Final = (
     Alert(
@@ -85,7 +91,7 @@ SELF_MANAGED: Final = (
     ),
     Alert(
         name="ControllersDnsOrServicesDown",
-        when=f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted(OUTAGES))}"}}) == 1',
+        when=concerned(OUTAGES),
         lasting="30s",
         severity=CRITICAL,
         says="{{ $labels.subject }}: machines are well, and controllers, DNS or Services are not",
@@ -93,7 +99,7 @@ SELF_MANAGED: Final = (
     ),
     Alert(
         name="ClusterDegraded",
-        when=f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(DEGRADED)}"}}) == 1',
+        when=concerned(DEGRADED),
         # Twice what metrics-server gets to start: an aggregated API may move with each machine of a roll.
         lasting="2m",
         severity=WARNING,

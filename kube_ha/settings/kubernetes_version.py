@@ -38,11 +38,17 @@ def kept(settings: Settings, before: Said) -> Settings:
     return settings.model_copy(update={"kubernetes_version": releases.following(running)})
 
 
+def named(settings: Settings) -> str:
+    """The version of these settings; empty where the cloud chooses."""
+    managed = settings.control_plane is Management.MANAGED
+    return (settings.managed_version or "") if managed else settings.kubernetes_version
+
+
 def asked_for(settings: Settings, before: Said) -> str | None:
     """The version that the stack's file names, where the running stack, or its workers, have another."""
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
-    wanted = settings.managed_version if settings.control_plane is Management.MANAGED else settings.kubernetes_version
+    wanted = named(settings)
     return None if wanted == before[VERSION] == before.get(WORKERS, wanted) else wanted
 
 

@@ -7,7 +7,7 @@ from kube_ha.control_plane.clouds import Cloud, Management
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings import etcd_version
-from kube_ha.settings.kubernetes_version import VERSION, out_of_reach
+from kube_ha.settings.kubernetes_version import VERSION, named, out_of_reach
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
 RESTORE: Final = "create another stack and restore a snapshot of this one into it (docs/snapshots.md)"
@@ -50,7 +50,7 @@ def said(settings: Settings, topology: Topology) -> dict[str, Any]:
         "networkPlugin": str(settings.network_plugin),
         ENDPOINT: settings.load_balancer.endpoint or "",
         POD_IDENTITY: settings.add_ons.pod_identity,
-        VERSION: version(settings),
+        VERSION: named(settings),
         **etcd(settings),
     }
 
@@ -77,12 +77,6 @@ def kind(settings: Settings, topology: Topology) -> str:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
     # The zone or the region is part of the name by which Google Cloud knows a cluster.
     return f"a {PLANES[settings.cloud][settings.scenario].tier} cluster" if settings.cloud is Cloud.GCP else ""
-
-
-def version(settings: Settings) -> str:
-    """Of Kubernetes; empty where the cloud chooses."""
-    managed = settings.control_plane is Management.MANAGED
-    return (settings.managed_version or "") if managed else settings.kubernetes_version
 
 
 def check(now: Said, before: Said) -> None:
