@@ -8,6 +8,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
+from kube_ha import waiting
 from kube_ha.drills import kubeconfig
 from kube_ha.drills.api import Api, ApiError
 from tests.machines.stack import Stack
@@ -100,7 +101,9 @@ class Writer:
 def collected(stack: Stack) -> set[str]:
     """Names of the objects that are there; they are deleted."""
     listed = stack.kubectl("get", "configmaps", f"--selector={LABEL}", "--output=name").split()
-    api(stack.kubeconfig).call("DELETE", f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}", timeout=60)
+    all_of_them = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"
+    # Thousands take long enough to meet a load balancer that leaves a busy node out.
+    waiting.retried(lambda: api(stack.kubeconfig).call("DELETE", all_of_them, timeout=60), ApiError, bool, 180, 1)
     return {name.removeprefix("configmap/") for name in listed}
 
 

@@ -136,6 +136,10 @@ def boots(one: MachineView) -> bool:
     return bool(one.init_pid and one.started) and not is_old(one) and not one.ready
 
 
+def control_plane_is_new(stack: Stack) -> bool:
+    return all(one.ready and not is_old(one) for one in stack.machines().values() if one.role == "master")
+
+
 def test_a_target_that_does_not_start_holds_the_roll_and_the_way_back_ends_it(stack: Stack) -> None:
     """Meanwhile another machine dies, and so gets that version too."""
 
@@ -165,14 +169,11 @@ def test_a_machine_dies_in_every_step(stack: Stack) -> None:
             return bool(stack.injector.run(one.machine, "pgrep", "--full", "etcd.*--force-new-cluster"))
         return False
 
-    def last_is_back(one: MachineView) -> bool:
-        return all(each.ready and not is_old(each) for each in stack.machines().values() if each.role == one.role)
-
     steps = {
         "it tests the snapshot": ("master", restore_tests),
         "it leaves": ("master", lambda one: one.phase == "leaving"),
         "it starts the new version": ("master", lambda one: boots(one) and one.phase == "kubernetes"),
-        "add-ons follow": ("master", last_is_back),
+        "add-ons follow": ("master", lambda _: control_plane_is_new(stack)),
         "it joins with the new version": ("worker", boots),
     }
     with under_load(stack, "a machine killed in every step", failed_max=FAILED_MAX), ThreadPoolExecutor() as pool:
@@ -188,8 +189,13 @@ def test_a_machine_dies_in_every_step(stack: Stack) -> None:
 @pytest.mark.parametrize("run", range(RUNS))
 def test_a_minor_version_back_and_up(stack: Stack, run: int) -> None:
     for release in (OLDER, NEWEST) if running(stack) == of(NEWEST) else (NEWEST, OLDER):
-        with under_load(stack, f"to {release.kubernetes}"):
-            go(stack, release)
+        with under_load(stack, f"to {release.kubernetes}"), ThreadPoolExecutor() as pool:
+            upgrade = pool.submit(go, stack, release)
+            found(stack, "master", lambda one, upgrade=upgrade: upgrade.done() or one.phase == "leaving")
+            begun = time.monotonic()
+            found(stack, "master", lambda _, upgrade=upgrade: upgrade.done() or control_plane_is_new(stack))
+            print(f"control plane nodes, from the first that leaves: {time.monotonic() - begun:.0f} s")
+            upgrade.result()
         by_age = [one.role for one in sorted(stack.machines().values(), key=lambda one: one.up_since)]
         assert by_age[-1 if release is NEWEST else -4] == "worker", "a kubelet was newer than an API server"
 
