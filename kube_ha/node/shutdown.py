@@ -35,7 +35,7 @@ def service(machine: Machine, command: str) -> str:
     """
     return f"""\
 [Unit]
-Description=kube-ha: takes this master out of service before its system goes down
+Description=kube-ha: takes this node out of service before its system goes down
 After=network-online.target {etcd.UNIT} {passthrough.UNIT} {containerd.UNIT}
 
 [Service]

@@ -101,7 +101,7 @@ class Monitoring(pulumi.ComponentResource):
             "Days until the first certificate ends": of_agents("CertificateDays", self.name),
         }
         if self.args.load_balancer:
-            shown["Masters behind the load balancer"] = metrics_of_targets(self.args.load_balancer)
+            shown["Control plane nodes behind the load balancer"] = metrics_of_targets(self.args.load_balancer)
         widgets = [
             graph(self.args.region, title, metrics, place) for place, (title, metrics) in enumerate(shown.items())
         ]
@@ -115,7 +115,7 @@ class Monitoring(pulumi.ComponentResource):
 
 def unhealthy(balancer: LoadBalancer, masters: int) -> Alarm:
     """A master that the load balancer leaves out for longer than a replacement takes to be noticed."""
-    says = f"fewer than {masters} masters answer /readyz: one more loss and less is left than was promised"
+    says = f"fewer than {masters} control plane nodes answer /readyz: one more loss may be an outage"
     return fewer_serve(balancer, masters, "Minimum", 3, says)
 
 

@@ -132,7 +132,7 @@ def listening(raw_sockets: str) -> frozenset[str]:
 def balancer_service() -> str:
     """HAProxy's unit on a balancer: it also writes whether it runs, which Keepalived follows."""
     return unit(
-        description="kube-ha: balancer in front of the masters",
+        description="kube-ha: load balancer in front of the API servers",
         configuration=HAPROXY_CONFIGURATION,
         runtime_folder=RUNTIME_FOLDER,
         directives=balancer_directives(),
@@ -144,7 +144,7 @@ def proxy_service(start: str) -> str:
     directives = "".join(f"{directive}\n" for directive in balancer_directives())
     return f"""\
 [Unit]
-Description=kube-ha: balancer in front of the masters
+Description=kube-ha: load balancer in front of the API servers
 After=network.target
 StartLimitIntervalSec=0
 

@@ -65,7 +65,7 @@ listen {BACKEND}
 def service() -> str:
     """The passthrough's systemd unit."""
     return unit(
-        description="kube-ha: from this master to etcd's members",
+        description="kube-ha: local etcd proxy",
         configuration=CONFIGURATION,
         runtime_folder=RUNTIME_FOLDER,
     )

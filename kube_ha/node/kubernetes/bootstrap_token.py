@@ -36,7 +36,7 @@ def manifest(token: str, expires: datetime) -> dict[str, Any]:
         "metadata": {"name": name(token), "namespace": NAMESPACE},
         "type": "bootstrap.kubernetes.io/token",
         "stringData": {
-            "description": "for the next worker, renewed by the masters",
+            "description": "for the next worker, renewed by control plane nodes",
             "token-id": identity,
             "token-secret": secret,
             "expiration": expires.isoformat(timespec="seconds"),

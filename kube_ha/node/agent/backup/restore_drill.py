@@ -169,7 +169,7 @@ def kit(context: Context) -> Kit:
     write(encryption, json.dumps(encryption_configuration(context, every=True)).encode())
     live = static_pods.processes(static_pods.API_SERVER)
     if not live:
-        raise NotYetError("the API server of this master does not run: there is nothing to compare with")
+        raise NotYetError("the API server of this node does not run: there is nothing to compare with")
     return Kit(
         etcd=binaries / "etcd",
         etcdutl=binaries / "etcdutl",

@@ -132,7 +132,7 @@ class Watch:
                 return
             self._hear()
         if (leaderless := self._leaderless()) != self._out:
-            words = "this master's member has no leader: balancers leave it out"
+            words = "this node's etcd member has no leader: load balancers leave it out"
             self._context.log(LeaderCheck.name, words if leaderless else "balancers ask /readyz again")
         self._out = leaderless
 

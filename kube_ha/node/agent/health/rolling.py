@@ -192,7 +192,7 @@ class Rolling:
                 del ready[name]
         unwell = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
         if len(masters) < wanted:
-            unwell.append(f"{len(masters)} of {wanted} masters are known")
+            unwell.append(f"{len(masters)} of {wanted} control plane nodes are known")
         for member in machine.etcd.members:
             stays = member.name != machine.name and not (stack and stack.gives_up(member.name))
             if stays and not votes(member.address):

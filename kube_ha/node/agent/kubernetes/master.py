@@ -100,7 +100,7 @@ class Kubernetes(Step):
         end = time.monotonic() + READY_SECONDS
         while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
             if time.monotonic() > end:
-                raise NotYetError(f"API server of this master: {reason}")
+                raise NotYetError(f"API server of this node: {reason}")
             time.sleep(0.1)
 
 

@@ -95,7 +95,7 @@ class Balancer(Step):
         context.metrics.set("balancer_masters_up", len(up))
         write(context.paths.root / keepalived.REACHES_NONE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
         if not up:
-            return "no master is ready"
+            return "no control plane node is ready"
         return None if stands_by else "Keepalived does not run, or not for long enough to be given the address"
 
     def leave(self, context: Context) -> None:

@@ -112,11 +112,11 @@ class Checked(ABC):
             self._leads_to = None
             raise
         self._leads_to = up
-        self._context.log.changed(SUBJECT, f"{self.name} leads to {', '.join(up) or 'all masters: none is ready'}")
+        self._context.log.changed(SUBJECT, f"{self.name} leads to {', '.join(up) or 'all nodes: none is ready'}")
 
     def _end(self, addresses: Collection[str]) -> None:
         if sock_diag.end(lambda: [one for one in sock_diag.established(API_PORT) if one.peer in addresses]) is None:
-            words = "this kernel ends no connections: those to a silent master last until their clients give up"
+            words = "this kernel ends no connections: those to a silent node last until their clients give up"
             self._context.log.changed("balancer-endings", words)
 
     def _asker(self, master: Peer) -> Callable[[], None]:
