@@ -23,7 +23,7 @@ from kube_ha.node.agent.kubernetes.leaders import (  # fmt: skip
     refused,
 )
 from kube_ha.node.agent.loop import TICK_SECONDS
-from kube_ha.node.agent.step import Context, Paths
+from kube_ha.node.agent.step import Context, Paths, StepError
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.toolchain import cache
 from tests.agent.conftest import document
@@ -167,7 +167,7 @@ def test_a_real_api_server_tells_which_webhook_it_is(
         }  # fmt: skip
         api.kubectl.apply([configuration(kind, webhooks[kind])])
         eventually(lambda: refused(kubectl, MANAGER) is not None, 60, "the API server asks the webhook")
-        with pytest.raises(leaders.LeaderlessError) as said:
+        with pytest.raises(StepError) as said:
             step.look(context)
         assert context.refusal is not None
         assert f"{MANAGER}, {SCHEDULER}, as it cannot be written" in str(said.value)

@@ -7,11 +7,12 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, Instance
-from kube_ha.node.agent.etcd.folders import FolderError, Folders
+from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.secrets import Secrets
-from kube_ha.node.agent.machine.artifacts import ArtifactError, Artifacts
+from kube_ha.node.agent.machine.artifacts import Artifacts
 from kube_ha.node.agent.machine.identity import complete, instance_of
-from kube_ha.node.agent.machine.volume import VolumeError, signatures
+from kube_ha.node.agent.machine.volume import signatures
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.agent.steps import steps_of
 from kube_ha.node.boot.machine import Artifact, Peer
 from kube_ha.node.etcd.etcd import Files
@@ -43,7 +44,7 @@ def test_whatever_is_on_a_device_is_seen(tmp_path: Path, command: list[str], fou
 
 
 def test_a_device_that_cannot_be_read_is_not_taken_for_a_blank_one(tmp_path: Path) -> None:
-    with pytest.raises(VolumeError, match="cannot be read"):
+    with pytest.raises(StepError, match="cannot be read"):
         signatures(tmp_path / "absent")
 
 
@@ -52,7 +53,7 @@ def test_an_artifact_with_another_checksum_is_not_put_in_place(world: World) -> 
     artifact = Artifact(name="tool", key="artifacts/tool", sha256="0" * 64, path="/opt/tool")
     world.objects["artifacts/tool"] = (b"something else", "e")
     context.machine = context.machine.model_copy(update={"artifacts": (artifact,)})
-    with pytest.raises(ArtifactError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says 0000"):
+    with pytest.raises(StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says 0000"):
         Artifacts().run(context)
     assert list((context.paths.root / "opt").glob("*tool*")) == []
 
@@ -135,7 +136,7 @@ def test_folders_say_whose_data_they_hold_and_only_a_log_is_data(tmp_path: Path)
     (folders.path(data) / "member" / "wal").mkdir()
     (folders.path(data) / "member" / "wal" / "0.wal").touch()
     assert folders.data("u-1") == data
-    with pytest.raises(FolderError, match="refusing to clear"):
+    with pytest.raises(StepError, match="refusing to clear"):
         folders.clear(data)
     kept = folders.set_aside(data)
     assert folders.data("u-1") is None

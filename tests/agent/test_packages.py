@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.machine.packages import PackageError, Packages
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.machine.packages import Packages
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.toolchain import debian_packages
 from tests.agent.conftest import World
@@ -77,7 +77,7 @@ def test_a_service_that_a_package_brings_never_starts(context: Context, apt: Cal
 
 def test_what_apt_refuses_is_said_and_tried_again(context: Context, apt: Callable[[int], list[str]]) -> None:
     apt(100)
-    with pytest.raises(PackageError, match=r"update: it broke"):
+    with pytest.raises(StepError, match=r"update: it broke"):
         Packages().run(context)
     apt(0)
     Packages().run(context)

@@ -14,8 +14,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.etcd.passthrough import SpareError, spare
+from kube_ha.node.agent.etcd.passthrough import spare
 from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd import passthrough
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
@@ -111,7 +112,7 @@ def test_a_spared_member_loses_its_connections_to_another_one_until_it_is_not_sp
     assert running.connect()[1] == OTHER.address
     spare(OWN.name, spared=False)
     assert running.connect()[1] == OWN.address
-    with pytest.raises(SpareError, match="nobody"):
+    with pytest.raises(StepError, match="nobody"):
         spare("nobody", spared=True)
 
 

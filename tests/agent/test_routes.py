@@ -9,7 +9,8 @@ from hypothesis import strategies as st
 
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.kubernetes import nodes
-from kube_ha.node.agent.kubernetes.routes import RouteError, changes, keep
+from kube_ha.node.agent.kubernetes.routes import changes, keep
+from kube_ha.node.agent.step import StepError
 from tests.agent.conftest import idle_member
 from tests.agent.memory_cloud import MemoryCloud
 
@@ -65,7 +66,7 @@ def test_a_route_outside_the_pod_network_is_left_alone() -> None:
 def test_a_node_gets_no_more_than_a_nodes_part_of_the_pod_network(tmp_path: Path, cidr: str) -> None:
     context = idle_member(tmp_path)
     good = node("worker-2", "10.244.2.0/24", "10.77.1.42")
-    with pytest.raises(RouteError, match=f"worker-1: the Node's podCIDR {cidr} is not a /24"):
+    with pytest.raises(StepError, match=f"worker-1: the Node's podCIDR {cidr} is not a /24"):
         keep(context, lambda: [node("worker-1", cidr, "10.77.1.41"), good])
     assert context.cloud.routes() == {"10.244.2.0/24": "10.77.1.42"}
 
@@ -126,6 +127,6 @@ def test_a_node_that_the_network_does_not_know_keeps_no_other_from_its_route(
         node("elsewhere", "10.244.1.0/24", "192.168.0.5"),
         node("worker-1", "10.244.2.0/24", "10.77.1.41"),
     ]
-    with pytest.raises(RouteError, match=r"10\.244\.1\.0/24 via 192\.168\.0\.5: no machine at 192\.168\.0\.5"):
+    with pytest.raises(StepError, match=r"10\.244\.1\.0/24 via 192\.168\.0\.5: no machine at 192\.168\.0\.5"):
         keep(context, lambda: found)
     assert cloud.network == {"10.244.2.0/24": "10.77.1.41"}

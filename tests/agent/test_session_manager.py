@@ -13,9 +13,9 @@ import pytest
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.machine import session_manager
-from kube_ha.node.agent.machine.session_manager import SessionManager, SessionManagerError, provide
+from kube_ha.node.agent.machine.session_manager import SessionManager, provide
 from kube_ha.node.agent.machine.session_manager_key import FINGERPRINT, KEY
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Role
 from tests.agent.conftest import idle_member
 
@@ -88,7 +88,7 @@ def test_what_is_signed_is_installed_and_started(master: Context, bucket: Bucket
 
 
 def test_what_aws_did_not_sign_is_not_installed(master: Context, bucket: Bucket) -> None:
-    with pytest.raises(SessionManagerError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*No public key"):
+    with pytest.raises(StepError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*No public key"):
         provide(master, bucket.source)
     assert not (master.paths.root / "usr").exists()
 
@@ -97,7 +97,7 @@ def test_a_package_that_was_changed_is_not_installed(master: Context, bucket: Bu
     content = bucket.package.read_bytes()
     bucket.package.write_bytes(content[:-1] + b"x")
     try:
-        with pytest.raises(SessionManagerError, match="BAD signature"):
+        with pytest.raises(StepError, match="BAD signature"):
             provide(master, bucket.source, bucket.key)
     finally:
         bucket.package.write_bytes(content)

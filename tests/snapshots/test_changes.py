@@ -14,12 +14,13 @@ import pytest
 from kube_ha.node.agent.backup import change_writer
 from kube_ha.node.agent.backup import changes as step
 from kube_ha.node.agent.backup.change_writer import SEGMENT_SECONDS
-from kube_ha.node.agent.backup.changes import Changes, GapError
+from kube_ha.node.agent.backup.changes import Changes
 from kube_ha.node.agent.backup.changes_proof import disproof
 from kube_ha.node.agent.backup.replay import ReplayError, Tools, hash_of, replay
 from kube_ha.node.agent.backup.take_snapshot import lock_of, store, take
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.etcd.watch import Watch, connected
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.changes import (
     Change,
     ChangeKeys,
@@ -202,7 +203,7 @@ def test_a_gap_is_named_and_closed_by_a_new_snapshot(kept: Kept) -> None:
     context, other = kept.world.context("member-1"), lock_of(kept.world.context("member-2"))
     with (
         other.hold("test", 60),
-        pytest.raises(GapError, match=f"from revision {snapshot.revision + 1} to {snapshot.revision + 4} "),
+        pytest.raises(StepError, match=f"from revision {snapshot.revision + 1} to {snapshot.revision + 4} "),
     ):
         Changes().round(context)
     assert "is in no snapshot and was not kept" in context.concerns["changes"]

@@ -9,10 +9,11 @@ import pytest
 from kube_ha.node.agent.backup import take_snapshot
 from kube_ha.node.agent.backup.snapshot_file import DamagedError, inspect
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
-from kube_ha.node.agent.backup.take_snapshot import SpaceError, before_change
+from kube_ha.node.agent.backup.take_snapshot import before_change
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd.defragmentation import size_at
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.snapshots import Reason, Request, RequestKind, Response, SnapshotKeys
 from kube_ha.toolchain import cache
@@ -179,7 +180,7 @@ def test_a_full_disk_is_refused_before_anything_is_written(
     world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(take_snapshot, "RESERVE_BYTES", 1 << 60)
-    with pytest.raises(SpaceError, match="bytes are free"):
+    with pytest.raises(StepError, match="bytes are free"):
         world.round(follower(world))
     assert snapshots(world) == []
 

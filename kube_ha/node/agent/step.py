@@ -13,6 +13,10 @@ from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys
 
 
+class StepError(Exception):
+    """A step, or its work in the background, failed; the message says why, and goes into the machine's status."""
+
+
 class NotYetError(Exception):
     """A step cannot be done now and says what it waits for; it is tried again by itself."""
 

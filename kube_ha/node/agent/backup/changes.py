@@ -17,7 +17,7 @@ from kube_ha.node.agent.base.common_objects import read_order
 from kube_ha.node.agent.base.store_clock import store_time
 from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.etcd.watch import CompactedError, Watch, connected
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.etcd.changes import ChangeKeys, life_seconds, reached
 from kube_ha.node.etcd.etcd import Files
@@ -62,7 +62,7 @@ class Changes(Step):
         """Keep changes for as long as this member's etcd runs, once there is a snapshot to begin with.
 
         Raises:
-            GapError: some changes are gone, and no snapshot could be taken instead.
+            StepError: some changes are gone, and no snapshot could be taken instead.
         """
         oldest = 0
         while not self._leaves.is_set() and serves(context.machine.address):
@@ -86,10 +86,6 @@ class Changes(Step):
             delete_old(context)
 
 
-class GapError(Exception):
-    """Changes that nobody has kept and etcd has forgotten."""
-
-
 def beginnings(context: Context) -> list[int]:
     """Revisions from which to go on, the better one first: after the last segment, and after all that the newest
     snapshot leads to. None without a snapshot.
@@ -108,7 +104,7 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
     """Take a snapshot, from which on changes are kept again.
 
     Raises:
-        GapError: none could be taken; it is tried again.
+        StepError: none could be taken; it is tried again.
     """
     gap = f"what was written from revision {begin} to {oldest - 1} is in no snapshot and was not kept"
     if oldest - begin >= REVISIONS // 2:
@@ -119,7 +115,7 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
         with held.hold(SNAPSHOT, lock_seconds(address)):
             name = take(context, held, address, Reason.SCHEDULE).name
     except Exception as error:
-        raise GapError(f"{gap}; a snapshot would close the gap: {error}") from error
+        raise StepError(f"{gap}; a snapshot would close the gap: {error}") from error
     context.log(SUBJECT, f"{gap}; changes are kept from {name} on")
 
 

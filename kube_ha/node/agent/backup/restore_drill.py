@@ -102,7 +102,7 @@ def drill(context: Context, name: str | None) -> str:
 
     Raises:
         NotYetError: there is no snapshot, no live API server to compare with, or no time to find out.
-        SpaceError, CloudError: this machine cannot; none of these says anything about the snapshot.
+        StepError, CloudError: this machine cannot; none of these says anything about the snapshot.
     """
     begun, known = time.monotonic(), store(context)
     if name is None:

@@ -15,7 +15,7 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd.cluster import answers
 from kube_ha.node.agent.etcd.defragmentation import size_at
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
-from kube_ha.node.agent.step import Context, NotYetError
+from kube_ha.node.agent.step import Context, NotYetError, StepError
 from kube_ha.node.etcd.etcd import Files, client_url, metrics_url
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, LockLostError
 from kube_ha.node.etcd.record import Keys, Record
@@ -30,10 +30,6 @@ CHEAP_BYTES: Final = 1024**3
 
 RESERVE_BYTES: Final = 512 * 1024**2
 """Disk space that a snapshot's file must leave."""
-
-
-class SpaceError(Exception):
-    """The disk has no room for a snapshot."""
 
 
 def store(context: Context) -> SnapshotStore:
@@ -68,7 +64,7 @@ def take(context: Context, held: ClusterLock, address: str, reason: Reason) -> S
     """Snapshot the member at `address` while `held` is held; what is in the store now.
 
     Raises:
-        SpaceError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError, CloudError: nothing was added.
+        StepError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError, CloudError: nothing was added.
         LockLostError: another machine is at it.
     """
     begun = time.monotonic()
@@ -153,7 +149,7 @@ def before_change(context: Context, addresses: list[str]) -> None:
             take(context, held, address, Reason.CHANGE)
     except (
         CloudError, LockedError, LockLostError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError,
-        SpaceError, OSError,
+        StepError, OSError,
     ) as error:  # fmt: skip
         context.log("snapshots", f"none before this change: {error}")
 
@@ -169,13 +165,13 @@ def scratch(context: Context, size: float) -> Iterator[Path]:
     """A folder of its own for `size` bytes, away afterwards.
 
     Raises:
-        SpaceError: the disk has less than that, and a reserve.
+        StepError: the disk has less than that, and a reserve.
     """
     base = context.paths.state / "snapshots"
     base.mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(base).free
     if free < size + RESERVE_BYTES:
-        raise SpaceError(
+        raise StepError(
             f"{base}: {free} bytes are free; a snapshot takes {size:.0f} and {RESERVE_BYTES} stay in reserve"
         )
     with tempfile.TemporaryDirectory(dir=base) as folder:

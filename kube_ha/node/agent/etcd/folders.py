@@ -14,6 +14,7 @@ from typing import Final
 
 from kube_ha.node.agent.base.files import sync_folder, write
 from kube_ha.node.agent.etcd import wal
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.membership import Data
 
 SET_ASIDE: Final = "set-aside"
@@ -21,10 +22,6 @@ RESTORED: Final = ".restored"
 RESTORING: Final = ".restoring"
 
 _NAME: Final = re.compile(r"(?P<uid>.+)-(?P<generation>[0-9]+)-(?P<member_id>[0-9a-f]+)")
-
-
-class FolderError(Exception):
-    """The volume holds something that the agent would not have put there."""
 
 
 class Folders:
@@ -95,7 +92,7 @@ class Folders:
         """Make room for a new data folder: a folder without a log holds nothing that anybody relied on."""
         path = self.path(data)
         if _has_log(path):
-            raise FolderError(f"{path}: holds etcd's data; refusing to clear it")
+            raise StepError(f"{path}: holds etcd's data; refusing to clear it")
         if path.exists():
             shutil.rmtree(path)
 

@@ -4,14 +4,10 @@ from pathlib import Path
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.machine.proxy import ask
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.balancers import dead_sessions
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import passthrough
-
-
-class SpareError(Exception):
-    """HAProxy did not do what it was asked; says what it answered."""
 
 
 class Passthrough(Step):
@@ -46,7 +42,7 @@ def spare(member: str, *, spared: bool) -> None:
 
     Raises:
         OSError: the passthrough is not running.
-        SpareError: it refused.
+        StepError: it refused.
     """
     server = f"{passthrough.BACKEND}/{member}"
     commands = [f"set server {server} state {'drain' if spared else 'ready'}"]
@@ -54,4 +50,4 @@ def spare(member: str, *, spared: bool) -> None:
         commands += [f"shutdown sessions server {server}{unasked}" for unasked in ("", dead_sessions.UNASKED)]
     for command in commands:
         if answer := ask(command, passthrough.SOCKET).strip():
-            raise SpareError(f"passthrough, {command}: {answer}")
+            raise StepError(f"passthrough, {command}: {answer}")

@@ -52,7 +52,7 @@ class SlowMember:
 
         Raises:
             OSError: the passthrough is not running.
-            SpareError: it refused.
+            StepError: it refused.
         """
         context, cause = self._context, self._cause
         words = f"{self._member.name}{cause.words}"

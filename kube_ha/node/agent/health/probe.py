@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import PROBE
 
@@ -25,10 +25,6 @@ MOST_WRITTEN: Final = 1024**2
 """Bytes of a file, and so of what it says: a script that goes astray does not fill the disk."""
 SHOWN: Final = 200
 """Characters of what it said last."""
-
-
-class ProbeError(Exception):
-    """The script says no."""
 
 
 class Probe(Looking):
@@ -45,14 +41,14 @@ class Probe(Looking):
         return any(artifact.name == ARTIFACT for artifact in machine.artifacts)
 
     def look(self, context: Context) -> None:
-        """Ask it once. Raises `ProbeError` as long as load balancers leave this master out."""
+        """Ask it once. Raises `StepError` as long as load balancers leave this master out."""
         path = next(artifact.path for artifact in context.machine.artifacts if artifact.name == ARTIFACT)
         refusal = said(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
         self._against = 0 if (refusal is None) is (context.unfit is None) else self._against + 1
         if self._against >= PROBE.threshold or (refusal and context.unfit):
             context.unfit, self._against = refusal, 0
         if context.unfit:
-            raise ProbeError(f"load balancers leave this node out, as the stack's probe says no: {context.unfit}")
+            raise StepError(f"load balancers leave this node out, as the stack's probe says no: {context.unfit}")
 
 
 def said(script: Path, seconds: float) -> str | None:

@@ -11,7 +11,7 @@ from typing import Any, Final
 from kube_ha.node.agent.base.background import Looking
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError, local, others
 from kube_ha.node.agent.base.reader import Reader, ReadError
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
 
@@ -34,10 +34,6 @@ IDLE_AFTER: Final = 15
 that ended several times, as while the API was away, waits for its next start."""
 
 
-class LeaderlessError(Exception):
-    """Nobody leads; says why."""
-
-
 class Leaders(Looking):
     """Looks from each master, by its own API server while that answers."""
 
@@ -49,7 +45,7 @@ class Leaders(Looking):
         self._unchanged: Mapping[str, tuple[str, int]] = {}
 
     def look(self, context: Context) -> None:
-        """Once. Without an API server that answers, nothing is known, and others say so. Raises `LeaderlessError`."""
+        """Once. Without an API server that answers, nothing is known, and others say so. Raises `StepError`."""
         kubectl, versions = read(context)
         context.refusal = None
         self._unchanged = counted(self._unchanged, versions)
@@ -59,9 +55,9 @@ class Leaders(Looking):
         names = ", ".join(late)
         context.refusal = refused(kubectl, late[0])
         if context.refusal is not None:
-            raise LeaderlessError(f"nobody renews the lease of {names}, as it cannot be written: {context.refusal}")
+            raise StepError(f"nobody renews the lease of {names}, as it cannot be written: {context.refusal}")
         if idle := [name for name in late if self._unchanged[name][1] >= IDLE_AFTER]:
-            raise LeaderlessError(f"nobody renews the lease of {', '.join(idle)}, though it can be written")
+            raise StepError(f"nobody renews the lease of {', '.join(idle)}, though it can be written")
 
 
 def counted(before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]) -> Mapping[str, tuple[str, int]]:

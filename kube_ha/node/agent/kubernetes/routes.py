@@ -14,16 +14,12 @@ from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.kubectl import local
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import nodes
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cni
 
 ROUND_SECONDS: Final = 10.0
 """How long a new worker's pods may wait for their route; the kubelet needs about as long to say that it is Ready."""
-
-
-class RouteError(Exception):
-    """The network did not take every route, or a Node wants one that it may not have."""
 
 
 @dataclass(frozen=True)
@@ -90,7 +86,7 @@ def keep(context: Context, found: Callable[[], list[nodes.Node]]) -> None:
     """One round, with the Nodes that `found` asks for.
 
     Raises:
-        RouteError: the network refused some, or a Node may not have its own; the others are made.
+        StepError: the network refused some, or a Node may not have its own; the others are made.
     """
     routes = context.cloud.routes()
     wanted = changes(routes, found(), context.machine.kubernetes.pod_cidr)
@@ -105,4 +101,4 @@ def keep(context: Context, found: Callable[[], list[nodes.Node]]) -> None:
         context.cloud.unroute(cidr, via)
         context.log(Routes.name, f"no Node has {cidr} any more: its route to {via} is ended")
     if failed:
-        raise RouteError("; ".join(failed))
+        raise StepError("; ".join(failed))

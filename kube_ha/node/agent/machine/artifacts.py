@@ -6,13 +6,9 @@ from typing import Any
 
 from kube_ha.node.agent.base.files import sha256_of, write
 from kube_ha.node.agent.cloud import Cloud, CloudError
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import cni
-
-
-class ArtifactError(Exception):
-    """The bucket holds something else under an artifact's key."""
 
 
 class Artifacts(Step):
@@ -67,14 +63,14 @@ def fetch(cloud: Cloud, artifact: Artifact, path: Path) -> None:
     """Download an artifact and put it in place when its sha256 is right.
 
     Raises:
-        ArtifactError: it is not; nothing was put in place.
+        StepError: it is not; nothing was put in place.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.download")
     try:
         cloud.download(artifact.key, str(temporary))
         if (digest := sha256_of(temporary)) != artifact.sha256:
-            raise ArtifactError(f"{artifact.key}: sha256 is {digest}, the machine document says {artifact.sha256}")
+            raise StepError(f"{artifact.key}: sha256 is {digest}, the machine document says {artifact.sha256}")
         temporary.chmod(0o755 if artifact.executable else 0o644)
         temporary.replace(path)
     except CloudError as error:

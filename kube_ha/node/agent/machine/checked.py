@@ -53,7 +53,7 @@ class Checked(ABC):
         self._background = Background(context, SUBJECT, self.once, ROUND_SECONDS)
 
     def run(self) -> None:
-        """Make it so. Raises `ConfigurationError`."""
+        """Make it so. Raises `StepError`."""
         for question in self._questions:
             question.start()
         until = time.monotonic() + FIRST_ANSWERS_SECONDS

@@ -7,14 +7,10 @@ from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 
 FOLDER: Final = "/opt/kube-ha/images/"
 _NAME: Final = "io.containerd.image.name"
-
-
-class ImageError(Exception):
-    """An archive that is not an OCI image, or that containerd did not take."""
 
 
 def archives(context: Context) -> list[Path]:
@@ -35,14 +31,14 @@ def names(archive: Path) -> set[str]:
     """The images in an OCI archive, by the names that its index gives them.
 
     Raises:
-        ImageError: it has no index.
+        StepError: it has no index.
     """
     try:
         with tarfile.open(archive) as tar:
             index = json.load(tar.extractfile("index.json"))  # type: ignore[arg-type]
         return {entry["annotations"][_NAME] for entry in index["manifests"]}
     except (KeyError, TypeError, ValueError, tarfile.TarError) as error:
-        raise ImageError(f"{archive}: not an OCI archive with named images ({error})") from None
+        raise StepError(f"{archive}: not an OCI archive with named images ({error})") from None
 
 
 def import_missing(context: Context) -> None:
@@ -87,5 +83,5 @@ def _ctr(context: Context, *arguments: str) -> str:
         capture_output=True, text=True, check=False, timeout=300,
     )  # fmt: skip
     if answer.returncode != 0:
-        raise ImageError(f"ctr {' '.join(arguments)}: {answer.stderr.strip()}")
+        raise StepError(f"ctr {' '.join(arguments)}: {answer.stderr.strip()}")
     return answer.stdout

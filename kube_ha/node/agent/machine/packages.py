@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import sha256_of, write
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Artifact, Machine
 
 FOLDER: Final = "/opt/kube-ha/packages/"
@@ -18,10 +18,6 @@ OF_PACKAGES: Final = ("haproxy.service",)
 """Services that a package would start; the agent has units of its own for them."""
 
 TIMEOUT_SECONDS: Final = 300
-
-
-class PackageError(Exception):
-    """apt could not install what the archive holds."""
 
 
 class Packages(Step):
@@ -62,7 +58,7 @@ def install(archive: Path, folder: Path) -> list[str]:
     """Unpack a repository and install what it is there for; the packages' names.
 
     Raises:
-        PackageError: with the last that apt said.
+        StepError: with the last that apt said.
     """
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -84,7 +80,7 @@ def run(*command: str) -> None:
     """Run a command without anybody to ask.
 
     Raises:
-        PackageError: it failed.
+        StepError: it failed.
     """
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     answer = subprocess.run(
@@ -92,4 +88,4 @@ def run(*command: str) -> None:
     )
     if answer.returncode != 0:
         last = (answer.stderr or answer.stdout).strip().splitlines()[-3:]
-        raise PackageError(f"{' '.join(command)}: {' '.join(last)}")
+        raise StepError(f"{' '.join(command)}: {' '.join(last)}")

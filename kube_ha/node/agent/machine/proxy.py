@@ -7,21 +7,17 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.step import Context
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.balancers import haproxy
 
 SOCKET_SECONDS: Final = 1.0
-
-
-class ConfigurationError(Exception):
-    """A program refused the configuration that we would give it; what it said."""
 
 
 def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -> bool:
     """Write a configuration that its own program accepts; whether it changed.
 
     Raises:
-        ConfigurationError: it does not; the one that runs stays.
+        StepError: it does not; the one that runs stays.
     """
     target = context.paths.root / path.lstrip("/")
     # Validating takes as much as a second proxy does, and agents come here in every round until a master is ready.
@@ -33,7 +29,7 @@ def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -
         write(candidate, content.encode(), mode=0o644)
         answer = subprocess.run([*judge, str(candidate)], capture_output=True, text=True, check=False, timeout=30)
     if answer.returncode != 0:
-        raise ConfigurationError(f"{judge[0]} refuses {path}: {(answer.stdout + answer.stderr).strip()}")
+        raise StepError(f"{judge[0]} refuses {path}: {(answer.stdout + answer.stderr).strip()}")
     return write(target, content.encode(), mode=0o644)
 
 

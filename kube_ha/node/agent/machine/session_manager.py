@@ -15,7 +15,7 @@ from typing import Final
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.machine import packages
 from kube_ha.node.agent.machine.session_manager_key import KEY
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes.kubelet import region
 
@@ -27,10 +27,6 @@ SOURCE: Final = "https://amazon-ssm-{region}.s3.{region}.amazonaws.com/{version}
 
 LOOK_SECONDS: Final = 600.0
 ANSWER_SECONDS: Final = 30.0
-
-
-class SessionManagerError(Exception):
-    """There is no way in by Session Manager; says why."""
 
 
 class SessionManager(Step):
@@ -53,8 +49,7 @@ def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
     """Make it run; after a reboot systemd has started it already.
 
     Raises:
-        SessionManagerError: it could not be had, or is not AWS's.
-        PackageError: dpkg did not take it.
+        StepError: it could not be had, is not AWS's, or dpkg did not take it.
         ServiceError: systemd did not start it.
     """
     if context.services.active(UNIT):
@@ -78,20 +73,20 @@ def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
 
 
 def fetch(url: str, path: Path) -> None:
-    """Write what is at `url` to a file. Raises `SessionManagerError`."""
+    """Write what is at `url` to a file. Raises `StepError`."""
     try:
         with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as answer, path.open("wb") as file:  # noqa: S310 - ours
             shutil.copyfileobj(answer, file)
     except OSError as error:
-        raise SessionManagerError(f"{url}: {error}") from None
+        raise StepError(f"{url}: {error}") from None
 
 
 def verify(package: Path, signature: Path, key: str) -> None:
-    """Raises `SessionManagerError` unless `key` signed the package."""
+    """Raises `StepError` unless `key` signed the package."""
     keyring = package.with_name("keyring.gpg")
     keyring.write_bytes(base64.b64decode(key))
     command = ["gpgv", "--keyring", str(keyring), str(signature), str(package)]
     answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
     if answer.returncode != 0:
         package.unlink()
-        raise SessionManagerError(f"{package.name} is not signed by AWS: {answer.stderr.strip().splitlines()[-1]}")
+        raise StepError(f"{package.name} is not signed by AWS: {answer.stderr.strip().splitlines()[-1]}")

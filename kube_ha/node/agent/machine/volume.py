@@ -7,17 +7,13 @@ from typing import Final
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.step import Context, Step
+from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine
 
 FILE_SYSTEM: Final = "ext4"
 
 PROBED_BYTES: Final = 1024 * 1024
 """Read before a device counts as blank: one that cannot be read has no signature either."""
-
-
-class VolumeError(Exception):
-    """The volume is not what a member's volume is. Nothing was changed."""
 
 
 class Volume(Step):
@@ -38,7 +34,7 @@ class Volume(Step):
             context.log(self.name, f"{device} is blank: making {FILE_SYSTEM}")
             _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
         elif found != [FILE_SYSTEM]:
-            raise VolumeError(
+            raise StepError(
                 f"{device} holds {', '.join(found)}; a member's volume is blank or holds {FILE_SYSTEM}. "
                 "Nothing was written. Give the member another volume, or wipe this one by hand (wipefs)"
             )
@@ -55,13 +51,13 @@ def signatures(device: Path) -> list[str]:
     """What libblkid recognises on a device: file systems, partition tables, RAID members; empty when blank.
 
     Raises:
-        VolumeError: the device cannot be read.
+        StepError: the device cannot be read.
     """
     try:
         with device.open("rb") as file:
             file.read(PROBED_BYTES)
     except OSError as error:
-        raise VolumeError(f"{device}: cannot be read: {error.strerror}") from None
+        raise StepError(f"{device}: cannot be read: {error.strerror}") from None
     answer = _run("wipefs", "--no-act", "--json", str(device))
     found = json.loads(answer)["signatures"] if answer.strip() else []
     return sorted({str(entry["type"]) for entry in found})
@@ -92,5 +88,5 @@ def _attach(context: Context) -> Path:
 def _run(*command: str) -> str:
     answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
     if answer.returncode != 0:
-        raise VolumeError(f"{' '.join(command)}: {answer.stderr.strip() or answer.returncode}")
+        raise StepError(f"{' '.join(command)}: {answer.stderr.strip() or answer.returncode}")
     return answer.stdout
