@@ -17,7 +17,7 @@ from kube_ha.control_plane.clouds import Cloud, Management
 from kube_ha.control_plane.topology import Topology
 from kube_ha.offline.images import ebs
 from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE, Aws
-from kube_ha.offline.rehearsal import coverage, self_managed_aws
+from kube_ha.offline.rehearsal import coverage, drilled, self_managed_aws
 from kube_ha.offline.rehearsal.application import Application
 from kube_ha.offline.rehearsal.engine import Engine, Outcome
 from kube_ha.offline.rehearsal.life import Life, Step
@@ -40,9 +40,6 @@ SYSTEM: Final = ("dnsmasq", "haproxy", "iproute2", "mmdebstrap", "nftables", "sy
 
 FAULTS: Final = ("zone-silent", "master-power-off")
 """What drills do by EC2's API: a network ACL cuts a zone, and an instance is stopped."""
-
-LATE: Final = ("last failure", "longest gap", "p99 of a")
-"""What drills say of slow failovers and requests. Here a successor boots on the very processors that serve."""
 
 WORKERS: Final = [{"name": "general", "count": 1}]
 """A group for a stack that has none."""
@@ -126,15 +123,8 @@ class BootedLife(Life):
         inventory = folder / "inventory.yaml"
         inventory.write_text(json.dumps({"cloud": "aws", "region": self.aws.region, "cluster": stack}))
         where = [f"--kubeconfig={self.kubeconfig}", f"--inventory={inventory}", f"--harm={stack}"]
-        command = [
-            sys.executable,
-            "-m",
-            "kube_ha.drills",
-            "run",
-            *where,
-            f"--fault={fault}",
-            f"--output={folder / fault}",
-        ]
+        what = [f"--fault={fault}", f"--pace={drilled.PACE}", f"--output={folder / fault}"]
+        command = [sys.executable, "-m", "kube_ha.drills", "run", *where, *what]
         # Whatever this desk is logged in to: a drill asks the emulator.
         account = dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), "emulated")
         emulator = {"AWS_ENDPOINT_URL": self.scene.environment[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
@@ -142,11 +132,9 @@ class BootedLife(Life):
         done = subprocess.run(
             command, cwd=self.engine.project.program, env=env, capture_output=True, text=True, check=False
         )
-        found = [line.removeprefix(f"{fault}: ") for line in done.stdout.splitlines() if line.startswith(fault)]
-        failed = [line for line in found if line.startswith("failed") and not any(word in line for word in LATE)]
-        if done.returncode > 1 or failed:
+        if not (says := drilled.held(fault, done.returncode, done.stdout)):
             raise RehearsalError(f"drill {fault} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-        return seen(f"drill {fault}", begun, "; ".join(["no write lost, full redundancy restored", *found]))
+        return seen(f"drill {fault}", begun, says)
 
     def nodes(self) -> Step:
         """All Nodes are Ready, for the administrator whom the stack made."""

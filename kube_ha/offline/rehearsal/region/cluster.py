@@ -13,11 +13,13 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.health import AGENT_PORT
-from kube_ha.offline.rehearsal.region.loop import PAUSE_SECONDS, Region
+from kube_ha.offline.rehearsal.region.loop import Region
 from kube_ha.offline.rehearsal.region.machine import Machine
 from kube_ha.offline.rehearsal.region.services import RegionError
 
 BOOT_SECONDS: Final = 600.0
+PAUSE_SECONDS: Final = 2.0
+"""Between two looks: each starts kubectl, on the processors that the machines need."""
 
 UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
 """Taint of a Node that the cloud's controller manager has not seen yet."""
