@@ -336,7 +336,8 @@ def balancers_of_services(about: Machine) -> list[Statement]:
 
 def pod_routes(about: Machine) -> list[Statement]:
     """The routes to a node's pods, and that its interface takes what is for them."""
-    interfaces = about.arn("ec2", "network-interface/*")
+    # A change of an interface may also be judged by its instance and its security groups.
+    interfaces = [about.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
     return [
         allow(ROUTES, "*"),
         allow(["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"], list(about.route_table_arns)),

@@ -77,6 +77,15 @@ def test_machines_without_a_member_or_without_pods_have_less() -> None:
     assert {"ec2:CreateRoute", "ec2:ModifyNetworkInterfaceAttribute", "ec2:DescribeRouteTables"} <= master - member
 
 
+def test_a_node_may_change_its_interface_whichever_of_the_clusters_resources_ec2_asks_about() -> None:
+    """As in "Scope-down IAM policy per EKS cluster" of amazon-vpc-cni-k8s; the emulator judges actions alone."""
+    action = "ec2:ModifyNetworkInterfaceAttribute"
+    (statement,) = (one for one in policy("prod-aws", "master")["Statement"] if action in one["Action"])
+    kinds = {arn.rpartition(":")[2] for arn in statement["Resource"]}
+    assert kinds == {"instance/*", "network-interface/*", "security-group/*"}
+    assert statement["Condition"] == {"StringEquals": {"aws:ResourceTag/kube-ha:cluster": "prod-aws"}}
+
+
 @pytest.fixture(scope="module")
 def used(machine: Machine) -> Machine:
     """A machine that has something to delete and a route to end."""
