@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.machine import host, images
+from kube_ha.node.agent.step import StepError
 from kube_ha.node.balancers import keepalived
 from kube_ha.node.boot import cloud_init
 from kube_ha.node.boot.cloud_init import AgentSource
@@ -206,7 +207,7 @@ def test_an_image_archive_says_which_images_it_has_and_another_file_is_refused(t
         tar.addfile(info, io.BytesIO(index.encode()))
     assert images.names(archive) == {"registry.k8s.io/pause:3"}
     archive.write_text("no archive")
-    with pytest.raises(images.ImageError, match=r"pause\.tar: not an OCI archive"):
+    with pytest.raises(StepError, match=r"pause\.tar: not an OCI archive"):
         images.names(archive)
 
 
