@@ -54,6 +54,8 @@ POLL_SECONDS: Final = 0.5
 NOTICE_SECONDS: Final = 1.0
 """What was hit a moment ago may still look whole."""
 LEADER_SECONDS: Final = 1.0
+STOPPING_SECONDS: Final = 120.0
+"""A cloud's API answers before its machine stops, and until then the cluster looks whole."""
 BESIDE_PACE: Final = 4.0
 """How many times longer the API's clients wait between requests where those of an application are measured."""
 
@@ -243,6 +245,8 @@ class Drill:
     def _settle(self, trace: Trace, fault: Fault) -> None:
         self.tell("waiting for full redundancy")
         time.sleep(NOTICE_SECONDS)
+        if not self.injector.inside and isinstance(fault.steps[-1], faults.Kill | faults.PowerOff):
+            comes_true(self.cluster.missing, STOPPING_SECONDS, POLL_SECONDS)
         if not self.wait_whole(with_application=fault.clients == APPLICATION):
             trace.redundancy_seconds = time.monotonic() - trace.marks[-1].at
         self._pass(TAIL_SECONDS, "full redundancy restored")
