@@ -161,6 +161,19 @@ def test_a_machine_that_is_shut_down_is_waited_for_until_another_is_in_its_place
     assert next(lives, None) is None
 
 
+def test_a_cloud_that_answers_before_its_machine_stops_does_not_end_the_drill(
+    drill: Drill, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("POLL_SECONDS", "NOTICE_SECONDS", "TAIL_SECONDS"):
+        monkeypatch.setattr(drill_module, name, 0.0)
+    looks = iter([[], [], ["master-1 is away"], ["master-1 is away"], []])
+    monkeypatch.setattr(drill.cluster, "missing", lambda: next(looks))
+    monkeypatch.setattr(drill.injector, "inside", False)
+    stop = Fault.model_validate({**FAULT.model_dump(), "steps": [{"do": "power-off", "target": "master"}]})
+    drill._settle(Mock(marks=[Mock(at=0.0)]), stop)
+    assert next(looks, None) is None
+
+
 def test_a_machine_that_does_not_come_back_is_said(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.0)
     monkeypatch.setattr(drill.injector, "recovery_seconds", 0.05)
