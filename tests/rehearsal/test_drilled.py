@@ -1,27 +1,32 @@
 """Which drills let a rehearsal go on."""
 
+from dataclasses import replace
+
 import pytest
 
+from kube_ha.drills import store
 from kube_ha.offline.rehearsal.drilled import held
+from tests.drills.test_judge import run
+from tests.drills.test_store import drilled
 
-WELL = "no write lost, full redundancy restored"
-SLOW = "failed: run 1: heal: longest gap 31.0 s on endpoint/new, floor 30 s"
-VOID = "void: run 1: the probe was 0.31 s late, 0.25 allowed: too busy a machine"
-LOST = "failed: run 1: 2 acknowledged writes are not in master-1, first w-7"
+FAULT = "zone-silent"
 
 
 @pytest.mark.parametrize(
-    ("status", "findings", "said"),
+    ("measured", "goes_on"),
     [
-        (0, [], WELL),
-        (1, [SLOW], f"{WELL}; {SLOW}"),
-        (2, [VOID], f"{WELL}; the host was too busy to time it"),
-        (1, [LOST, VOID], None),
-        (1, ["failed: run 1: full redundancy is not restored: master-2 is away", SLOW], None),
-        (2, ["broken off: the API does not answer"], None),
-        (1, [], None),
+        pytest.param(run(), True, id="well"),
+        pytest.param(run(took=2.0), True, id="slow"),
+        pytest.param(replace(run(), probe_late=5.0), True, id="void"),
+        pytest.param(replace(run(), probe_late=5.0, broken_registers=("r-1",)), False, id="void and wrong"),
+        pytest.param(replace(run(), missing=("master-2 is away",)), False, id="no redundancy"),
     ],
 )
-def test_only_times_may_be_missed(status: int, findings: list[str], said: str | None) -> None:
-    output = "\n".join(["zone-silent 1/1: a zone is silent", *(f"zone-silent: {one}" for one in findings)])
-    assert held("zone-silent", status, output) == said
+def test_only_times_may_be_missed(tmp_path, measured, goes_on):
+    store.save(replace(drilled(store.folder(tmp_path, FAULT) / "records.jsonl", 1.0), run=measured))
+    assert held(FAULT, tmp_path) is goes_on
+
+
+def test_a_drill_that_broke_off_does_not_hold(tmp_path):
+    store.folder(tmp_path, FAULT)
+    assert not held(FAULT, tmp_path)

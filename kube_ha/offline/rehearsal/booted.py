@@ -132,9 +132,9 @@ class BootedLife(Life):
         done = subprocess.run(
             command, cwd=self.engine.project.program, env=env, capture_output=True, text=True, check=False
         )
-        if not (says := drilled.held(fault, done.returncode, done.stdout)):
+        if not drilled.held(fault, folder / fault):
             raise RehearsalError(f"drill {fault} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-        return seen(f"drill {fault}", begun, says)
+        return seen(f"drill {fault}", begun, "no write lost, full redundancy restored; times are not judged")
 
     def nodes(self) -> Step:
         """All Nodes are Ready, for the administrator whom the stack made."""
