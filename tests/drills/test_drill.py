@@ -38,7 +38,8 @@ def test_a_cut_of_a_second_is_felt_as_one_and_nothing_is_lost(
     drilled = drill.run(FAULT, store.folder(tmp_path / "out", "leader-cut"))
     cut, heal = drilled.run.windows("endpoint", "new", "create")
     assert 0.8 < cut.last_failure < 1.1
-    assert 1.0 < cut.longest_gap < 1.6
+    # A write that was taken before the cut may be answered within it.
+    assert 0.8 < cut.longest_gap < 1.6
     assert cut.share_failed > 0.8
     assert heal.failed == 0
     assert drilled.run.durability.acknowledged > 20

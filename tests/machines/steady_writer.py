@@ -3,6 +3,7 @@
 import itertools
 import threading
 import time
+from functools import partial
 from http import HTTPStatus
 from itertools import pairwise
 from pathlib import Path
@@ -103,7 +104,8 @@ def collected(stack: Stack) -> set[str]:
     listed = stack.kubectl("get", "configmaps", f"--selector={LABEL}", "--output=name").split()
     all_of_them = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"
     # Thousands take long enough to meet a load balancer that leaves a busy node out.
-    waiting.retried(lambda: api(stack.kubeconfig).call("DELETE", all_of_them, timeout=60), ApiError, bool, 180, 1)
+    delete = partial(api(stack.kubeconfig).call, "DELETE", all_of_them, timeout=60)
+    waiting.retried(delete, ApiError, lambda error: error.retriable, 180, 1)
     return {name.removeprefix("configmap/") for name in listed}
 
 
