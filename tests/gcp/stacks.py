@@ -1,5 +1,6 @@
 """The GKE stacks of the repository, built without an engine."""
 
+import os
 from functools import cache
 from typing import Any, Final
 from unittest import mock
@@ -43,7 +44,9 @@ class Gcp(Outputs):
 
 def register(stack: str, settings: Settings, *, preview: bool = False, cloud: Gcp | None = None) -> list[Registration]:
     """Everything that a stack with these settings registers."""
-    with mock.patch.dict("os.environ", {"GOOGLE_PROJECT": PROJECT}):
+    # The SDK would tell the provider a developer's default zone.
+    others = {name: value for name, value in os.environ.items() if not name.endswith("_ZONE")}
+    with mock.patch.dict(os.environ, {**others, "GOOGLE_PROJECT": PROJECT}, clear=True):
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Gcp())
 
 

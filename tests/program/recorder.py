@@ -48,6 +48,8 @@ class Registration:
     ignore_changes: tuple[str, ...] = ()
     outlives: bool = False
     """Whether it stays when the stack goes: a child that says nothing does as its parent."""
+    request: Any = field(default=None, compare=False, repr=False)
+    """What the engine would get: all options, and inputs without what the cloud answers."""
 
 
 class Outputs(Mocks):
@@ -85,6 +87,7 @@ class Recorder(MockMonitor):
             request.provider,
             ignore_changes=tuple(request.ignoreChanges),
             outlives=bool(parent and parent.outlives) if said is None else said,
+            request=request,
         )
         self.registrations.append(registration)
         self.by_urn[response.urn] = registration
