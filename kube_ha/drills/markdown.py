@@ -1,4 +1,4 @@
-"""A campaign as Markdown: the table that docs/measurements.md has, and what did not hold. Pure."""
+"""A campaign as Markdown: the table that docs/drill-results.md has, and what did not hold. Pure."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
