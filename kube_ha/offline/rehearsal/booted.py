@@ -145,7 +145,7 @@ class BootedLife(Life):
 
     def wait_for_nodes(self, what: str, gone: set[str], seconds: float = BOOT_SECONDS) -> Mapping[str, float]:
         """Wait until every master is a Ready Node, and no instance of `gone` is left; new master → seconds."""
-        before = set(self.took)
+        before = set(self.took) | gone
 
         def all_ready() -> bool:
             ready = {one: after for one, after in self.cluster.ready().items() if one in self.machines(worker=False)}
