@@ -171,11 +171,5 @@ def main() -> None:
     """Run the command line; what is refused is said in one line."""
     try:
         app()
-    except (
-        CloudRefusalError,
-        UnreachableError,
-        NotRunningError,
-        StrangerError,
-        supervisor.AlreadyRunningError,
-    ) as error:
+    except REFUSALS as error:
         fail(error)
