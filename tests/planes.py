@@ -11,6 +11,7 @@ from tests.program.artifacts import pretend
 from tests.program.recorder import Registration, build
 from tests.program.stacks import NAMES, program, settings_of
 
+IN_A_CLOUD = tuple(name for name in NAMES if settings_of(name).cloud is not Cloud.LOCAL)
 MANAGED = tuple(name for name in NAMES if settings_of(name).control_plane == "managed")
 
 
@@ -19,11 +20,14 @@ def built(stack: str) -> list[Registration]:
     """Everything that a stack of the repository registers."""
     settings = settings_of(stack)
     if settings.cloud is Cloud.LOCAL:
-        return local(stack, settings)
+        return register(stack, settings)
     registered: list[Registration] = import_module(f"tests.{settings.cloud}.stacks").built(stack)
     return registered
 
 
-def local(stack: str, settings: Settings) -> list[Registration]:
+def register(stack: str, settings: Settings, *, preview: bool = False) -> list[Registration]:
+    """Everything that a stack with these settings registers, in whichever cloud they name."""
+    if settings.cloud is not Cloud.LOCAL:
+        return list(import_module(f"tests.{settings.cloud}.stacks").register(stack, settings, preview=preview))
     with TemporaryDirectory() as folder, pretend(Path(folder)):
-        return build(lambda: program(stack, settings), stack)
+        return build(lambda: program(stack, settings), stack, preview=preview)

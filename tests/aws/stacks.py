@@ -1,7 +1,6 @@
 """The AWS stacks of the repository, built without an engine."""
 
 import hashlib
-import json
 from base64 import b64decode
 from collections.abc import Iterable
 from functools import cache
@@ -9,7 +8,6 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-import yaml
 from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 
 from kube_ha.offline.images import cloud_controller, container_images, plain_images
@@ -17,8 +15,8 @@ from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import artifacts, cloud_artifacts, cloud_images, debian_packages, versions
 from kube_ha.toolchain.image import catalogue
 from tests.agent.authorities import generation
-from tests.program.recorder import Outputs, Registration, build
-from tests.program.stacks import program, settings_of
+from tests.program.recorder import Outputs, Registration, build, of_type
+from tests.program.stacks import machine_document, program, settings_of
 
 NAMES = ("dev-aws", "small-aws", "prod-aws")
 ACCOUNT = "123456789012"
@@ -147,9 +145,4 @@ def documents(stack: str) -> dict[str, dict[str, Any]]:
 
 def machine_documents(registered: Iterable[Registration]) -> dict[str, dict[str, Any]]:
     """The same, of whatever was registered."""
-    found = {}
-    for template in (one for one in registered if one.type == "aws:ec2/launchTemplate:LaunchTemplate"):
-        files = yaml.safe_load(user_data(template))["write_files"]
-        content = next(file["content"] for file in files if file["path"].endswith("machine.json"))
-        found[template.name] = json.loads(content)
-    return found
+    return {name: machine_document(user_data(one)) for name, one in of_type(registered, "LaunchTemplate").items()}

@@ -6,7 +6,6 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -16,7 +15,7 @@ from tests import api_server
 from tests.agent.processes import eventually
 from tests.aws.published.variants import CERTIFICATE
 from tests.aws.stacks import register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, inputs_of, plane
 from tests.program.stacks import settings_of
 
 PAIR = {"client-certificate": "crt", "client-key": "key"}
@@ -39,28 +38,23 @@ http {{
 
 
 @pytest.fixture(scope="module")
-def found() -> dict[str, Registration]:
-    made = register("small-aws", settings_of("small-aws", loadBalancer={"certificate": CERTIFICATE}))
-    return {f"{one.type.rsplit(':', 1)[-1]}/{one.name}": one for one in made}
+def found() -> list[Registration]:
+    return register("small-aws", settings_of("small-aws", loadBalancer={"certificate": CERTIFICATE}))
 
 
-def inputs(found: dict[str, Registration], resource: str) -> dict[str, Any]:
-    return found[resource].inputs
-
-
-def test_it_ends_tls_with_the_teams_certificate_and_leads_to_ready_nodes(found: dict[str, Registration]) -> None:
-    balancer = inputs(found, "LoadBalancer/small-aws-tokens")
+def test_it_ends_tls_with_the_teams_certificate_and_leads_to_ready_nodes(found: list[Registration]) -> None:
+    balancer = inputs_of(found, "LoadBalancer")["small-aws-tokens"]
     assert (balancer["loadBalancerType"], balancer["internal"]) == ("application", True)
-    listener = inputs(found, "Listener/small-aws-tokens")
+    listener = inputs_of(found, "Listener")["small-aws-tokens"]
     assert (listener["port"], listener["protocol"], listener["certificateArn"]) == (443, "HTTPS", CERTIFICATE)
-    targets = inputs(found, "TargetGroup/small-aws-tokens")
+    targets = inputs_of(found, "TargetGroup")["small-aws-tokens"]
     assert (targets["port"], targets["protocol"], targets["healthCheck"]["path"]) == (6443, "HTTPS", "/readyz")
-    groups = [one.inputs for name, one in found.items() if name.startswith("Group/")]
+    groups = inputs_of(found, "Group").values()
     assert all(len(group["targetGroupArns"]) == 2 for group in groups)
 
 
-def test_the_endpoint_stays_the_other_one(found: dict[str, Registration]) -> None:
-    outputs = found["ControlPlane/small-aws"].outputs
+def test_the_endpoint_stays_the_other_one(found: list[Registration]) -> None:
+    outputs = plane(found).outputs
     assert outputs["endpoint"] == "https://small-aws.elb.eu-west-1.amazonaws.com:6443"
     assert outputs["application"] == "small-aws-tokens.elb.eu-west-1.amazonaws.com"
 

@@ -5,9 +5,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from kube_ha.settings.stack import Settings
 from tests.aws.stacks import Aws, machine_documents, register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, inputs_of
 from tests.program.stacks import settings_of
 
 ZONES = ("eu-west-1a", "eu-west-1b", "eu-west-1c")
@@ -39,20 +38,10 @@ class Existing(Aws):
         }
 
 
-def settings(**network: Any) -> Settings:
-    """Of prod-aws, in that network."""
-    found = settings_of("prod-aws")
-    existing = {"vpc": "vpc-1", "privateSubnets": SUBNETS}
-    given = type(found.network).model_validate({"existing": existing, **network})
-    return found.model_copy(update={"network": given})
-
-
 def made(aws: Aws | None = None, **network: Any) -> list[Registration]:
-    return register("prod-aws", settings(**network), aws=aws or Existing())
-
-
-def of(found: list[Registration], kind: str) -> dict[str, dict[str, Any]]:
-    return {one.name: one.inputs for one in found if one.type == f"aws:{kind}"}
+    """Of prod-aws, in that network."""
+    settings = settings_of("prod-aws", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}, **network})
+    return register("prod-aws", settings, aws=aws or Existing())
 
 
 @pytest.fixture(scope="module")
@@ -66,34 +55,33 @@ def test_no_network_is_made(found: list[Registration]) -> None:
 
 
 def test_machines_and_load_balancer_are_in_its_subnets(found: list[Registration]) -> None:
-    groups = of(found, "autoscaling/group:Group")
+    groups = inputs_of(found, "autoscaling/group:Group")
     assert sorted(groups["prod-aws-masters"]["vpcZoneIdentifiers"]) == sorted(SUBNETS.values())
-    (balancer,) = of(found, "lb/loadBalancer:LoadBalancer").values()
+    (balancer,) = inputs_of(found, "lb/loadBalancer:LoadBalancer").values()
     assert sorted(balancer["subnets"]) == sorted(SUBNETS.values())
-    assert {one["vpcId"] for one in of(found, "ec2/securityGroup:SecurityGroup").values()} == {"vpc-1"}
+    assert {one["vpcId"] for one in inputs_of(found, "ec2/securityGroup:SecurityGroup").values()} == {"vpc-1"}
 
 
 def test_members_have_reserved_addresses_of_its_subnets(found: list[Registration]) -> None:
-    reserved = {one["subnetId"]: one["cidrBlock"] for one in of(
-        found, "ec2/subnetCidrReservation:SubnetCidrReservation").values()}  # fmt: skip
+    reserved = {one["subnetId"]: one["cidrBlock"] for one in inputs_of(found, "SubnetCidrReservation").values()}
     assert reserved == {"subnet-a": "172.20.0.16/28", "subnet-b": "172.20.1.16/28", "subnet-c": "172.20.2.16/28"}
     addresses = [machine["address"] for machine in machine_documents(found).values() if machine["role"] == "member"]
     assert sorted(addresses) == ["172.20.0.16", "172.20.0.17", "172.20.1.16", "172.20.1.17", "172.20.2.16"]
 
 
 def test_machines_find_its_route_tables_and_may_write_to_them_alone(found: list[Registration]) -> None:
-    tags = {(one["resourceId"], one["key"], one["value"]) for one in of(found, "ec2/tag:Tag").values()}
+    tags = {(one["resourceId"], one["key"], one["value"]) for one in inputs_of(found, "ec2/tag:Tag").values()}
     tables = ("rtb-1", "rtb-2")
     assert tags == {
         *((table, "kube-ha:cluster", "prod-aws") for table in tables),
         *((table, "kube-ha:pods", "routed") for table in tables),
     }
-    policy = of(found, "iam/rolePolicy:RolePolicy")["prod-aws-master"]["policy"]
+    policy = inputs_of(found, "iam/rolePolicy:RolePolicy")["prod-aws-master"]["policy"]
     assert all(f"route-table/{table}" in policy for table in tables)
 
 
 def test_its_own_range_is_let_in(found: list[Registration]) -> None:
-    rules = of(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
+    rules = inputs_of(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
     assert rules["prod-aws-load-balancer-clients-172.20.0.0/20"]["cidrIpv4"] == "172.20.0.0/20"
 
 

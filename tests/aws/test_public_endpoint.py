@@ -3,7 +3,7 @@
 import pytest
 
 from tests.aws.stacks import machine_documents, register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, of_type, plane
 from tests.program.stacks import settings_of
 
 OFFICE = "198.51.100.0/24"
@@ -17,12 +17,8 @@ def found() -> list[Registration]:
     return register(LONGEST, settings.model_copy(update={"load_balancer": balancer}))
 
 
-def of(found: list[Registration], kind: str) -> dict[str, Registration]:
-    return {one.name: one for one in found if one.type == f"aws:{kind}"}
-
-
 def test_there_is_a_public_load_balancer_beside_the_private_one(found: list[Registration]) -> None:
-    balancers = of(found, "lb/loadBalancer:LoadBalancer")
+    balancers = of_type(found, "lb/loadBalancer:LoadBalancer")
     assert {name: one.inputs["internal"] for name, one in balancers.items()} == {
         LONGEST: True,
         f"{LONGEST}-public": False,
@@ -34,14 +30,16 @@ def test_there_is_a_public_load_balancer_beside_the_private_one(found: list[Regi
 
 def test_its_names_fit_also_after_the_longest_name_of_a_stack(found: list[Registration]) -> None:
     for kind in ("lb/loadBalancer:LoadBalancer", "lb/targetGroup:TargetGroup"):
-        named = of(found, kind)[f"{LONGEST}-public"].inputs["name"]
+        named = of_type(found, kind)[f"{LONGEST}-public"].inputs["name"]
         assert len(named) <= 32, "what AWS takes"
 
 
 def test_both_send_to_every_master(found: list[Registration]) -> None:
-    arns = {one.inputs["arn"] for one in of(found, "lb/targetGroup:TargetGroup").values()}
+    arns = {one.inputs["arn"] for one in of_type(found, "lb/targetGroup:TargetGroup").values()}
     assert len(arns) == 2
-    assert all(set(group.inputs["targetGroupArns"]) == arns for group in of(found, "autoscaling/group:Group").values())
+    assert all(
+        set(group.inputs["targetGroupArns"]) == arns for group in of_type(found, "autoscaling/group:Group").values()
+    )
 
 
 def test_machines_take_the_private_way_and_certificates_have_both_names(found: list[Registration]) -> None:
@@ -49,16 +47,15 @@ def test_machines_take_the_private_way_and_certificates_have_both_names(found: l
     for machine in machine_documents(found).values():
         assert machine["kubernetes"]["endpoint"] == f"{private}:6443"
         assert {private, public} < set(machine["kubernetes"]["certificate_names"])
-    (plane,) = (one for one in found if one.type == "kube-ha:aws:ControlPlane")
-    assert plane.outputs["endpoint"] == f"https://{public}:6443"
+    assert plane(found).outputs["endpoint"] == f"https://{public}:6443"
 
 
 def test_only_the_named_clients_and_the_network_reach_it(found: list[Registration]) -> None:
-    rules = of(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
+    rules = of_type(found, "vpc/securityGroupIngressRule:SecurityGroupIngressRule")
     clients = {one.inputs["cidrIpv4"] for name, one in rules.items() if "load-balancer-clients" in name}
     assert clients == {"10.77.0.0/16", OFFICE}
 
 
 def test_it_waits_for_the_internet_gateway_without_which_aws_refuses_it(found: list[Registration]) -> None:
-    public = of(found, "lb/loadBalancer:LoadBalancer")[f"{LONGEST}-public"]
+    public = of_type(found, "lb/loadBalancer:LoadBalancer")[f"{LONGEST}-public"]
     assert any(":InternetGateway::" in urn for urn in public.dependencies)

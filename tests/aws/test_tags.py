@@ -1,11 +1,9 @@
 """Tags of the user's are on everything that can carry them, what a group launches included."""
 
-from typing import Any
-
 import pytest
 
 from tests.aws.stacks import register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, inputs_of
 from tests.program.stacks import settings_of
 
 TAGS = {"Team": "platform", "Cost Center": "42"}
@@ -16,12 +14,8 @@ def found() -> list[Registration]:
     return register("small-aws", settings_of("small-aws", tags=TAGS))
 
 
-def inputs(found: list[Registration], kind: str) -> list[dict[str, Any]]:
-    return [one.inputs for one in found if one.type.endswith(f":{kind}")]
-
-
 def test_machines_their_volumes_and_interfaces_have_them(found: list[Registration]) -> None:
-    for template in inputs(found, "LaunchTemplate"):
+    for template in inputs_of(found, "LaunchTemplate").values():
         launched = {one["resourceType"]: one["tags"] for one in template["tagSpecifications"]}
         assert TAGS.items() <= launched["volume"].items()
         assert TAGS.items() <= launched["network-interface"].items()
@@ -31,10 +25,12 @@ def test_machines_their_volumes_and_interfaces_have_them(found: list[Registratio
 
 
 def test_groups_have_them_and_hand_on_what_an_instance_takes(found: list[Registration]) -> None:
-    for group in inputs(found, "Group"):
+    for group in inputs_of(found, "Group").values():
         handed_on = {tag["key"]: tag["propagateAtLaunch"] for tag in group["tags"]}
         assert (handed_on["Team"], handed_on["Cost Center"]) == (True, False)
 
 
 def test_objects_have_none_since_s3_takes_ten(found: list[Registration]) -> None:
-    assert all(one["overrideProvider"] == {"defaultTags": {"tags": {}}} for one in inputs(found, "BucketObjectv2"))
+    assert all(
+        one["overrideProvider"] == {"defaultTags": {"tags": {}}} for one in inputs_of(found, "BucketObjectv2").values()
+    )

@@ -1,11 +1,9 @@
 """Security groups let through what nodes send each other. Pods reach other nodes with their own node's address."""
 
-from functools import cache
-
 import pytest
 
-from tests.aws.stacks import NAMES, register
-from tests.program.recorder import Registration
+from tests.aws.stacks import NAMES, built
+from tests.program.recorder import inputs_of
 from tests.program.stacks import settings_of
 
 BETWEEN_NODES = {
@@ -27,11 +25,6 @@ BETWEEN_NODES = {
 }
 
 
-@cache
-def registered(stack: str) -> list[Registration]:
-    return register(stack, settings_of(stack))
-
-
 def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bool:
     """Whether a packet with a machine's address leaves one group and enters the other."""
     ranges = {"0.0.0.0/0", str(settings_of(stack).network.cidr)}
@@ -42,7 +35,7 @@ def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bo
             and (rule.get("referencedSecurityGroupId") == f"{stack}-{peer}-id" or rule.get("cidrIpv4") in ranges)
             and rule["ipProtocol"] in ("-1", protocol)
             and rule.get("fromPort", port) <= port <= rule.get("toPort", port)
-            for rule in (one.inputs for one in registered(stack) if one.type.endswith(f":SecurityGroup{kind}Rule"))
+            for rule in inputs_of(built(stack), f"SecurityGroup{kind}Rule").values()
         )
 
     return allows("Egress", source, target) and allows("Ingress", target, source)
@@ -63,6 +56,6 @@ def test_workers_reach_the_metrics_of_etcd_and_not_its_data(stack: str, members:
 
 @pytest.mark.parametrize("role", ["masters", "members"])
 def test_machines_reach_debians_security_updates(role: str) -> None:
-    rules = (one.inputs for one in registered("prod-aws") if one.type.endswith(":SecurityGroupEgressRule"))
+    rules = inputs_of(built("prod-aws"), "SecurityGroupEgressRule").values()
     ways = {(rule["securityGroupId"], rule.get("cidrIpv4"), rule["ipProtocol"], rule.get("toPort")) for rule in rules}
     assert (f"prod-aws-{role}-id", "0.0.0.0/0", "tcp", 443) in ways, "Debian's EC2 image asks its mirror by HTTPS"

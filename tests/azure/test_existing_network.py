@@ -9,7 +9,7 @@ from pulumi.runtime.mocks import MockCallArgs
 from kube_ha.azure.virtual_network import flat
 from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION
 from tests.azure.stacks import Azure, register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, inputs_of, only
 from tests.program.stacks import settings_of
 
 PLATFORM = "00000000-0000-4000-8000-00000000000a"
@@ -56,23 +56,19 @@ def made(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registratio
     return register(stack, settings_of(stack, network={"existing": existing, **said}), cloud=cloud)
 
 
-def inputs(found: list[Registration], kind: str) -> list[dict[str, Any]]:
-    return [one.inputs for one in found if one.type == f"azure-native:{kind}"]
-
-
 def test_the_cluster_is_in_its_subnets_and_nothing_of_the_network_is_made() -> None:
     cloud = Existing(network())
     found = made(cloud)
     assert not [one for one in found if one.type.startswith("azure-native:network:")]
-    (cluster,) = inputs(found, "containerservice:ManagedCluster")
+    cluster = only(found, "ManagedCluster").inputs
     assert cluster["apiServerAccessProfile"]["subnetId"] == f"{HUB}/subnets/aks-api"
-    pools = [*cluster["agentPoolProfiles"], *inputs(found, "containerservice:AgentPool")]
+    pools = [*cluster["agentPoolProfiles"], *inputs_of(found, "AgentPool").values()]
     assert {pool["vnetSubnetID"] for pool in pools} == {f"{HUB}/subnets/aks"}
     assert cluster["networkProfile"]["outboundType"] == "loadBalancer"
 
 
 def test_the_clusters_identity_may_join_both_subnets() -> None:
-    roles = inputs(made(Existing(network())), "authorization:RoleAssignment")
+    roles = inputs_of(made(Existing(network())), "RoleAssignment").values()
     scopes = {one["scope"] for one in roles if one["roleDefinitionId"].endswith("4d97b98b-1d4f-4787-a291-c67834d212e7")}
     assert {f"{HUB}/subnets/{name}" for name in SUBNETS.values()} <= scopes
 
@@ -94,7 +90,7 @@ def test_a_network_of_another_subscription_is_asked_for_there() -> None:
 )
 def test_traffic_leaves_as_the_network_has_it(nodes: dict[str, Any], hop: str, outbound: str) -> None:
     found = made(Existing(network(nodes), hop))
-    assert inputs(found, "containerservice:ManagedCluster")[0]["networkProfile"]["outboundType"] == outbound
+    assert only(found, "ManagedCluster").inputs["networkProfile"]["outboundType"] == outbound
 
 
 @pytest.mark.parametrize(

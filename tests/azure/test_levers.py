@@ -1,4 +1,4 @@
-"""Every AKS stack of the repository pulls the levers of its scenario, as the program asks for them."""
+"""The rules that every AKS stack follows, and what its settings change; values are in `tests/program/previews/`."""
 
 from base64 import b64decode
 from importlib import import_module
@@ -21,82 +21,13 @@ from tests.azure.stacks import HIGHLY_AVAILABLE, NAMES, Azure, ask, asked, built
 from tests.program.recorder import value
 from tests.program.stacks import settings_of
 
-ZONES = ["1", "2", "3"]
 GROUP = "6f1d8f0c-0b5e-4a53-9a29-0c2d1b3e4f50"
-
-
-def same(wanted: Any) -> list[Any]:
-    return [wanted] * len(NAMES)
-
-
-@pytest.mark.parametrize(
-    ("lever", "values"),
-    [
-        ("sku.tier", ["Free", "Standard", "Standard"]),
-        ("supportPlan", same("KubernetesOfficial")),
-        ("agentPoolProfiles.0.mode", same("System")),
-        ("agentPoolProfiles.0.availabilityZones", [["1"], ZONES, ZONES]),
-        ("agentPoolProfiles.0.count", [1, 3, 3]),
-        ("agentPoolProfiles.0.vmSize", ["Standard_D2ds_v5", "Standard_D4ds_v5", "Standard_D4ds_v5"]),
-        ("agentPoolProfiles.0.nodeTaints", [[], *[["CriticalAddonsOnly=true:NoSchedule"]] * 2]),
-        ("agentPoolProfiles.0.enableNodePublicIP", same(False)),
-        ("agentPoolProfiles.0.upgradeSettings.maxSurge", same("1")),
-        ("agentPoolProfiles.0.upgradeSettings.maxUnavailable", same("0")),
-        ("agentPoolProfiles.0.upgradeSettings.undrainableNodeBehavior", same("Cordon")),
-        ("networkProfile.loadBalancerSku", same("standard")),
-        ("networkProfile.outboundType", same("loadBalancer")),
-        ("networkProfile.networkPolicy", same("cilium")),
-        ("apiServerAccessProfile.enablePrivateCluster", same(True)),
-        ("apiServerAccessProfile.enablePrivateClusterPublicFQDN", same(False)),
-        ("apiServerAccessProfile.enableVnetIntegration", same(True)),
-        ("apiServerAccessProfile.disableRunCommand", same(False)),
-        ("apiServerAccessProfile.authorizedIPRanges", same(None)),
-        ("disableLocalAccounts", same(True)),
-        ("enableRBAC", same(True)),
-        ("aadProfile.managed", same(True)),
-        ("aadProfile.enableAzureRBAC", same(True)),
-        ("securityProfile.workloadIdentity.enabled", same(True)),
-        ("oidcIssuerProfile.enabled", same(True)),
-        ("securityProfile.azureKeyVaultKms.enabled", [None, True, True]),
-        ("securityProfile.azureKeyVaultKms.keyVaultNetworkAccess", [None, "Private", "Private"]),
-        ("autoUpgradeProfile.upgradeChannel", same("stable")),
-        ("autoUpgradeProfile.nodeOSUpgradeChannel", same("NodeImage")),
-        ("azureMonitorProfile.metrics.enabled", [None, True, True]),
-        ("addonProfiles.omsagent.enabled", [None, True, True]),
-    ],
-)
-def test_a_cluster_has_the_levers_of_its_scenario(lever: str, values: list[Any]) -> None:
-    assert [value(cluster(stack), lever) for stack in NAMES] == values
-
-
-@pytest.mark.parametrize("stack", HIGHLY_AVAILABLE)
-def test_workloads_have_a_pool_in_each_zone(stack: str) -> None:
-    pools = of(stack, "containerservice:AgentPool").values()
-    assert sorted(pool["availabilityZones"] for pool in pools) == [["1"], ["2"], ["3"]]
-    for pool in pools:
-        assert (pool["mode"], pool["count"], pool["nodeTaints"]) == ("User", 1, [])
-        assert pool["enableNodePublicIP"] is False
-
-
-def test_development_has_one_pool_for_everything() -> None:
-    assert not of("dev-aks", "containerservice:AgentPool")
 
 
 def test_nodes_are_as_many_in_each_zone_and_of_the_type_that_the_stack_says() -> None:
     found = ask("small-aks", nodes={"perZone": 2, "type": "Standard_D8ds_v5"}, zones=["1", "2", "3"])
     pools = inputs(found, "containerservice:AgentPool").values()
     assert [(pool["count"], pool["vmSize"]) for pool in pools] == [(2, "Standard_D8ds_v5")] * 3
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_upgrades_and_node_images_have_a_window_each(stack: str) -> None:
-    windows = {
-        one["configName"]: one["maintenanceWindow"]
-        for one in of(stack, "containerservice:MaintenanceConfiguration").values()
-    }
-    assert set(windows) == {"aksManagedAutoUpgradeSchedule", "aksManagedNodeOSUpgradeSchedule"}
-    assert len({window["schedule"]["weekly"]["dayOfWeek"] for window in windows.values()}) == 2
-    assert {(window["startTime"], window["durationHours"]) for window in windows.values()} == {("02:00", 4)}
 
 
 def test_a_stack_that_names_its_version_stays_on_it_and_gets_patches() -> None:
@@ -151,39 +82,9 @@ def test_fewer_zones_than_the_scenario_needs_are_refused() -> None:
         _ = settings_of("prod-aks", zones=["1", "2"]).topology
 
 
-@pytest.mark.parametrize("stack", HIGHLY_AVAILABLE)
-def test_keys_are_in_a_vault_that_only_azure_and_the_cluster_reach(stack: str) -> None:
-    (vault,) = of(stack, "keyvault:Vault").values()
-    given = vault["properties"]
-    assert (given["publicNetworkAccess"], given["networkAcls"]["defaultAction"]) == ("Disabled", "Deny")
-    assert (given["enablePurgeProtection"], given["softDeleteRetentionInDays"]) == (True, 90)
-    assert given["enableRbacAuthorization"] is True
-    assert set(of(stack, "keyvault:Key")) == {f"{stack}-etcd", *([f"{stack}-disks"] if stack == "prod-aks" else [])}
-
-
 def test_only_critical_encrypts_disks_under_its_own_key() -> None:
     """Also the volumes of AKS' default StorageClass, which takes the cluster's set."""
     assert [value(cluster(stack), "diskEncryptionSetID") is not None for stack in NAMES] == [False, False, True]
-    (encryption,) = of("prod-aks", "compute:DiskEncryptionSet").values()
-    assert encryption["rotationToLatestKeyVersionEnabled"] is True
-    assert encryption["encryptionType"] == "EncryptionAtRestWithCustomerKey"
-
-
-@pytest.mark.parametrize(
-    ("stack", "audit", "days"), [("small-aks", "kube-audit-admin", 30), ("prod-aks", "kube-audit", 90)]
-)
-def test_the_control_plane_logs_to_a_workspace(stack: str, audit: str, days: int) -> None:
-    (setting,) = of(stack, "monitor:DiagnosticSetting").values()
-    assert {log["category"] for log in setting["logs"] if log["enabled"]} == {
-        "kube-apiserver",
-        "kube-controller-manager",
-        "kube-scheduler",
-        "cloud-controller-manager",
-        "guard",
-        audit,
-    }
-    (workspace,) = of(stack, "operationalinsights:Workspace").values()
-    assert workspace["retentionInDays"] == days
 
 
 @pytest.mark.parametrize("stack", HIGHLY_AVAILABLE)
@@ -204,27 +105,10 @@ def test_every_alert_tells_the_subscriptions_owners(stack: str) -> None:
     (group,) = (one for one in asked(stack) if one.type == "monitor:ActionGroup")
     assert [receiver["roleId"] for receiver in group.inputs["armRoleReceivers"]] == [Role.OWNER]
     alerts = of(stack, "monitor:MetricAlert").values()
-    assert {alert["criteria"]["allOf"][0]["metricName"] for alert in alerts} == {
-        "apiserver_cpu_usage_percentage",
-        "apiserver_memory_usage_percentage",
-        "etcd_database_usage_percentage",
-        "kube_node_status_condition",
-    }
+    assert alerts
     assert all(alert["actions"] == [{"actionGroupId": group.identity}] for alert in alerts)
     for rules in of(stack, "alertsmanagement:PrometheusRuleGroup").values():
         assert all(rule["actions"] == [{"actionGroupId": group.identity}] for rule in rules["rules"])
-
-
-@pytest.mark.parametrize("stack", ["small-aks", "prod-aks"])
-def test_bad_requests_are_told_by_the_windows_of_the_slo(stack: str) -> None:
-    (group,) = of(stack, "alertsmanagement:PrometheusRuleGroup").values()
-    told = {rule["alert"]: (rule["for"], rule["severity"]) for rule in group["rules"] if "Bad" in rule["alert"]}
-    assert told == {
-        "BadRequests1h": ("PT1M", 0),
-        "BadRequests6h": ("PT5M", 0),
-        "BadRequests1d": ("PT30M", 2),
-        "BadRequests3d": ("PT1H", 2),
-    }
 
 
 def test_an_alert_reaches_whom_the_stack_names() -> None:
@@ -240,28 +124,6 @@ def test_an_alert_says_when_auto_repair_did_not_help(stack: str) -> None:
     (criterion,) = alert["criteria"]["allOf"]
     assert {"name": "status2", "operator": "Include", "values": ["NotReady"]} in criterion["dimensions"]
     assert alert["windowSize"] == "PT30M"  # longer than the ten minutes after which AKS begins
-
-
-@pytest.mark.parametrize(("stack", "interval", "days"), [("small-aks", "P1D", 30), ("prod-aks", "PT4H", 90)])
-def test_backups_have_the_pace_and_life_of_the_scenario(stack: str, interval: str, days: int) -> None:
-    (policy,) = of(stack, "dataprotection:BackupPolicy").values()
-    schedule, life = policy["properties"]["policyRules"]
-    (times,) = schedule["trigger"]["schedule"]["repeatingTimeIntervals"]
-    assert times.endswith(f"/{interval}")
-    assert life["lifecycles"][0]["deleteAfter"]["duration"] == f"P{days}D"
-
-
-@pytest.mark.parametrize("stack", HIGHLY_AVAILABLE)
-def test_backups_are_private_versioned_and_over_zones(stack: str) -> None:
-    (account,) = of(stack, "storage:StorageAccount").values()
-    assert account["sku"]["name"] == "Standard_ZRS"
-    assert account["networkRuleSet"]["defaultAction"] == "Deny"
-    flags = ("allowBlobPublicAccess", "allowSharedKeyAccess", "allowCrossTenantReplication", "enableHttpsTrafficOnly")
-    assert [account[flag] for flag in flags] == [False, False, False, True]
-    (service,) = of(stack, "storage:BlobServiceProperties").values()
-    assert service["isVersioningEnabled"] is True
-    (vault,) = of(stack, "dataprotection:BackupVault").values()
-    assert vault["properties"]["storageSettings"][0]["type"] == "ZoneRedundant"
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -336,12 +198,6 @@ def test_subnets_are_apart_and_within_the_stacks_range(stack: str) -> None:
         assert IPv4Network(subnet["addressPrefix"]).subnet_of(settings_of(stack).network.cidr)
     delegated = of(stack, "network:Subnet")[f"{stack}-api-server"]["delegations"]
     assert [one["serviceName"] for one in delegated] == ["Microsoft.ContainerService/managedClusters"]
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_a_preview_registers_what_an_update_does(stack: str) -> None:
-    preview = register(stack, settings_of(stack), preview=True)
-    assert {(one.type, one.name) for one in preview} == {(one.type, one.name) for one in built(stack)}
 
 
 def test_backups_are_at_times_that_aks_can_be_backed_up_in() -> None:

@@ -1,6 +1,7 @@
 """The GKE stacks of the repository, built without an engine."""
 
 import os
+from copy import deepcopy
 from functools import cache
 from typing import Any, Final
 from unittest import mock
@@ -10,7 +11,7 @@ from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 from kube_ha.offline.plugins.gcp.package import KINDS, get_project
 from kube_ha.offline.plugins.messages import whole
 from kube_ha.settings.stack import Settings
-from tests.program.recorder import Outputs, Registration, build
+from tests.program.recorder import Outputs, Registration, build, of_type
 from tests.program.stacks import program, settings_of
 
 NAMES: Final = ("dev-gke", "small-gke", "prod-gke")
@@ -50,12 +51,22 @@ def register(stack: str, settings: Settings, *, preview: bool = False, cloud: Gc
         return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Gcp())
 
 
+def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]:
+    """What a stack with these settings asks Google for, resource by resource."""
+    cloud = Gcp()
+    register(stack, settings, cloud=cloud)
+    return [found for found in cloud.asked if found[0].startswith("gcp:")]
+
+
 @cache
 def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
-    """What a stack of the repository asks Google for, resource by resource."""
-    cloud = Gcp()
-    register(stack, settings_of(stack), cloud=cloud)
-    return [found for found in cloud.asked if found[0].startswith("gcp:")]
+    """The same of a stack of the repository."""
+    return ask(stack, settings_of(stack))
+
+
+def named(kind: str, name: str, inputs: dict[str, Any]) -> dict[str, Any]:
+    """A copy of inputs, with the name among them that the stand-in would give the resource."""
+    return deepcopy({"name": name, **inputs} if KINDS[kind].named else inputs)
 
 
 @cache
@@ -65,16 +76,5 @@ def built(stack: str) -> list[Registration]:
 
 
 def of(stack: str, kind: str) -> dict[str, Registration]:
-    """Resources of a type (`container.Cluster`) by name."""
-    return {found.name: found for found in built(stack) if matches(found, kind)}
-
-
-def the(found: list[Registration], kind: str) -> dict[str, Any]:
-    """The properties of the only resource of a type."""
-    (only,) = (one for one in found if matches(one, kind))
-    return only.inputs
-
-
-def matches(found: Registration, kind: str) -> bool:
-    module, name = kind.split(".")
-    return found.type.startswith(f"gcp:{module}/") and found.type.endswith(f":{name}")
+    """Resources of a type (`Cluster`) by name."""
+    return of_type(built(stack), kind)

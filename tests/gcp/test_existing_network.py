@@ -8,8 +8,8 @@ import pulumi
 import pytest
 from pulumi.runtime.mocks import MockCallArgs
 
-from tests.gcp.stacks import Gcp, register, the
-from tests.program.recorder import Registration
+from tests.gcp.stacks import Gcp, register
+from tests.program.recorder import Registration, only
 from tests.program.stacks import settings_of
 
 HOST = "projects/network-1"
@@ -53,7 +53,7 @@ def made(cloud: Gcp, **said: Any) -> list[Registration]:
 def test_the_cluster_is_in_its_subnetworks_and_nothing_of_the_network_is_made() -> None:
     found = made(Existing())
     assert not [one for one in found if one.type.startswith("gcp:compute/")]
-    cluster = the(found, "container.Cluster")
+    cluster = only(found, "Cluster").inputs
     place = f"{HOST}/regions/europe-west1/subnetworks"
     assert (cluster["network"], cluster["subnetwork"]) == (VPC, f"{place}/gke")
     assert cluster["privateClusterConfig"]["privateEndpointSubnetwork"] == f"{place}/gke-api"
@@ -62,17 +62,17 @@ def test_the_cluster_is_in_its_subnetworks_and_nothing_of_the_network_is_made() 
 def test_pods_and_services_have_the_ranges_that_the_stack_names() -> None:
     ranges = [{**PODS, "rangeName": "shop-pods"}, {**SERVICES, "rangeName": "shop-services"}]
     found = made(Existing(secondaryIpRanges=ranges), podRange="shop-pods", serviceRange="shop-services")
-    policy = the(found, "container.Cluster")["ipAllocationPolicy"]
+    policy = only(found, "Cluster").inputs["ipAllocationPolicy"]
     assert (policy["clusterSecondaryRangeName"], policy["servicesSecondaryRangeName"]) == ("shop-pods", "shop-services")
 
 
 def test_the_endpoint_is_among_the_nodes_where_it_has_no_subnetwork() -> None:
-    private = the(made(Existing(), privateSubnets={"nodes": "gke"}), "container.Cluster")["privateClusterConfig"]
+    private = only(made(Existing(), privateSubnets={"nodes": "gke"}), "Cluster").inputs["privateClusterConfig"]
     assert "privateEndpointSubnetwork" not in private
 
 
 def test_its_nodes_may_connect_to_the_api() -> None:
-    allowed = the(made(Existing()), "container.Cluster")["masterAuthorizedNetworksConfig"]["cidrBlocks"]
+    allowed = only(made(Existing()), "Cluster").inputs["masterAuthorizedNetworksConfig"]["cidrBlocks"]
     assert [one["cidrBlock"] for one in allowed] == ["172.20.0.0/24"]
 
 

@@ -2,7 +2,6 @@
 the roles that `make check` asks a deployer for.
 """
 
-import json
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -18,33 +17,23 @@ from kube_ha.gcp.needs import Machine
 from kube_ha.gcp.permissions import ROLES
 from kube_ha.offline.plugins.gcp.package import KINDS
 from kube_ha.settings.stack import Settings
-from kube_ha.settings.stack_name import LONGEST
-from tests.gcp.stacks import NAMES, Gcp, register
-from tests.program.stacks import settings_of, workers
+from tests.gcp.stacks import NAMES, ask, named
+from tests.program.stacks import settings_of, varied, workers
 
 TAGS = {f"cost-centre_{number}".ljust(63, "x"): "7" * 63 for number in range(MOST)}
 STACKS: Mapping[str, tuple[str, Settings]] = {
     **{name: (name, settings_of(name)) for name in NAMES},
-    "public, for the most clients, with the most tags": (
-        "prod-gke".ljust(LONGEST, "x"),
-        settings_of(
-            "prod-gke",
-            region="us-central1",
-            loadBalancer={"public": True, "cidrs": [f"9.{n}.0.0/16" for n in range(CLIENT_RANGES["gcp"])]},
-            tags=TAGS,
-            nodes={"type": "c3-standard-8", "perZone": 3},
-            administrators=["group:oncall@example.com"],
-            kubernetesVersion="1.36",
-        ),
+    "public, for the most clients, with the most tags": varied(
+        "prod-gke",
+        region="us-central1",
+        loadBalancer={"public": True, "cidrs": [f"9.{n}.0.0/16" for n in range(CLIENT_RANGES["gcp"])]},
+        tags=TAGS,
+        nodes={"type": "c3-standard-8", "perZone": 3},
+        administrators=["group:oncall@example.com"],
+        kubernetesVersion="1.36",
     ),
-    "with groups of workers": (
-        "prod-gke".ljust(LONGEST, "x"),
-        settings_of("prod-gke", **workers("europe-west1-c", "n2-standard-8")),
-    ),
-    "development with groups of workers": (
-        "dev-gke".ljust(LONGEST, "x"),
-        settings_of("dev-gke", **workers("europe-west1-b", "n2-standard-8")),
-    ),
+    "with groups of workers": varied("prod-gke", **workers("europe-west1-c", "n2-standard-8")),
+    "development with groups of workers": varied("dev-gke", **workers("europe-west1-b", "n2-standard-8")),
 }
 """In words → name and settings."""
 
@@ -60,16 +49,12 @@ SPELT = {
 @cache
 def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
     """Type, name and inputs of each resource of Google's."""
-    cloud = Gcp()
-    register(*STACKS[stack], cloud=cloud)
-    return [found for found in cloud.asked if found[0].startswith("gcp:")]
+    return ask(*STACKS[stack])
 
 
 def wrong(stack: str) -> Iterator[str]:
     for kind, name, inputs in asked(stack):
-        copied: dict[str, Any] = json.loads(json.dumps(inputs))
-        given = {"name": name, **copied} if KINDS[kind].named else copied
-        for problem in KINDS[kind].check(given):
+        for problem in KINDS[kind].check(named(kind, name, inputs)):
             yield f"{kind} {name}: {problem.path}: {problem.reason}"
 
 

@@ -11,7 +11,7 @@ from tests.gcp.stacks import of
 from tests.program.stacks import settings_of
 
 STACK = "small-gke"
-KINDS = ("container.Cluster", "container.NodePool", "monitoring.AlertPolicy", "kms.CryptoKey")
+KINDS = ("Cluster", "NodePool", "AlertPolicy", "CryptoKey")
 
 
 @pytest.fixture

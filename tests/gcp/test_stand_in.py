@@ -13,16 +13,14 @@ from kube_ha.offline.plugins.gcp.package import KINDS, refers_to
 from kube_ha.offline.plugins.gcp.request import Form, To, by_name
 from kube_ha.offline.plugins.published import Problem
 from kube_ha.offline.plugins.stand_in import UNKNOWN, auto_name
-from tests.gcp.stacks import asked
+from tests.gcp.stacks import asked, named
 
 CLUSTER = "gcp:container/cluster:Cluster"
 
 
 def resources(stack: str) -> Iterator[tuple[str, str, dict[str, Any]]]:
     """Type, name and inputs of each resource, with the name among them that the stand-in would give it."""
-    for kind, name, inputs in asked(stack):
-        copied: dict[str, Any] = json.loads(json.dumps(inputs))
-        yield kind, name, {"name": name, **copied} if KINDS[kind].named else copied
+    return ((kind, name, named(kind, name, inputs)) for kind, name, inputs in asked(stack))
 
 
 def flagship() -> dict[str, Any]:

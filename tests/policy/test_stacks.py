@@ -1,7 +1,7 @@
 """Every stack of the repository passes every rule, as its own program registers it."""
 
 from dataclasses import replace
-from importlib import import_module
+from typing import Any
 
 import pytest
 
@@ -10,7 +10,7 @@ from kube_ha.policy.clusters import MANAGED as CLUSTERS
 from kube_ha.policy.properties import Properties
 from kube_ha.policy.resource import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rules.spread import machine_zones
-from tests.planes import MANAGED, built
+from tests.planes import MANAGED, built, register
 from tests.policy.test_broken_programs import findings
 from tests.program.recorder import Registration
 from tests.program.stacks import NAMES, settings_of, workers
@@ -56,23 +56,17 @@ def test_a_stack_of_the_repository_passes(stack: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("stack", "zone", "kind"),
+    ("stack", "changes"),
     [
-        ("prod-eks", "eu-west-1b", "m7i.2xlarge"),
-        ("prod-aks", "2", "Standard_D8ds_v5"),
-        ("prod-gke", "europe-west1-c", "n2-standard-8"),
+        ("prod-eks", workers("eu-west-1b", "m7i.2xlarge")),
+        ("prod-aks", workers("2", "Standard_D8ds_v5")),
+        ("prod-gke", workers("europe-west1-c", "n2-standard-8")),
+        ("prod-aws", {"addOns": {"podIdentity": True, "loadBalancers": True, "autoscaler": True}}),
     ],
 )
-def test_a_managed_stack_with_groups_of_workers_passes(stack: str, zone: str, kind: str) -> None:
-    settings = settings_of(stack, **workers(zone, kind))
-    seen = as_stack(import_module(f"tests.{settings.cloud}.stacks").register(stack, settings))
-    assert findings(seen, settings.topology.scenario) == {}
-
-
-def test_a_stack_with_all_that_aws_has_for_pods_passes() -> None:
-    settings = settings_of("prod-aws", addOns={"podIdentity": True, "loadBalancers": True, "autoscaler": True})
-    seen = as_stack(import_module("tests.aws.stacks").register("prod-aws", settings))
-    assert findings(seen, settings.topology.scenario) == {}
+def test_a_stack_with_groups_of_workers_or_all_add_ons_passes(stack: str, changes: dict[str, Any]) -> None:
+    settings = settings_of(stack, **changes)
+    assert findings(as_stack(register(stack, settings)), settings.topology.scenario) == {}
 
 
 @pytest.mark.parametrize("stack", NAMES)

@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -120,6 +120,28 @@ def build(
         loop.close()
     # The stack itself is registered when the loop gets to it, which may be never: no program asks for it.
     return [one for one in recorder.registrations if one.type != "pulumi:pulumi:Stack"]
+
+
+def of_type(found: Iterable[Registration], kind: str) -> dict[str, Registration]:
+    """Resources, not components, by name; `kind` is the end of their type: `Group`, or `autoscaling/group:Group`."""
+    return {one.name: one for one in found if one.custom and one.type.endswith(f":{kind}")}
+
+
+def inputs_of(found: Iterable[Registration], kind: str) -> dict[str, dict[str, Any]]:
+    """The inputs of the same."""
+    return {name: one.inputs for name, one in of_type(found, kind).items()}
+
+
+def only(found: Iterable[Registration], kind: str) -> Registration:
+    """The resource of a type of which there is one."""
+    (one,) = of_type(found, kind).values()
+    return one
+
+
+def plane(found: Iterable[Registration]) -> Registration:
+    """The component of the control plane."""
+    (one,) = (one for one in found if one.type.endswith(":ControlPlane"))
+    return one
 
 
 def value(given: Any, path: str) -> Any:

@@ -9,6 +9,7 @@ import yaml
 
 from kube_ha.control_plane import contract as control_plane
 from kube_ha.settings.stack import Settings, load
+from kube_ha.settings.stack_name import LONGEST
 
 ROOT = Path(__file__).resolve().parents[2]
 STACKS = sorted((ROOT / "stacks").glob("Pulumi.*.yaml"))
@@ -24,6 +25,17 @@ def settings_of(stack: str, **changes: Any) -> Settings:
     """Those of `stacks/Pulumi.<stack>.yaml`, with some keys said otherwise."""
     config = yaml.safe_load((ROOT / "stacks" / f"Pulumi.{stack}.yaml").read_text())["config"]
     return load(as_engine_hands_it({**config, **{f"kube-ha:{name}": value for name, value in changes.items()}}))
+
+
+def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
+    """A stack of the repository with other settings, and the longest name."""
+    return stack.ljust(LONGEST, "x"), settings_of(stack, **changes)
+
+
+def machine_document(user_data: str) -> Any:
+    """The one that a machine's cloud-init writes."""
+    files = yaml.safe_load(user_data)["write_files"]
+    return json.loads(next(file["content"] for file in files if file["path"].endswith("machine.json")))
 
 
 def workers(zone: str, *types: str) -> dict[str, Any]:

@@ -1,6 +1,5 @@
 """Every control plane of the repository, self-managed or managed, in every cloud: the same shape from outside."""
 
-import re
 import subprocess
 import sys
 from typing import get_args, get_origin
@@ -9,8 +8,8 @@ import pytest
 
 from kube_ha.control_plane import contract as control_plane
 from kube_ha.control_plane.clouds import Cloud
-from tests.planes import MANAGED, built
-from tests.program.recorder import Registration
+from tests.planes import IN_A_CLOUD, MANAGED, built, register
+from tests.program.recorder import plane
 from tests.program.stacks import NAMES, settings_of
 
 SDKS = {Cloud.LOCAL: None, Cloud.AWS: "pulumi_aws", Cloud.AZURE: "pulumi_azure_native", Cloud.GCP: "pulumi_gcp"}
@@ -29,14 +28,9 @@ PROGRAMS = {
 SOME_HAVE = ("application",)
 
 
-def plane(stack: str) -> Registration:
-    (found,) = (one for one in built(stack) if one.type.endswith(":ControlPlane"))
-    return found
-
-
 @pytest.mark.parametrize("stack", NAMES)
 def test_outputs_are_those_of_the_contract_in_name_and_type(stack: str) -> None:
-    given = plane(stack).outputs
+    given = plane(built(stack)).outputs
     assert set(given) == set(control_plane.OUTPUTS)
     for name, hint in control_plane.ControlPlane.__annotations__.items():
         (kind,) = get_args(hint)
@@ -52,13 +46,13 @@ def test_outputs_are_those_of_the_contract_in_name_and_type(stack: str) -> None:
 
 @pytest.mark.parametrize("stack", NAMES)
 def test_the_kubeconfig_is_secret_and_nothing_else_has_to_be(stack: str) -> None:
-    assert plane(stack).secret_outputs == {"kubeconfig"}
+    assert plane(built(stack)).secret_outputs == {"kubeconfig"}
 
 
 @pytest.mark.parametrize("stack", MANAGED)
 def test_a_managed_plane_has_no_machines_of_ours_and_says_what_the_cloud_promises(stack: str) -> None:
-    settings = settings_of(stack)
-    declared, given = plane(stack).inputs, plane(stack).outputs
+    settings, made = settings_of(stack), plane(built(stack))
+    declared, given = made.inputs, made.outputs
     assert (given["masters"], given["members"]) == ([], [])
     assert given["zones"] == list(settings.topology.zones)
     assert declared["controlPlane"] == "managed"
@@ -66,22 +60,10 @@ def test_a_managed_plane_has_no_machines_of_ours_and_says_what_the_cloud_promise
     assert {"etcd", "snapshots", "loadBalancer", "shutdownDelaySeconds"}.isdisjoint(declared)
 
 
-ISSUERS = {
-    "dev-eks": {"url": r"https://oidc\.eks\..+", "clusterName": "dev-eks"},
-    "dev-aks": {"url": r"https://.+\.oic\.prod-aks\.azure\.com/.+/"},
-    "dev-gke": {
-        "url": r"https://container\.googleapis\.com/v1/projects/[^/]+/locations/[^/]+/clusters/dev-gke",
-        "workloadPool": r"[\w-]+\.svc\.id\.goog",
-    },
-}
-
-
-@pytest.mark.parametrize("stack", ISSUERS)
-def test_a_managed_plane_names_the_issuer_that_roles_of_pods_trust(stack: str) -> None:
-    issuer = plane(stack).outputs["issuer"]
-    assert issuer.keys() == ISSUERS[stack].keys()
-    for key, pattern in ISSUERS[stack].items():
-        assert re.fullmatch(pattern, issuer[key])
+@pytest.mark.parametrize("stack", IN_A_CLOUD)
+def test_a_preview_knows_every_resource_although_values_are_unknown(stack: str) -> None:
+    previewed = register(stack, settings_of(stack), preview=True)
+    assert sorted((one.type, one.name) for one in previewed) == sorted((one.type, one.name) for one in built(stack))
 
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])

@@ -1,6 +1,5 @@
 """Every local stack of the repository, built without an engine."""
 
-import json
 from hashlib import sha256
 from pathlib import Path
 from types import SimpleNamespace
@@ -8,21 +7,20 @@ from typing import Any
 from unittest import mock
 
 import pytest
-import yaml
 
 from kube_ha.local.self_managed import control_plane
 from kube_ha.releases import ETCD, NEWEST_ETCD, RELEASES
 from kube_ha.toolchain import debian_nginx, envoy
 from kube_ha.toolchain.artifacts import Artifact
-from tests.planes import built, local
-from tests.program.recorder import Registration
-from tests.program.stacks import NAMES, settings_of
+from tests.planes import built, register
+from tests.program.recorder import Registration, inputs_of, of_type, plane
+from tests.program.stacks import NAMES, machine_document, settings_of
 
 LOCAL = [name for name in NAMES if name.startswith("local")]
 
 
 def of(stack: str, kind: str) -> dict[str, Registration]:
-    return {found.name: found for found in built(stack) if found.type == f"local:index:{kind}"}
+    return of_type(built(stack), kind)
 
 
 def with_agents(stack: str) -> dict[str, Registration]:
@@ -32,11 +30,7 @@ def with_agents(stack: str) -> dict[str, Registration]:
 
 def documents(stack: str) -> dict[str, dict[str, Any]]:
     """Group → the machine document in its user data."""
-    found = {}
-    for name, group in with_agents(stack).items():
-        files = yaml.safe_load(group.inputs["userData"])["write_files"]
-        found[name] = json.loads(next(file["content"] for file in files if file["path"].endswith("machine.json")))
-    return found
+    return {name: machine_document(group.inputs["userData"]) for name, group in with_agents(stack).items()}
 
 
 @pytest.mark.parametrize("stack", LOCAL)
@@ -54,11 +48,6 @@ def test_every_member_has_a_protected_volume_in_its_zone(stack: str) -> None:
     members = settings_of(stack).topology.members
     assert {name: volume.inputs["zone"] for name, volume in volumes.items()} == {m.name: m.zone for m in members}
     assert all(volume.protect for volume in volumes.values())
-
-
-@pytest.mark.parametrize("stack", LOCAL)
-def test_the_bucket_is_protected(stack: str) -> None:
-    assert [bucket.protect for bucket in of(stack, "Bucket").values()] == [True]
 
 
 @pytest.mark.parametrize("stack", LOCAL)
@@ -103,18 +92,6 @@ def test_a_child_has_its_component_as_parent(stack: str) -> None:
             assert "kube-ha:" in found.parent, found.name
 
 
-def test_balancers_stand_in_two_zones() -> None:
-    slots = of("local", "MachineGroup")["local-balancers"].inputs["slots"]
-    assert len({slot["zone"] for slot in slots}) == 2
-    assert all(slot["edge"] for slot in slots)
-
-
-def test_masters_of_critical_are_one_group_without_volumes() -> None:
-    slots = of("local-critical", "MachineGroup")["local-critical-masters"].inputs["slots"]
-    assert len({slot["zone"] for slot in slots}) == 3
-    assert not any(slot.get("volume") for slot in slots)
-
-
 def test_a_master_of_critical_cannot_make_itself_a_member() -> None:
     readers = {s.inputs["name"]: s.inputs["readers"] for s in of("local-critical", "Secret").values()}
     assert readers["etcd-peer-ca"] == ["member"]
@@ -132,17 +109,15 @@ def test_the_endpoint_is_the_virtual_address_or_the_only_master() -> None:
 
 
 def test_a_load_balancer_that_a_team_has_is_in_every_certificate_and_configuration() -> None:
-    found = local("local", settings_of("local", loadBalancer={"endpoint": "api.example.com:443"}))
+    found = register("local", settings_of("local", loadBalancer={"endpoint": "api.example.com:443"}))
     groups = {one.name: one.inputs["userData"] for one in found if one.type == "local:index:MachineGroup"}
     assert not any("balancer" in name for name in groups)
     for number in (1, 2, 3):
-        files = yaml.safe_load(groups[f"local-master-{number}"])["write_files"]
-        machine = json.loads(next(file["content"] for file in files if file["path"].endswith("machine.json")))
+        machine = machine_document(groups[f"local-master-{number}"])
         assert machine["kubernetes"]["endpoint"] == "api.example.com:443"
         assert machine["kubernetes"]["certificate_names"] == ["api.example.com"]
     assert "api.example.com:443" in groups["worker-general"]
-    (plane,) = (one for one in found if one.type == "kube-ha:local:ControlPlane")
-    assert plane.inputs["loadBalancer"] == {"endpoint": "api.example.com:443"}
+    assert plane(found).inputs["loadBalancer"] == {"endpoint": "api.example.com:443"}
 
 
 @pytest.mark.parametrize(("kind", "source", "memory"), [("nginx", debian_nginx, 256), ("envoy", envoy, 384)])
@@ -155,13 +130,12 @@ def test_balancers_fetch_their_proxy_and_no_other_machine_changes(
     )  # fmt: skip
     program.source.touch()
     with mock.patch.object(source, "build", return_value=(program,)):
-        found = local("local", settings_of("local", loadBalancer={"kind": kind}))
+        found = register("local", settings_of("local", loadBalancer={"kind": kind}))
     assert program.key in {one.inputs["key"] for one in found if one.type == "local:index:BucketObject"}
     groups = {one.name: one.inputs["userData"] for one in found if one.type == "local:index:MachineGroup"}
     before = {name: group.inputs["userData"] for name, group in of("local", "MachineGroup").items()}
     assert {name for name in groups if groups[name] != before[name]} == {"local-balancers"}
-    files = yaml.safe_load(groups["local-balancers"])["write_files"]
-    machine = json.loads(next(file["content"] for file in files if file["path"].endswith("machine.json")))
+    machine = machine_document(groups["local-balancers"])
     assert machine["balancing"]["proxy"] == kind
     assert [one["path"] for one in machine["artifacts"]] == [program.path]
     assert [one.inputs["memoryMb"] for one in found if one.inputs.get("role") == "balancer"] == [memory]
@@ -196,7 +170,7 @@ def test_the_default_stack_fits_the_memory_that_the_readme_states() -> None:
 def test_workers_are_replaced_before_new_authorities_sign() -> None:
     templates = set()
     for step in ({}, {"trusted": [1, 2]}):
-        found = local("local", settings_of("local", authorities=step))
+        found = register("local", settings_of("local", authorities=step))
         templates |= {one.inputs["userData"] for one in found if one.custom and one.name == "worker-general"}
     assert len(templates) == 2
 
@@ -221,8 +195,8 @@ def test_another_version_changes_machines_that_run_it_and_no_others(
 
     def groups(**changes: Any) -> dict[str, Any]:
         with mock.patch.object(control_plane, "built", built_of):
-            found = local("local", settings_of("local", **changes))
-        return {one.name: one.inputs for one in found if one.type == "local:index:MachineGroup"}
+            found = register("local", settings_of("local", **changes))
+        return inputs_of(found, "MachineGroup")
 
     before, now = groups(), groups(**changes)
     parts = ("image", "userData")

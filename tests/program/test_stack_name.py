@@ -1,7 +1,6 @@
 """A stack's name that a cloud would refuse as the beginning of a resource's is refused first; no other is."""
 
 import re
-from importlib import import_module
 from typing import Any
 
 import pytest
@@ -9,7 +8,7 @@ import pytest
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.settings.stack import SettingsError
 from kube_ha.settings.stack_name import LONGEST, check
-from tests.program.recorder import Registration
+from tests.planes import IN_A_CLOUD, register
 from tests.program.stacks import NAMES, settings_of
 
 AUTOMATIC = 8
@@ -57,15 +56,7 @@ GIVEN = {
 }
 """The same of what the program itself names."""
 
-IN_A_CLOUD = [name for name in NAMES if settings_of(name).cloud is not Cloud.LOCAL]
 LONG = "stack-of-the-whole-house"
-
-
-def registered(stack: str, name: str) -> list[Registration]:
-    """What a stack of the repository registers under another name."""
-    settings = settings_of(stack)
-    found: list[Registration] = import_module(f"tests.{settings.cloud}.stacks").register(name, settings)
-    return found
 
 
 @pytest.mark.parametrize("stack", IN_A_CLOUD)
@@ -73,7 +64,7 @@ def test_the_longest_name_that_is_accepted_is_one_that_the_cloud_takes(stack: st
     assert len(LONG) == LONGEST
     check(LONG, settings_of(stack).cloud)
     of_interest = 0
-    for made in registered(stack, LONG):
+    for made in register(LONG, settings_of(stack)):
         if made.type in TAKEN:
             longest, taken = TAKEN[made.type]
             assert len(made.name) + AUTOMATIC <= longest, made

@@ -1,6 +1,5 @@
-"""Every EKS stack of the repository pulls the levers of its scenario, as the program asks for them."""
+"""The rules that every EKS stack follows, and what its settings change; values are in `tests/program/previews/`."""
 
-import json
 from typing import Any
 
 import pulumi
@@ -9,12 +8,11 @@ import yaml
 
 from kube_ha.aws.managed.levers import ALWAYS
 from kube_ha.settings.managed import FailoverSettings
-from kube_ha.settings.stack import Settings
 from tests.aws.stacks import Aws, built, of, register
-from tests.program.recorder import Registration
+from tests.aws.test_machine_types import aws_without
+from tests.program.recorder import Registration, only
 from tests.program.stacks import settings_of
 
-OFFERINGS = "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings"
 NAMES = ("dev-eks", "small-eks", "prod-eks")
 LASTING = ("small-eks", "prod-eks")
 
@@ -35,53 +33,13 @@ PRIVATE = {
 }
 
 
-def with_settings(stack: str, **said: Any) -> Settings:
-    settings = settings_of(stack)
-    return Settings.model_validate({**settings.model_dump(exclude_unset=True, by_alias=True), **said})
-
-
-def only(found: list[Registration], kind: str) -> Registration:
-    (one,) = (registration for registration in found if registration.type.endswith(f":{kind}") and registration.custom)
-    return one
-
-
 def cluster(stack: str) -> Registration:
     return only(built(stack), "Cluster")
 
 
-@pytest.mark.parametrize(
-    ("lever", "dev", "small", "prod"),
-    [
-        ("controlPlaneScalingConfig.tier", "standard", "standard", "tier-xl"),
-        ("upgradePolicy.supportType", "STANDARD", "STANDARD", "EXTENDED"),
-        ("zonalShiftConfig.enabled", False, True, True),
-        ("deletionProtection", False, True, True),
-        ("vpcConfig.endpointPrivateAccess", True, True, True),
-        ("vpcConfig.endpointPublicAccess", False, False, False),
-        ("accessConfig.authenticationMode", "API", "API", "API"),
-        ("bootstrapSelfManagedAddons", False, False, False),
-        ("encryptionConfig.resources", ["secrets"], ["secrets"], ["secrets"]),
-        ("kubernetesNetworkConfig.serviceIpv4Cidr", "10.96.0.0/16", "10.96.0.0/16", "10.96.0.0/16"),
-    ],
-)
-def test_a_cluster_has_the_levers_of_its_scenario(lever: str, dev: Any, small: Any, prod: Any) -> None:
-    def value(stack: str) -> Any:
-        found: Any = cluster(stack).inputs
-        for part in lever.split("."):
-            found = found[part]
-        return found
-
-    assert [value(stack) for stack in NAMES] == [dev, small, prod]
-
-
 @pytest.mark.parametrize("stack", NAMES)
-def test_all_five_logs_are_kept_encrypted_for_the_scenarios_time(stack: str) -> None:
-    assert cluster(stack).inputs["enabledClusterLogTypes"] == [
-        "api", "audit", "authenticator", "controllerManager", "scheduler",
-    ]  # fmt: skip
-    logs = of(stack, "cloudwatch.LogGroup")[f"{stack}-control-plane"].inputs
-    assert logs["name"] == f"/aws/eks/{stack}/cluster"
-    assert logs["retentionInDays"] == {"dev-eks": 7, "small-eks": 30, "prod-eks": 90}[stack]
+def test_the_log_group_is_there_before_the_cluster_under_the_name_that_eks_uses(stack: str) -> None:
+    assert of(stack, "cloudwatch.LogGroup")[f"{stack}-control-plane"].inputs["name"] == f"/aws/eks/{stack}/cluster"
     assert any("-control-plane" in urn for urn in cluster(stack).dependencies), "EKS would make the group itself"
 
 
@@ -93,19 +51,8 @@ def test_control_plane_and_nodes_have_the_zones_of_the_scenario(stack: str) -> N
     assert only(built(stack), "NodeGroup").inputs["subnetIds"] == subnets
 
 
-@pytest.mark.parametrize("stack", NAMES)
-def test_nodes_repair_themselves_and_change_one_at_a_time(stack: str) -> None:
-    nodes = only(built(stack), "NodeGroup").inputs
-    count = len(settings_of(stack).topology.zones)
-    assert nodes["scalingConfig"] == {"minSize": count, "desiredSize": count, "maxSize": count}
-    assert nodes["nodeRepairConfig"] == {"enabled": True}
-    assert nodes["updateConfig"] == {"maxUnavailable": 1}
-    assert nodes["capacityType"] == "ON_DEMAND"
-    assert nodes["amiType"] == "AL2023_x86_64_STANDARD"
-
-
 def test_nodes_are_of_the_type_and_number_that_the_stack_says() -> None:
-    settings = with_settings("small-eks", nodes={"type": "m7g.xlarge", "perZone": 2})
+    settings = settings_of("small-eks", nodes={"type": "m7g.xlarge", "perZone": 2})
     nodes = only(register("small-eks", settings, aws=Aws(architecture="arm64")), "NodeGroup").inputs
     assert nodes["scalingConfig"]["desiredSize"] == 6
     assert (nodes["instanceTypes"], nodes["amiType"]) == (["m7g.xlarge"], "AL2023_ARM_64_STANDARD")
@@ -117,20 +64,11 @@ def test_a_node_with_too_little_memory_is_refused_before_anything_is_made() -> N
 
 
 def test_nodes_are_of_the_first_type_that_all_zones_have_and_stay_so() -> None:
-    aws = Aws()
-    everywhere = aws.answers[OFFERINGS]
-
-    def without_m7a(asked: dict[str, Any]) -> dict[str, Any]:
-        offers = everywhere(asked)
-        pairs = zip(offers["instanceTypes"], offers["locations"], strict=True)
-        kept = [(name, zone) for name, zone in pairs if (name, zone) != ("m7a.large", "eu-west-1c")]
-        return {"instanceTypes": [name for name, _ in kept], "locations": [zone for _, zone in kept]}
-
-    aws.answers[OFFERINGS] = without_m7a
+    aws = aws_without(("m7a.large", "eu-west-1c"))
     nodes = only(register("small-eks", settings_of("small-eks"), aws=aws), "NodeGroup")
     assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes",))
     with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c has no m7a.large; set a type"):
-        register("small-eks", with_settings("small-eks", nodes={"type": "m7a.large"}), aws=aws)
+        register("small-eks", settings_of("small-eks", nodes={"type": "m7a.large"}), aws=aws)
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -140,17 +78,6 @@ def test_session_manager_finds_a_way_in_through_the_nodes(stack: str) -> None:
     assert tags["instance"]["kube-ha:cluster"] == stack, "what `make connect` looks for"
     attached = {one.inputs["policyArn"] for one in of(stack, "iam.RolePolicyAttachment").values()}
     assert "arn:aws:iam::aws:policy/AmazonSSMManagedInstanceCore" in attached
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_nodes_ask_for_their_credentials_with_a_token_and_their_disks_are_encrypted(stack: str) -> None:
-    (template,) = of(stack, "ec2.LaunchTemplate").values()
-    metadata = template.inputs["metadataOptions"]
-    assert (metadata["httpTokens"], metadata["httpPutResponseHopLimit"]) == ("required", 1)
-    assert "networkInterfaces" not in template.inputs, "no public address"
-    (disk,) = template.inputs["blockDeviceMappings"]
-    (key,) = of(stack, "kms.Key").values()
-    assert (disk["ebs"]["encrypted"], disk["ebs"]["kmsKeyId"]) == ("true", key.inputs["arn"])
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -175,14 +102,14 @@ def test_nothing_is_public(stack: str) -> None:
 
 def test_a_public_endpoint_is_for_the_named_ranges_only() -> None:
     said = {"public": True, "cidrs": ["9.9.9.0/24"]}
-    found = register("small-eks", with_settings("small-eks", loadBalancer=said))
+    found = register("small-eks", settings_of("small-eks", loadBalancer=said))
     config = only(found, "Cluster").inputs["vpcConfig"]
     assert (config["endpointPublicAccess"], config["publicAccessCidrs"]) == (True, ["9.9.9.0/24"])
     assert config["endpointPrivateAccess"] is True
 
 
 def test_clients_beside_the_network_reach_a_private_endpoint_too() -> None:
-    found = register("small-eks", with_settings("small-eks", loadBalancer={"cidrs": ["10.1.0.0/16"]}))
+    found = register("small-eks", settings_of("small-eks", loadBalancer={"cidrs": ["10.1.0.0/16"]}))
     rules = [one.inputs for one in found if one.type.endswith(":SecurityGroupIngressRule")]
     assert {rule["cidrIpv4"] for rule in rules} == {"10.77.0.0/16", "10.1.0.0/16"}
     assert {(rule["fromPort"], rule["toPort"]) for rule in rules} == {(443, 443)}
@@ -191,33 +118,11 @@ def test_clients_beside_the_network_reach_a_private_endpoint_too() -> None:
 
 @pytest.mark.parametrize("stack", NAMES)
 def test_nothing_that_nodes_call_needs_the_internet_where_availability_is_the_point(stack: str) -> None:
-    called = {found.inputs["serviceName"].removeprefix("com.amazonaws.eu-west-1.") for found in endpoints(stack)}
+    endpoints = of(stack, "ec2.VpcEndpoint").values()
+    called = {found.inputs["serviceName"].removeprefix("com.amazonaws.eu-west-1.") for found in endpoints}
     asked = {"ecr.api", "ecr.dkr", "s3", "sts", "ec2", "eks", "eks-auth", "logs", "ssm"}
     asked |= {"elasticloadbalancing", "autoscaling"}
     assert called == {"s3"} if stack == "dev-eks" else called >= asked
-    assert len(of(stack, "ec2.NatGateway")) == (1 if stack == "dev-eks" else 3)
-
-
-def endpoints(stack: str) -> list[Registration]:
-    return list(of(stack, "ec2.VpcEndpoint").values())
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_backups_have_the_scenarios_pace_and_outlive_the_stack(stack: str) -> None:
-    (plan,) = of(stack, "backup.Plan").values()
-    rules = {rule["schedule"]: rule["lifecycle"]["deleteAfter"] for rule in plan.inputs["rules"]}
-    hourly, daily = "cron(0 * ? * * *)", "cron(30 2 ? * * *)"
-    assert (
-        rules == {"dev-eks": {daily: 7}, "small-eks": {hourly: 7, daily: 30}, "prod-eks": {hourly: 7, daily: 90}}[stack]
-    )
-    (vault,) = of(stack, "backup.Vault").values()
-    assert (vault.protect, vault.retain_on_delete) == (True, stack in LASTING)
-    (selection,) = of(stack, "backup.Selection").values()
-    assert selection.inputs["resources"] == [cluster(stack).inputs["arn"]]
-    locks = [lock.inputs for lock in of(stack, "backup.VaultLockConfiguration").values()]
-    assert [(lock["minRetentionDays"], lock["maxRetentionDays"]) for lock in locks] == (
-        [(7, 90)] if stack == "prod-eks" else []
-    )
 
 
 @pytest.mark.parametrize("stack", NAMES)
@@ -239,64 +144,10 @@ def test_add_ons_come_before_or_after_the_nodes_that_they_need(stack: str) -> No
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_names_are_resolved_in_every_zone(stack: str) -> None:
-    said = json.loads(of(stack, "eks.Addon")[f"{stack}-coredns"].inputs["configurationValues"])
-    assert said["replicaCount"] == len(settings_of(stack).topology.zones)
-    assert said["podDisruptionBudget"] == {"enabled": True, "maxUnavailable": 1}
-    assert said["topologySpreadConstraints"][0]["topologyKey"] == "topology.kubernetes.io/zone"
-    terms = said["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
-    assert terms[0]["podAffinityTerm"]["topologyKey"] == "topology.kubernetes.io/zone"
-
-
-@pytest.mark.parametrize("stack", NAMES)
 def test_somebody_hears_what_goes_wrong(stack: str) -> None:
     (topic,) = of(stack, "sns.Topic").values()
-    alarms = {
-        name.removeprefix(f"{stack}-"): alarm.inputs for name, alarm in of(stack, "cloudwatch.MetricAlarm").items()
-    }
-    usual = {"silent", "errors", "errors-6h", "errors-1d", "errors-3d", "storage", "unschedulable"}
-    assert set(alarms) == usual | ({"nodes", "backup"} if stack in LASTING else set())
-    assert all(alarm["alarmActions"] == [topic.inputs["arn"]] for alarm in alarms.values())
-    assert alarms["silent"]["treatMissingData"] == "breaching"
-    if stack in LASTING:
-        assert alarms["nodes"]["threshold"] == 3
-        assert alarms["backup"]["period"] == 7200
-
-
-@pytest.mark.parametrize(
-    ("stack", "window", "hours", "above"),
-    [
-        ("dev-eks", "errors", 1, 0.072),
-        ("small-eks", "errors", 1, 0.0072),
-        ("prod-eks", "errors-6h", 6, 0.0006),
-        ("prod-eks", "errors-3d", 72, 0.0001),
-    ],
-)
-def test_an_alarm_on_errors_looks_at_the_window_of_the_slo(stack: str, window: str, hours: int, above: float) -> None:
-    alarm = of(stack, "cloudwatch.MetricAlarm")[f"{stack}-{window}"].inputs
-    part, whole, share = alarm["metricQueries"]
-    counted = [one["metric"]["metricName"] for one in (part, whole)]
-    assert counted == ["apiserver_request_total_5XX", "apiserver_request_total"]
-    assert {one["metric"]["period"] for one in (part, whole)} == {hours * 3600}
-    assert share["expression"] == "FILL(part, 0) / whole"
-    assert alarm["threshold"] == pytest.approx(above)
-
-
-@pytest.mark.parametrize("stack", LASTING)
-def test_aws_may_leave_an_impaired_zone_and_practises_it_while_alarms_watch(stack: str) -> None:
-    (autoshift,) = of(stack, "arczonalshift.ZonalAutoshiftConfiguration").values()
-    alarms = {alarm.inputs["arn"]: name for name, alarm in of(stack, "cloudwatch.MetricAlarm").items()}
-    watching = {
-        when: [alarms[alarm["alarmIdentifier"]].removeprefix(f"{stack}-") for alarm in autoshift.inputs[when]]
-        for when in ("outcomeAlarms", "blockingAlarms")
-    }
-    assert autoshift.inputs["zonalAutoshiftStatus"] == "ENABLED"
-    assert autoshift.inputs["resourceArn"] == cluster(stack).inputs["arn"]
-    assert watching == {"outcomeAlarms": ["unschedulable"], "blockingAlarms": ["nodes"]}
-
-
-def test_a_development_cluster_has_no_zone_to_spare() -> None:
-    assert not of("dev-eks", "arczonalshift.ZonalAutoshiftConfiguration")
+    told = {tuple(alarm.inputs["alarmActions"]) for alarm in of(stack, "cloudwatch.MetricAlarm").values()}
+    assert told == {(topic.inputs["arn"],)}
 
 
 def test_kubectl_is_whoever_made_the_cluster() -> None:
@@ -317,7 +168,7 @@ def test_kubectl_is_whoever_made_the_cluster() -> None:
 def test_administrators_are_named_and_nobody_else_is() -> None:
     assert not of("prod-eks", "eks.AccessEntry")
     who = "arn:aws:iam::123456789012:role/admin"
-    found = register("prod-eks", with_settings("prod-eks", administrators=[who]))
+    found = register("prod-eks", settings_of("prod-eks", administrators=[who]))
     assert only(found, "AccessEntry").inputs["principalArn"] == who
     association = only(found, "AccessPolicyAssociation").inputs
     assert association["policyArn"] == "arn:aws:eks::aws:cluster-access-policy/AmazonEKSClusterAdminPolicy"
@@ -326,12 +177,12 @@ def test_administrators_are_named_and_nobody_else_is() -> None:
 
 def test_an_administrator_that_iam_does_not_know_is_refused() -> None:
     with pytest.raises(pulumi.RunError, match=r"kube-ha:administrators: got 'ops@example.com'; EKS takes ARNs of IAM"):
-        register("prod-eks", with_settings("prod-eks", administrators=["ops@example.com"]))
+        register("prod-eks", settings_of("prod-eks", administrators=["ops@example.com"]))
 
 
 def test_a_version_is_asked_for_only_when_it_is_named() -> None:
     """Of nodes too: EKS leaves them at the version that they were made with."""
-    named = register("prod-eks", with_settings("prod-eks", kubernetesVersion="1.36", workers=[{"name": "general"}]))
+    named = register("prod-eks", settings_of("prod-eks", kubernetesVersion="1.36", workers=[{"name": "general"}]))
     for found, version in ((built("prod-eks"), None), (named, "1.36")):
         of_nodes = [one.inputs.get("version") for one in found if one.type.endswith("nodeGroup:NodeGroup")]
         assert {only(found, "Cluster").inputs.get("version"), *of_nodes} == {version}
@@ -340,7 +191,7 @@ def test_a_version_is_asked_for_only_when_it_is_named() -> None:
 
 def test_add_ons_follow_the_version_that_is_named() -> None:
     """EKS leaves them as they were made, and refuses an upgrade in the end."""
-    named = register("prod-eks", with_settings("prod-eks", kubernetesVersion="1.36"))
+    named = register("prod-eks", settings_of("prod-eks", kubernetesVersion="1.36"))
     add_ons = [one.inputs for one in named if one.type.endswith("addon:Addon")]
     assert len(add_ons) == len(of("prod-eks", "eks.Addon"))
     assert all(one.get("addonVersion") == f"{one['addonName']} for 1.36" for one in add_ons)
@@ -349,7 +200,7 @@ def test_add_ons_follow_the_version_that_is_named() -> None:
 
 @pytest.mark.parametrize(("failover", "seconds"), [(PUBLIC, 60), (PRIVATE, 90)])
 def test_a_name_moves_to_the_other_cluster_in_the_time_that_is_declared(failover: Any, seconds: int) -> None:
-    found = register("small-eks", with_settings("small-eks", dns={"failover": failover}))
+    found = register("small-eks", settings_of("small-eks", dns={"failover": failover}))
     record = only(found, "Record").inputs
     assert record["failoverRoutingPolicies"] == [{"type": failover["role"].upper()}]
     assert (record["name"], record["records"]) == ("shop.example.com", ["shop.elb.eu-west-1.amazonaws.com"])
@@ -367,19 +218,6 @@ def test_a_name_moves_to_the_other_cluster_in_the_time_that_is_declared(failover
         noticed = alarm["period"] * alarm["evaluationPeriods"]
     (component,) = (one for one in found if one.type == "kube-ha:aws:DnsFailover")
     assert component.inputs["failoverSeconds"] == noticed + record["ttl"] == seconds
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_a_cluster_that_lasts_cannot_be_deleted_by_mistake(stack: str) -> None:
-    assert cluster(stack).protect is (stack in LASTING)
-
-
-@pytest.mark.parametrize("stack", NAMES)
-def test_a_preview_knows_every_resource_although_values_are_unknown(stack: str) -> None:
-    previewed = {
-        (found.type, found.name) for found in register(stack, settings_of(stack), preview=True) if found.custom
-    }
-    assert previewed == {(found.type, found.name) for found in built(stack) if found.custom}
 
 
 @pytest.mark.parametrize("failover", [PUBLIC, PRIVATE])

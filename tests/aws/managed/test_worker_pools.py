@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.settings.stack import Settings
 from tests.aws.stacks import Aws, register
-from tests.program.recorder import Registration
+from tests.program.recorder import Registration, of_type
 from tests.program.stacks import settings_of, workers
 
 WORKERS = workers("eu-west-1b", "m7i.2xlarge", "m7a.2xlarge")
@@ -20,8 +20,7 @@ def settings(**said: Any) -> Settings:
 
 def groups(settings: Settings, aws: Aws | None = None) -> dict[str, Registration]:
     """By their names in the program."""
-    found = register("small-eks", settings, aws=aws)
-    return {one.name: one for one in found if one.type.endswith(":NodeGroup") and one.custom}
+    return of_type(register("small-eks", settings, aws=aws), "NodeGroup")
 
 
 def test_a_group_is_a_managed_group_of_nodes_beside_that_of_the_cluster() -> None:

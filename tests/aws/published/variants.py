@@ -7,10 +7,9 @@ from typing import Any
 from kube_ha.control_plane.managed import CLIENT_RANGES, SECURITY_GROUP_RANGES
 from kube_ha.control_plane.tagging import MOST
 from kube_ha.settings.stack import Settings
-from kube_ha.settings.stack_name import LONGEST
 from tests.aws.stacks import NAMES
 from tests.aws.test_existing_network import SUBNETS
-from tests.program.stacks import settings_of, workers
+from tests.program.stacks import settings_of, varied, workers
 
 TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MOST)}
 """As many as are accepted; the schemas of EKS have room for one character less than its API."""
@@ -22,11 +21,6 @@ SCRIPT = Path(__file__).resolve().parents[3] / ".ci/run"
 
 def clients(count: int, *, public: bool = True) -> dict[str, Any]:
     return {"public": public, "cidrs": [f"9.{number}.0.0/16" for number in range(count)]}
-
-
-def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
-    """A stack of the repository with other settings, and the longest name."""
-    return stack.ljust(LONGEST, "x"), settings_of(stack, **changes)
 
 
 STACKS: Mapping[str, tuple[str, Settings]] = {

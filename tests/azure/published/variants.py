@@ -1,22 +1,15 @@
 """The stacks that are held against Azure's rules: the repository's own, and what users make of them."""
 
 from collections.abc import Mapping
-from typing import Any
 
 from kube_ha.control_plane.managed import CLIENT_RANGES, NEWEST_MINOR
 from kube_ha.control_plane.tagging import MOST
 from kube_ha.settings.stack import Settings
-from kube_ha.settings.stack_name import LONGEST
 from tests.azure.stacks import NAMES
-from tests.program.stacks import settings_of, workers
+from tests.program.stacks import settings_of, varied, workers
 
 TAGS = {f"Cost centre {number}".ljust(128, "x"): "é" * 256 for number in range(MOST)}
 CLIENTS = [f"9.{number}.0.0/16" for number in range(CLIENT_RANGES["azure"])]
-
-
-def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
-    """A stack of the repository with other settings, and the longest name."""
-    return stack.ljust(LONGEST, "x"), settings_of(stack, **changes)
 
 
 STACKS: Mapping[str, tuple[str, Settings]] = {
