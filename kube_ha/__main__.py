@@ -74,7 +74,7 @@ def refuse_ignored(command: Command, given: Mapping[str, str]) -> None:
 
 
 def variables(words: Sequence[str]) -> Mapping[str, str]:
-    """What was typed after a command: `NAME=value` as for make; a word without a name is the stack.
+    """The variables typed after a command: `NAME=value` as for make; a word without a name is the stack.
 
     Raises:
         WordsError: a second word without a name.

@@ -12,7 +12,7 @@ OFF: Final = ("", "0", "no", "false")
 
 
 class WordsError(ValueError):
-    """What was typed cannot be run; the message says why."""
+    """The command line cannot be run; the message says why."""
 
 
 @dataclass(frozen=True)
@@ -24,10 +24,10 @@ class Value:
     default: str = ""
     option: str = ""
     shape: str = "{}"
-    """What stands around it."""
+    """The text around it."""
 
     def words(self, given: Mapping[str, str]) -> Iterator[str]:
-        """What the command is given of it."""
+        """The command's arguments for it."""
         said = given.get(self.name) or self.default
         if not said:
             raise WordsError(f"{self.name} is not set: {self.name}={self.example}")
@@ -44,7 +44,7 @@ class Option:
     """Its words are an option each."""
 
     def words(self, given: Mapping[str, str]) -> Iterator[str]:
-        """What the command is given of it."""
+        """The command's arguments for it."""
         said = given.get(self.name, "")
         for word in said.split() if self.several else filter(None, [said]):
             yield from (self.option, word)
@@ -58,7 +58,7 @@ class Switch:
     option: str
 
     def words(self, given: Mapping[str, str]) -> Iterator[str]:
-        """What the command is given of it."""
+        """The command's arguments for it."""
         said = given.get(self.name, "")
         if said not in (*ON, *OFF):
             raise WordsError(f"{self.name}={said}: accepted: 1, yes or true; 0, no or false")
@@ -71,7 +71,7 @@ Word = str | Value | Option | Switch
 
 @dataclass(frozen=True)
 class Command:
-    """What is run, and what is said of it."""
+    """A command and its help."""
 
     what: str
     module: str
@@ -86,7 +86,7 @@ class Command:
         return [word.name for word in self.words if not isinstance(word, str)]
 
     def arguments(self, given: Mapping[str, str]) -> list[str]:
-        """What its module is given.
+        """The arguments of its module.
 
         Raises:
             WordsError: a variable is missing or unclear.

@@ -15,7 +15,7 @@ from kube_ha.settings.stack import NAMESPACE
 
 
 class ControlPlaneArgs(TypedDict):
-    """What a control plane is made from."""
+    """The inputs of a control plane."""
 
     cloud: str
     """aws, azure, gcp or local."""
@@ -35,15 +35,15 @@ class ControlPlane(pulumi.ComponentResource):
     kubeconfig: pulumi.Output[str]
     """For the administrator; secret."""
     zones: pulumi.Output[list[str]]
-    """Where it is."""
+    """Its zones."""
     masters: pulumi.Output[list[str]]
     """Control plane nodes."""
     members: pulumi.Output[list[str]]
     """etcd members."""
     survives: pulumi.Output[list[str]]
-    """What may be lost without the API stopping, in words."""
+    """The failures that the API survives, in words."""
     backups: pulumi.Output[str]
-    """Where snapshots or the cloud's backups are."""
+    """The location of snapshots, or of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
     """Of service accounts' tokens, for the roles of pods: url, and what else the cloud needs."""
     application: pulumi.Output[str]

@@ -1,4 +1,4 @@
-"""Where this program is, and the project that uses it: in a clone both are the same folder."""
+"""The folders of this program, and of the project that uses it: in a clone both are the same folder."""
 
 import re
 from pathlib import Path

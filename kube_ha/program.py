@@ -46,7 +46,7 @@ def guard_upgrade(target: str) -> None:
 
 
 def for_own_balancer(stack: str, plane: Any) -> dict[str, str]:
-    """What the owners of an F5 or a NetScaler apply, for the nodes of this `up`; nothing without its address."""
+    """The declarations for an F5 or a NetScaler, for the nodes of this `up`; nothing without its address."""
     settings: Settings = plane.settings
     endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.own_address
     if endpoint is None or address is None:

@@ -36,7 +36,7 @@ class Release:
 
     @property
     def label(self) -> str:
-        """What names files of this Kubernetes with this etcd."""
+        """The label in file names of this Kubernetes with this etcd."""
         return self.kubernetes if self.etcd == NEWEST_ETCD else f"{self.kubernetes}-etcd-{ETCD[self.etcd]}"
 
 
@@ -70,6 +70,6 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
 
 
 def following(running: str) -> str:
-    """What a cluster gets whose stack names no version: the newest fix of its minor version while there is one."""
+    """The version for a cluster whose stack names none: the newest fix of its minor version while there is one."""
     minor = running.rpartition(".")[0]
     return next((one.kubernetes for one in RELEASES if one.minor == minor), NEWEST.kubernetes)

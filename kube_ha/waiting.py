@@ -9,7 +9,7 @@ E = TypeVar("E", bound=Exception)
 
 
 def remaining(missing: Callable[[], T], seconds: float, pause: float) -> T:
-    """What is still missing after `seconds`; as soon as nothing is, that empty answer."""
+    """The last answer of `missing` after `seconds`, or its first empty one."""
     deadline = time.monotonic() + seconds
     while (found := missing()) and time.monotonic() < deadline:
         time.sleep(pause)

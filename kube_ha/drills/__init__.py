@@ -1,4 +1,4 @@
-"""Drills: faults, open-loop probes and a verdict on what clients felt."""
+"""Drills: faults, open-loop probes and a verdict on the client-visible outage."""
 
 from kube_ha.toolchain import interruption
 

@@ -194,7 +194,7 @@ def report_again(folder: Path) -> None:
     Parameters
     ----------
     folder
-        What was given to `run` as `output`.
+        The `output` folder of `run`.
     """
     with _explained(folder):
         finished = [one for runs in store.load(folder).values() for one in runs]
@@ -214,7 +214,7 @@ def kube_burner(load_file: Path, folder: Path, *, seconds: float = 120) -> None:
     load_file
         The declaration, e.g. kube_ha/drills/loads/configmaps.yaml.
     folder
-        Where the configuration goes, with a template of each kind of object beside it; made if it is not there.
+        Folder for the configuration, with a template of each kind of object beside it; made if it is not there.
     seconds
         How long kube-burner deletes objects and makes them anew.
     """

@@ -21,11 +21,11 @@ from kube_ha.node.etcd import etcd
 FOLDER: Final = usual.CHECK_FILE.rsplit("/", 1)[0]
 """On the machine; gone with it, as the overrides are: a machine that is replaced is ours again."""
 OVERRIDES: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
-"""Where systemd looks for what is other in a unit until the machine ends."""
+"""systemd's folder for unit overrides that last until the machine ends."""
 
 
 class Balancer(StrEnum):
-    """What is other in front of the masters."""
+    """A changed load balancer."""
 
     OURS = "ours"
     TCP_CHECK = "tcp-check"
@@ -37,7 +37,7 @@ class Balancer(StrEnum):
 
 
 class Alteration(BaseModel):
-    """What is other than ours."""
+    """A configuration that differs from ours."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -49,7 +49,7 @@ class Alteration(BaseModel):
 
 
 USUAL: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
-"""What is usual: the load balancers of kubeadm's documents, and all members in --etcd-servers."""
+"""The usual setup: the load balancers of kubeadm's documents, and all members in --etcd-servers."""
 
 
 @dataclass(frozen=True)
@@ -64,12 +64,12 @@ class Override:
 
     @property
     def path(self) -> str:
-        """Where the other file goes."""
+        """The path of the changed file."""
         return f"{FOLDER}/{self.unit}.conf"
 
     @property
     def drop_in(self) -> str:
-        """Where what is other in the unit goes."""
+        """The path of the unit's drop-in."""
         return OVERRIDES.replace("*", self.unit)
 
 
@@ -111,7 +111,7 @@ def first_only(configuration: str) -> str:
 
 
 def drop_in(unit: str, override: Override) -> str:
-    """What changes a unit, given its text, into one that runs with the other file."""
+    """The drop-in that makes a unit, given its text, run with the changed file."""
     command = re.search(r"^ExecStart=(.*)$", unit.replace("\\\n", ""), re.MULTILINE)
     if command is None or override.ours not in command[1]:
         raise ValueError(f"{override.unit}: its ExecStart does not name {override.ours}:\n{unit}")

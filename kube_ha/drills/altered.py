@@ -19,17 +19,17 @@ from kube_ha.waiting import comes_true, remaining
 MANIFEST: Final = f"/{MANIFESTS}/{API_SERVER}.yaml"
 SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
 PATIENCE: Final = 120.0
-"""Seconds for a cluster to be whole after one machine was altered: an API server that ends serves on for some."""
+"""Seconds for a cluster to recover after one machine was altered: an API server that ends serves on for some."""
 POLL_SECONDS: Final = 0.5
 SETTLE_SECONDS: Final = 1.0
-"""What restarts now may still look whole."""
+"""A restarting service may still look healthy."""
 
 
 class Alterer:
     """Alters the machines of a cluster. Every call may raise:
 
     InjectionError: a machine does not do what it is told.
-    UnhealthyError: the cluster is not whole after a machine was changed; the others are as they were.
+    UnhealthyError: no full redundancy after a machine was changed; the others are as they were.
     """
 
     def __init__(self, cluster: Cluster, injector: Injector, tell: Callable[[str], None]) -> None:
@@ -66,7 +66,7 @@ class Alterer:
         return [machine.name for machine in self._cluster.machines]
 
     def _document(self, name: str) -> Machine:
-        """What a machine is. A group shares one document; which of its machines it is each learns from the cloud."""
+        """A machine's document. A group shares one document; which of its machines it is each learns from the cloud."""
         shared = Machine.model_validate_json(self._read(name, str(MACHINE_FILE)))
         found = next(machine for machine in self._cluster.machines if machine.name == name)
         return shared.model_copy(update={"name": name, "zone": found.zone, "address": found.address})

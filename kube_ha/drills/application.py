@@ -50,7 +50,7 @@ class Application:
 
     address: str
     port: int
-    """Where clients reach it."""
+    """The port for clients."""
 
 
 NOWHERE: Final = Application("", 0)
@@ -58,7 +58,7 @@ NOWHERE: Final = Application("", 0)
 
 
 def objects(image: str, pods: int) -> list[dict[str, Any]]:
-    """What is deployed: so many pods, on as many nodes as there are, of which a drain may take one at a time."""
+    """The deployed objects: so many pods, on as many nodes as there are, of which a drain may take one at a time."""
     metadata = {"name": NAME, "labels": LABELS}
     selector = {"matchLabels": LABELS}
     spread = {
@@ -138,7 +138,7 @@ def remove(api: Api) -> None:
 
 
 def missing(cluster: Cluster) -> list[str]:
-    """What keeps workers and the application from being whole, in words."""
+    """The unhealthy workers and pods of the application, in words."""
     workers = cluster.of("worker")
     try:
         up = ready(cluster.api.call("GET", "/api/v1/nodes")["items"])

@@ -1,6 +1,6 @@
 """A zone of a cluster on AWS that is cut: its subnets get a network ACL that lets nothing through.
 
-Network ACLs know no connections, so that packets of those that are open vanish too. What stays within one subnet gets
+Network ACLs know no connections, so that packets of those that are open vanish too. Traffic within a subnet gets
 through. The ACL's tags say what each subnet had before; it is made with them, before any subnet gets it.
 """
 

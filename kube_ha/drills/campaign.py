@@ -1,4 +1,4 @@
-"""What every command that drills has in common: a cluster that nothing is left on before, and nothing after."""
+"""The frame of every command that drills: the cluster has no leftover faults before it, or after."""
 
 import random
 import signal
@@ -54,7 +54,7 @@ class Campaign:
 
         Raises:
             StoreError: `output` cannot be read or written.
-            UnhealthyError, InjectionError: the cluster is not whole, and does not become so, or may not be written to.
+            UnhealthyError, InjectionError: the cluster does not reach full redundancy, or may not be written to.
         """
         possible = {one.name: one for one in self.possible(wanted)}
         sound: Counter[str] = Counter()
@@ -96,10 +96,10 @@ class Campaign:
         return not is_void(drilled.run)
 
     def refresh(self) -> None:
-        """Have a cluster that no earlier drill is felt on.
+        """Have a cluster without after-effects of earlier drills.
 
         kubelet waits longer before each restart of a container, and forgets after ten minutes. A cluster that is hit
-        once has none of what many drills in a row make of that, so a machine that has is replaced, in order.
+        once has none of what many drills in a row make of that, so a machine that has is replaced gracefully.
 
         Raises:
             UnhealthyError, InjectionError: see `repeat`.
@@ -151,7 +151,7 @@ def campaign(
     injector = place.injector(kubeconfig)
     cluster = Cluster(kubeconfig, injector)
     alterer = Alterer(cluster, injector, tell)
-    # What an earlier drill may have left behind would be measured as ours.
+    # Leftovers of an earlier drill would be measured as ours.
     injector.heal()
     leftovers.clear(cluster.api)
     alterer.undo()

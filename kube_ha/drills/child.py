@@ -14,7 +14,7 @@ GOODBYE_SECONDS: Final = 30.0
 
 @dataclass
 class Child:
-    """What is known of a process once it has ended."""
+    """The result of a process that has ended."""
 
     said: str = ""
     """Its standard output."""
@@ -24,7 +24,7 @@ class Child:
 def child(module: str, line: str) -> Iterator[Child]:
     """Run a module of this package for as long as the block lasts.
 
-    In a session of its own, so that Ctrl-C reaches the drill alone, which then ends it in order.
+    In a session of its own, so that Ctrl-C reaches the drill alone, which then ends it gracefully.
 
     Raises:
         DrillError: it ended with an error.

@@ -42,7 +42,7 @@ class UnreadyError(UnhealthyError):
 
 @dataclass(frozen=True)
 class Page:
-    """What a machine answers over plain HTTP."""
+    """A machine's answer over plain HTTP."""
 
     status: int
     content: str
@@ -70,7 +70,7 @@ def missing(
     pods: Sequence[Mapping[str, Any]],
     balancers: Mapping[str, bool],
 ) -> list[str]:
-    """What keeps the cluster from being whole, in words; nothing when it is.
+    """The parts missing for full redundancy, in words; empty when none is.
 
     `members` and `masters` are all that there should be, with what is wrong with their /readyz (None: nothing);
     `balancers` all, with whether they serve and stand by.
@@ -163,7 +163,7 @@ class Cluster:
         return View(self.machines, self.leader(), self._active_balancer())
 
     def missing(self) -> list[str]:
-        """What keeps the cluster from being whole, in words."""
+        """The parts missing for full redundancy, in words."""
         self._find_again()
         members, masters, balancers = self._carriers(), self.of("master"), self.of("balancer")
         unwell = self._pool.map(lambda machine: _unready(machine.address), members)
@@ -198,13 +198,13 @@ class Cluster:
         return [machine for machine in self.machines if machine.member]
 
     def _find_again(self) -> None:
-        """Where the machines are now: one that was replaced may have another address. None is forgotten meanwhile."""
+        """Refresh the machines: a replaced one may have another address. None is forgotten meanwhile."""
         with suppress(InjectionError):
             now = {machine.name: machine for machine in self._injector.machines()}
             self.machines = tuple(({machine.name: machine for machine in self.machines} | now).values())
 
     def counted(self) -> dict[str, Counts]:
-        """What each API server that answers has counted of its requests."""
+        """The request counters of each API server that answers."""
         masters = self.of("master")
         found = self._pool.map(lambda machine: self._counts(machine.address), masters)
         return {machine.name: one for machine, one in zip(masters, found, strict=True) if one}
@@ -250,7 +250,7 @@ def _balances(address: str) -> bool:
 
 
 def _unready(address: str) -> str | None:
-    """What keeps a member from being ready: a voter that reads what a quorum has agreed on."""
+    """Why a member is not ready. A ready one is a voter that reads what a quorum has agreed on."""
     page = get(address, ETCD_METRICS_PORT, "/readyz")
     if page is None:
         return "does not answer"

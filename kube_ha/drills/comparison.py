@@ -1,4 +1,4 @@
-"""What clients felt on two clusters under the same faults, and how many times as much on one as on the other. Pure."""
+"""The client-visible outages of two clusters under the same faults, and their ratios. Pure."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

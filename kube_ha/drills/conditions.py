@@ -19,7 +19,7 @@ DIGITS: Final = 12
 
 @dataclass(frozen=True)
 class Conditions:
-    """What must be equal for two runs of a fault to be repeats of each other."""
+    """Two runs of a fault are repeats of each other if these are equal."""
 
     stack: str
     program: str

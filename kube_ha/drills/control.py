@@ -15,7 +15,7 @@ DECLARATIONS: Final = Path(__file__).parent / "controls"
 
 
 class Symptom(StrEnum):
-    """What gives a bad cluster away."""
+    """The symptom by which a bad cluster is detected."""
 
     LOST_WRITES = "lost-writes"
     LAST_FAILURE = "last-failure"

@@ -1,4 +1,4 @@
-"""What happens to a local machine's disk: power that fails before a sync, and a disk that has become slow."""
+"""Faults of a local machine's disk: power that fails before a sync, and a disk that has become slow."""
 
 import errno
 import fcntl
@@ -22,7 +22,7 @@ SLOW_WRITES: Final = 20
 LOOP: Final = 7
 """Major number of loop devices, which the local cloud's volumes are."""
 GONE: Final = frozenset({errno.ENODEV, errno.ENOENT})
-"""What the kernel says of the group of a pod that has ended meanwhile."""
+"""The kernel's errors for the cgroup of a pod that has ended meanwhile."""
 
 
 def lose_unsynced(mount: Path) -> None:

@@ -1,4 +1,4 @@
-"""One drill: probe, do harm, undo it, wait until the cluster is whole, and read everything back."""
+"""One drill: probe, inject the fault, undo it, wait for full redundancy, and read everything back."""
 
 import json
 import random
@@ -46,30 +46,30 @@ from kube_ha.waiting import comes_true, remaining
 
 BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
-"""How long the probe goes on after the cluster is whole."""
+"""How long the probe goes on after full redundancy is restored."""
 START_SECONDS: Final = 30.0
 """A process that has written nothing after this has failed, and says so when it is ended."""
 START_POLL_SECONDS: Final = 0.02
 POLL_SECONDS: Final = 0.5
 NOTICE_SECONDS: Final = 1.0
-"""What was hit a moment ago may still look whole."""
+"""A target may still look healthy just after the fault."""
 LEADER_SECONDS: Final = 1.0
 STOPPING_SECONDS: Final = 120.0
-"""A cloud's API answers before its machine stops, and until then the cluster looks whole."""
+"""A cloud's API answers before its machine stops, and until then the cluster looks healthy."""
 BESIDE_PACE: Final = 4.0
 """How many times longer the API's clients wait between requests where those of an application are measured."""
 
 
 @dataclass
 class Trace:
-    """What the drill did and saw, beside the records. Times are monotonic seconds."""
+    """The drill's actions and observations, beside the records. Times are monotonic seconds."""
 
     start: float = 0.0
     end: float = 0.0
     marks: list[Mark] = field(default_factory=list)
     targets: list[str] = field(default_factory=list)
     leaders: list[tuple[float, str | None]] = field(default_factory=list)
-    """Who led etcd from when on, as seen from outside about once a second."""
+    """etcd's leaders, each with its start, as seen from outside about once a second."""
     alerts: list[raised.Raised] = field(default_factory=list)
     redundancy_seconds: float | None = None
     probe_cpu: float = 0.0
@@ -95,7 +95,7 @@ class Drilled:
 
 
 def judged_again(drilled: Drilled) -> Drilled:
-    """The same drill, with what clients felt counted from its records as the verdict counts it now.
+    """The same drill, with the client-visible outage counted from its records as the verdict counts it now.
 
     Raises:
         OSError: its records cannot be read.
@@ -105,7 +105,7 @@ def judged_again(drilled: Drilled) -> Drilled:
 
 
 def _clients(found: Iterable[Record], trace: Trace) -> tuple[tuple[Felt, ...], Mapping[str, Latency]]:
-    """What clients felt during the drill, and how long their requests took."""
+    """The client-visible outages and latencies of the drill."""
     during = [one for one in found if one.intended < trace.end]
     return tuple(verdict.felt(during, trace.marks, trace.end)), latency.latencies(during, trace.marks[0].at)
 
@@ -129,7 +129,7 @@ class Drill:
         """Drill `fault` once; records go to `folder`.
 
         Raises:
-            UnreadyError: the cluster was not whole before, or may not be written to; nothing was done to it.
+            UnreadyError: the cluster had no full redundancy, or may not be written to; nothing was done to it.
             DrillError, InjectionError: a step could not be done; what was done before is undone.
         """
         self._require_whole()
@@ -155,9 +155,9 @@ class Drill:
                     self._take(step, fault, trace)
                 self._settle(trace, fault)
                 trace.end = time.monotonic()
-                # What was sent last before the end is given the time to be answered.
+                # The last requests get the time to be answered.
                 time.sleep(TIMEOUTS[Connection.NEW])
-                # Both cores take a second or two for it, which clients would feel. What the last step healed is healed.
+                # Both cores take a second or two for it, which clients would notice. A last heal step needs no second.
                 if not isinstance(fault.steps[-1], faults.Heal):
                     self._heal(fault)
             except BaseException:
@@ -179,7 +179,7 @@ class Drill:
         return conditions(self.stack, self.injector.program(), fault, streams, self.load)
 
     def replace(self, machine: str) -> None:
-        """Shut a machine down in order, and wait until another is in its place and the cluster whole.
+        """Shut a machine down gracefully, and wait for its successor and for full redundancy.
 
         Raises:
             UnhealthyError: it does not come to that.
@@ -187,14 +187,14 @@ class Drill:
         """
         before, seconds = self.injector.incarnation(machine), self.injector.recovery_seconds
         self.injector.power_off(machine)
-        # A machine that is only about to stop still looks whole.
+        # A machine that is only about to stop still looks healthy.
         if not comes_true(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
             raise UnhealthyError(f"{machine} was shut down and is not replaced")
         if missing := self.wait_whole():
             raise UnhealthyError(f"no full redundancy after {machine} was shut down: " + "; ".join(missing))
 
     def wait_whole(self, *, with_application: bool = False) -> list[str]:
-        """What is still missing when the time is over; nothing as soon as the cluster is whole."""
+        """The parts still missing at the deadline; empty as soon as full redundancy is restored."""
         return remaining(
             lambda: self.cluster.missing() or (application.missing(self.cluster) if with_application else []),
             self.injector.recovery_seconds,
@@ -285,7 +285,7 @@ class Drill:
         )
 
     def _still_whole(self, trace: Trace) -> list[str]:
-        """What is missing when all is over; what left once more after it had come back is given its time again.
+        """The parts missing at the end; one that left again after its return gets a new deadline.
 
         A controller manager ends some seconds after the heal when it has lost its lease during the fault.
         """

@@ -1,4 +1,4 @@
-"""What a fault is: a declaration of steps in YAML, and the choice of what they hit."""
+"""A fault: a declaration of steps in YAML, and the choice of what they hit."""
 
 import random
 from collections.abc import Callable, Mapping, Sequence
@@ -18,7 +18,7 @@ DECLARATIONS: Final = Path(__file__).parent / "faults"
 
 
 class Aim(StrEnum):
-    """What a step hits, chosen when the step is reached."""
+    """A step's target, chosen when the step is reached."""
 
     MASTER = "master"
     FIRST_MASTER = "first-master"
@@ -44,7 +44,7 @@ class Aim(StrEnum):
 
 
 WORKERS: Final = frozenset({Aim.WORKER, Aim.ZONE_OF_WORKER})
-"""What runs applications: clients of one say what such a fault does."""
+"""Targets that run applications: an application's clients measure such a fault."""
 
 
 class Step(BaseModel):
@@ -68,7 +68,7 @@ class Kill(Inject):
 
 
 class PowerOff(Inject):
-    """The machine shuts down in order."""
+    """The machine shuts down gracefully."""
 
     do: Literal["power-off"]
 
@@ -93,7 +93,7 @@ class Drain(Inject):
 
 
 class Roll(Inject):
-    """The machines are shut down in order one after another, each once the cluster is whole again."""
+    """The machines are shut down gracefully one after another, each once full redundancy is restored."""
 
     do: Literal["roll"]
 
@@ -170,7 +170,7 @@ class Needs(BaseModel):
 
 
 class Declared(BaseModel):
-    """What a file of a folder says."""
+    """A declaration from a file in a folder."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -199,7 +199,7 @@ class Declared(BaseModel):
 
 
 class Fault(Declared):
-    """What is done to a cluster, and what that takes."""
+    """A fault's steps, and the cluster that it needs."""
 
     needs: Needs = Needs()
     outage: bool = False
@@ -207,7 +207,7 @@ class Fault(Declared):
     named: bool = False
     """It takes so long that it is drilled only where somebody names it."""
     steps: tuple[AnyStep, ...]
-    """After the last one the drill heals, and waits until the cluster is whole."""
+    """After the last one the drill heals, and waits for full redundancy."""
 
     @property
     def clients(self) -> str:

@@ -27,7 +27,7 @@ def due(elapsed: float, sent: int, qps: int, burst: int) -> tuple[int, int]:
 def achieved(lines: Iterable[str], until: float) -> float | None:
     """Share of the intended requests that were acknowledged, of those that ended before `until`; None: there are none.
 
-    What was given up counts as intended.
+    An abandoned request counts as intended.
     """
     intended = acknowledged = 0
     for line in lines:

@@ -107,7 +107,7 @@ class Session:
                     one.answer.set_exception(GoneError(reason))
 
     async def _hear(self) -> bytes:
-        """What comes next; a silent connection is asked whether it is alive."""
+        """The next data; a silent connection is pinged."""
         reader = self._wire.reader
         try:
             async with asyncio.timeout(READ_IDLE_SECONDS):

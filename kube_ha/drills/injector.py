@@ -1,4 +1,4 @@
-"""What a drill asks of the place where the machines live: the one seam between drills and a cloud."""
+"""The interface for injecting faults: the one seam between drills and a cloud."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -16,7 +16,7 @@ class Injector(Protocol):
     inside: bool
     """Whether commands can be run on machines; where not, what members hold is read through API servers alone."""
     recovery_seconds: float
-    """A cluster that is not whole after this has not repaired itself."""
+    """A cluster without full redundancy after this has not repaired itself."""
 
     @property
     def probe_pace(self) -> float:
@@ -38,7 +38,7 @@ class Injector(Protocol):
         """End a machine as if its power was cut: what its member had not synced is lost."""
 
     def power_off(self, machine: str) -> None:
-        """Shut a machine down in order; returns when it was told to."""
+        """Shut a machine down gracefully; returns when it was told to."""
 
     def cut(self, target: str, how: str) -> None:
         """Cut a machine or a zone off: `link`, `silent`, `one-way`; or a member's machine from the others': `peers`."""

@@ -8,7 +8,7 @@ from kube_ha.drills.record import Operation, Record
 
 @dataclass(frozen=True)
 class Durability:
-    """What was found when the journal was read back."""
+    """The result of reading the journal back."""
 
     acknowledged: int
     """Entries that the API acknowledged."""
@@ -29,6 +29,6 @@ def acknowledged(records: Iterable[Record]) -> frozenset[str]:
 
 
 def compare(entries: frozenset[str], held: Mapping[str, frozenset[str]], hashes: Mapping[str, int]) -> Durability:
-    """What the members hold against what was acknowledged."""
+    """Compare the members' data with the acknowledged writes."""
     lost = {member: tuple(sorted(entries - names)) for member, names in held.items()}
     return Durability(len(entries), {member: names for member, names in lost.items() if names}, hashes)

@@ -1,4 +1,4 @@
-"""From what clients felt to a verdict."""
+"""From the client-visible outage to a verdict."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -47,7 +47,7 @@ class Run:
     """One repeat of a fault: what was measured, and what was found afterwards."""
 
     targets: tuple[str, ...]
-    """What was hit, in order of the marks."""
+    """The targets, in order of the marks."""
     marks: tuple[Mark, ...]
     baseline_seconds: float
     felt: tuple[Felt, ...]
@@ -59,7 +59,7 @@ class Run:
     redundancy_seconds: float | None
     """From the last mark until nothing was missing any more; None: not within the time that was given."""
     missing: tuple[str, ...]
-    """What was missing at the end."""
+    """The parts missing at the end."""
     load_share: float | None
     """Achieved share of the declared load before the fault; None without load."""
     probe_late: float
@@ -82,7 +82,7 @@ class Run:
 
 
 def label(runs: Sequence[Run], index: int) -> str:
-    """What was done at a mark in all of these runs: targets are chosen anew in each, and named only where all agree."""
+    """A mark's label for all of these runs: targets are chosen anew in each, and named only where all agree."""
     words = []
     for found in zip(*(run.marks[index].label.split() for run in runs), strict=False):
         if len(set(found)) > 1:
@@ -97,7 +97,7 @@ def worst(findings: Sequence[Finding]) -> Verdict:
 
 
 def judge(fault: Fault, runs: Sequence[Run], floor: Floor | None) -> list[Finding]:
-    """What keeps a fault from having passed, over all its repeats."""
+    """The findings against a fault, over all its repeats."""
     findings: list[Finding] = []
     for number, run in enumerate(runs, 1):
         findings += [Finding(one.verdict, f"run {number}: {one.text}") for one in _run(fault, run, floor)]
@@ -122,18 +122,18 @@ def _run(fault: Fault, run: Run, floor: Floor | None) -> Iterator[Finding]:
         yield Finding(Verdict.FAILED, f"the history of {register} is not linearizable")
     for problem in run.missing:
         yield Finding(Verdict.FAILED, f"full redundancy is not restored: {problem}")
-    # What clients felt says nothing when they felt it before the fault already; what is lost is lost all the same.
+    # An outage says nothing if requests failed before the fault already; lost writes count all the same.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
         yield from _floor(run, floor)
 
 
 def is_void(run: Run) -> bool:
-    """Whether nothing can be said of what clients felt in a run."""
+    """Whether nothing can be said of the outage in a run."""
     return any(void(run))
 
 
 def void(run: Run) -> Iterator[Finding]:
-    """Why nothing can be said of what clients felt in a run."""
+    """Why nothing can be said of the outage in a run."""
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
             Verdict.VOID, f"only {run.baseline_seconds:.1f} s before the fault, {MIN_BASELINE_SECONDS} needed"
@@ -171,7 +171,7 @@ def _floor(run: Run, floor: Floor) -> Iterator[Finding]:
 
 
 def _latency(run: Run) -> Iterator[Finding]:
-    """The promise fails over its own window of five minutes."""
+    """The SLO is judged over its own window of five minutes."""
     promised = f"{PROMISED_SECONDS * 1000:.0f} ms"
     for operation, one in run.latency.items():
         if one.used > 1:
@@ -180,7 +180,7 @@ def _latency(run: Run) -> Iterator[Finding]:
 
 
 def _drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
-    """Over the drill's own window, which is shorter than the promise's, it is a target."""
+    """Over the drill's own window, which is shorter than the SLO's, it is a target."""
     for operation in Operation:
         found = [run.latency[operation].p99 for run in runs if operation in run.latency]
         over = sum(seconds > PROMISED_SECONDS for seconds in found)

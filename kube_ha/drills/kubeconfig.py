@@ -1,4 +1,4 @@
-"""Who to ask and with which credentials: what a drill takes from a kubeconfig."""
+"""Reads the server and the credentials from a kubeconfig."""
 
 import base64
 import ssl

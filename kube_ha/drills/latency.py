@@ -1,9 +1,9 @@
-"""How long requests took, against the promise of a 99th percentile: over the fault, and over the promise's own window.
+"""How long requests took, against the SLO of a 99th percentile: over the fault, and over the SLO's own window.
 
 A fault of 0.6 s in a drill of 30 s holds 2 % of its requests, so that the drill's own 99th percentile lies inside the
 fault, however short it was. Kubernetes defines its indicator over five minutes: "latency of mutating API calls for
 single objects for every (resource, verb) pair, measured as 99th percentile over last 5 minutes" (kubernetes/community,
-sig-scalability/slos/slos.md, details in slos/api_call_latency.md). Over such a window the promise allows that one
+sig-scalability/slos/slos.md, details in slos/api_call_latency.md). Over such a window the SLO allows that one
 request in a hundred is slow; what is said of a fault is which part of that allowance it used. We are stricter in two
 ways: latencies count at the client, from the intended send; and what was not acknowledged was slow. Pure.
 """
@@ -22,7 +22,7 @@ PROMISED_SECONDS: Final = 0.5
 WINDOW_SECONDS: Final = 300.0
 """Of Kubernetes' indicator."""
 ALLOWED_SHARE: Final = 0.01
-"""What a 99th percentile leaves."""
+"""The share of requests above a 99th percentile."""
 
 
 @dataclass(frozen=True)
@@ -33,13 +33,13 @@ class Latency:
     """99th percentile of what was acknowledged from the first mark to the end of the drill, in seconds: of a short
     drill it lies inside the fault."""
     slow: int
-    """Requests that took longer than promised or were not acknowledged, in the worst five minutes of the drill."""
+    """Requests slower than the SLO or were not acknowledged, in the worst five minutes of the drill."""
     allowed: float
-    """How many of them the promise allows in five minutes at the rate at which they were sent."""
+    """How many of them the SLO allows in five minutes at the rate at which they were sent."""
 
     @property
     def used(self) -> float:
-        """Share of the five minutes' allowance that was used; the promise holds up to 1.
+        """Share of the five minutes' allowance that was used; the SLO holds up to 1.
 
         Of a drill that was shorter, the rest of the five minutes is taken to be without a slow request.
         """

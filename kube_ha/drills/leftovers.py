@@ -1,4 +1,4 @@
-"""What a drill that was killed may have left in the API, and its removal."""
+"""Removes the objects that a killed drill may have left in the API."""
 
 from kube_ha.drills import application
 from kube_ha.drills.api import Api

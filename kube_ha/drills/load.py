@@ -36,7 +36,7 @@ class ObjectTemplate(BaseModel):
 
 
 class Declaration(BaseModel):
-    """What is made, how fast, and how much of it is made anew."""
+    """The objects to create, their rate, and their churn."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

@@ -201,7 +201,7 @@ def _network_of(pid: int) -> list[str]:
 
 
 def _volume_of(pid: int) -> Path:
-    """Where the machine with this init has its member's volume, as seen from the host."""
+    """The path of the member's volume in the machine with this init, as seen from the host."""
     return Path(f"/proc/{pid}/root") / Paths().etcd_volume.relative_to("/")
 
 

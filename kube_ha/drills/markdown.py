@@ -64,7 +64,7 @@ def _failed(row: Row) -> str:
 
 
 def _whole(summary: Summary) -> list[str]:
-    """What is said of whole runs: how many, p99, share of five minutes, redundancy, what was lost."""
+    """The columns about whole runs: how many, p99, share of five minutes, redundancy, what was lost."""
     p99 = {operation: seconds.high for operation, seconds, _ in summary.latency}
     again = summary.redundancy
     return [

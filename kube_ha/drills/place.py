@@ -1,4 +1,4 @@
-"""Where the machines are that are drilled: a stack of the local cloud, or a cluster of a cloud by its inventory."""
+"""The drilled cluster: a stack of the local cloud, or a cluster of a cloud by its inventory."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -44,7 +44,7 @@ class Place:
     inventory: Path | None = None
 
     def injector(self, kubeconfig: Path) -> Injector:
-        """What does harm there.
+        """Its fault injector.
 
         Raises:
             DrillError, InjectionError: there is no such place, or it is another clone's.

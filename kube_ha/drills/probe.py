@@ -1,4 +1,4 @@
-"""The open-loop probe: what clients feel, asked at intended times, whatever became of the last answer.
+"""The open-loop probe: requests sent at intended times, whatever became of the last answer.
 
 A process of its own (`python -m kube_ha.drills.probe`), so that what the drill does never delays a request. The plan
 comes as one JSON line on standard input; the probe runs until standard input ends, and so never outlives its drill.
@@ -28,7 +28,7 @@ REGISTERS: Final = 4
 LABEL: Final = "kube-ha.dev/drill"
 """Which part of a drill's objects one belongs to."""
 HEALTH: Final = "/health"
-"""What clients of the application ask for."""
+"""The path that the application's clients request."""
 JOURNALS: Final = 4
 """Parts of the journal: an API server deletes what has a label one after another, and so several parts at once."""
 
@@ -55,7 +55,7 @@ class Stream:
 
 @dataclass(frozen=True)
 class Plan:
-    """What the probe asks, of whom, and where it writes its records."""
+    """The probe's streams of requests, and the file for its records."""
 
     kubeconfig: str
     records: str

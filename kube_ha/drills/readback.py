@@ -30,9 +30,9 @@ CATCH_UP_SECONDS: Final = 20.0
 
 
 def read_back(records: Iterable[Record], cluster: Cluster, injector: Injector) -> Durability:
-    """What each member holds of the journal's acknowledged entries, and whether all members hold the same.
+    """The acknowledged entries that each member holds, and whether all members hold the same.
 
-    Where no member can be asked itself, what the cluster holds by the word of each API server.
+    If no member can be asked directly, each API server is asked instead.
 
     Raises:
         InjectionError, ApiError: a member, or an API server, cannot be asked.

@@ -1,4 +1,4 @@
-"""What the probe writes down: one record per request, on disk as it ends."""
+"""The probe's output: one record per request, on disk as it ends."""
 
 import json
 from collections.abc import Iterator
@@ -27,7 +27,7 @@ class Outcome(StrEnum):
 
 
 class Operation(StrEnum):
-    """What a request does."""
+    """A request's kind."""
 
     CREATE = "create"
     """A new object of its own: its key must be in every member afterwards (the journal)."""

@@ -78,7 +78,7 @@ def final_reads(cluster: Cluster) -> Sequence[Record]:
 
 
 def _patiently(api: Api, path: str) -> Any:
-    """What is there, also when the master is just coming back."""
+    """Read it, with retries while the node is coming back."""
     until = time.monotonic() + PATIENCE
     while True:
         try:

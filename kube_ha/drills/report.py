@@ -100,7 +100,7 @@ def badge(verdict: Verdict) -> str:
 
 
 def _worst(summaries: Sequence[Summary]) -> str:
-    """What fails the drill or cannot be judged, before anything else."""
+    """Failed and void findings, before anything else."""
     return "".join(
         f"<p>{badge(finding.verdict)} <a href=#{escape(one.fault.name)}>{escape(one.fault.name)}</a>:"
         f" {escape(finding.text)}</p>"

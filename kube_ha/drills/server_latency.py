@@ -7,7 +7,7 @@ from typing import Final
 
 METRIC: Final = "apiserver_request_duration_seconds"
 BUCKET_SECONDS: Final = 0.4
-"""The largest bucket below the promised 0.5 s, for which there is none."""
+"""The largest bucket below the SLO's 0.5 s, for which there is none."""
 LONG_RUNNING: Final = frozenset({"WATCH", "WATCHLIST", "CONNECT", "PROXY"})
 """Verbs whose requests last as long as their clients like."""
 STARTED: Final = "process_start_time_seconds"
@@ -15,7 +15,7 @@ STARTED: Final = "process_start_time_seconds"
 
 @dataclass(frozen=True)
 class Counts:
-    """What an API server has counted since it started."""
+    """An API server's counters since it started."""
 
     started: float = 0.0
     """When that was, in seconds of Unix time: another value is another process, which counts from 0."""
@@ -39,7 +39,7 @@ class Served:
 
 
 def counts(metrics: str) -> Counts:
-    """What is in an API server's metrics page."""
+    """The counters in an API server's metrics page."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     started = 0.0
@@ -54,7 +54,7 @@ def counts(metrics: str) -> Counts:
 
 
 def served(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[Served, ...]:
-    """What was served between the two, by verb. What a process that ended had counted since the first is not known."""
+    """The requests served between the two, by verb. Those of a process that ended in between are unknown."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     for name, now in after.items():

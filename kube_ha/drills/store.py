@@ -15,7 +15,7 @@ _DRILLED: Final = TypeAdapter(Drilled)
 
 
 class StoreError(Exception):
-    """What is in the folder cannot be read; names the file."""
+    """A stored run cannot be read; names the file."""
 
 
 def folder(output: Path, fault: str) -> Path:

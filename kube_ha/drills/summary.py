@@ -38,7 +38,7 @@ def spread(values: Sequence[float]) -> Spread:
 
 @dataclass(frozen=True)
 class Client:
-    """What one kind of client felt after a mark, over all repeats. Times are seconds."""
+    """The outage of one kind of client after a mark, over all repeats. Times are seconds."""
 
     connection: str
     operation: str
@@ -86,9 +86,9 @@ class Summary:
     lost: int
     latency: tuple[tuple[str, Spread, Spread], ...]
     """Per operation: 99th percentiles of the runs from the fault to the end of the drill, in seconds; and shares that
-    were used of what the promise allows in five minutes."""
+    were used of what the SLO allows in five minutes."""
     used: Spread
-    """Of each run, the share of what the promise allows in five minutes that its worst operation used."""
+    """Of each run, the share of what the SLO allows in five minutes that its worst operation used."""
     served: tuple[Served, ...]
     """By verb, what API servers answered in all runs."""
     redundancy: Spread | None

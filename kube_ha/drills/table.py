@@ -27,7 +27,7 @@ NARROW: Final = (
     "of five minutes' slow requests",
     "lost",
 )
-"""What is left of the columns where there is no room for all; marks are then beside the fault."""
+"""The columns for a narrow terminal; marks are then beside the fault."""
 WIDE: Final = 150
 """Columns of a terminal from which on the whole table can be read."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}

@@ -1,4 +1,4 @@
-"""What a drill must not exceed: floors that fail a run, targets that we set ourselves."""
+"""A drill's limits: floors that fail a run, targets that we set ourselves."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -18,8 +18,8 @@ MAX_LATE_SECONDS: Final = 0.25
 """A probe that was later than this with a request measured its own machine: a sixth of what the targets allow."""
 
 MAX_TAKEN: Final = 0.9
-"""Share of the processors that may be taken before the fault. Where a local cluster and its probe took 99 % of two slow
-cores, clients felt a killed node until its successor had booted (docs/measurements.md)."""
+"""Share of the processors that may be taken before the fault. When a local cluster and its probe took 99 % of two slow
+cores, clients saw a killed node until its successor had booted (docs/measurements.md)."""
 
 MIN_COUNTED: Final = 100
 """A 99th percentile of fewer requests than this is their slowest one."""
@@ -44,7 +44,7 @@ class Target(BaseModel):
     failed: int | None = None
     """Requests that may fail, of all endpoint streams with a timeout of 1 s."""
     in_a_row: int | None = None
-    """Requests of one such stream that may fail one after another; 1 is what a client that retries once never feels."""
+    """Requests of one such stream that may fail one after another; 1 is what a client that retries once hides."""
 
 
 FLOORS: Final = {
@@ -52,14 +52,14 @@ FLOORS: Final = {
     "production": Floor(failover_seconds=30.0),
     "critical": Floor(failover_seconds=30.0),
 }
-"""Per scenario. One master promises no failover: in development only durability is judged. 30 s are what the project
-promises; so is a 99th percentile of 500 ms, which kube_ha/drills/latency.py defines."""
+"""Per scenario. One node has no failover: in development only durability is judged. 30 s are the project's
+SLO; so is a 99th percentile of 500 ms, which kube_ha/drills/latency.py defines."""
 
 TARGETS: Final = {
     MarkKind.FAULT: Target(last_failure_median=0.5, last_failure_max=1.5),
     MarkKind.HEAL: Target(failed=0),
 }
-"""Where a fault's declaration says nothing else. Prototypes of this design reached them."""
+"""Defaults for faults that declare none. Prototypes of this design reached them."""
 
 
 def floor(scenario: str) -> Floor | None:

@@ -15,7 +15,7 @@ LATENCY_SECONDS: Final = 0.5
 
 
 class Availability(StrEnum):
-    """What became of the requests that were to be sent in a stretch of time."""
+    """The outcomes of the requests that were due in a stretch of time."""
 
     ALL = "all"
     SOME = "some"

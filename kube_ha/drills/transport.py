@@ -52,7 +52,7 @@ def request(method: str, path: str, host: str, headers: dict[str, str], body: An
 
 
 class Conversation(Protocol):
-    """What one request goes over: a connection, or a stream of one."""
+    """The channel of one request: a connection, or a stream of one."""
 
     async def exchange(self, message: Message) -> Answer:
         """Send a request and read its answer.

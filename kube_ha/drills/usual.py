@@ -1,7 +1,7 @@
 """HAProxy and Keepalived as kubeadm's documents have them: what a drill's numbers are compared with. Pure.
 
 After "High Availability Considerations" of the kubernetes/kubeadm repository (docs/ha-considerations.md), with its
-values for everything that decides about a failover. What HAProxy logs goes nowhere here, advertisements go to the other
+values for everything that decides about a failover. HAProxy's log goes nowhere here, advertisements go to the other
 balancer instead of to a group, as ours do, and the check is written in Python, since the machines have no curl.
 """
 

@@ -1,4 +1,4 @@
-"""What clients felt, from records and the times of faults alone."""
+"""The client-visible outage, from records and the times of faults alone."""
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
@@ -16,7 +16,7 @@ OPEN_SECONDS: Final = 1.0
 
 
 class MarkKind(StrEnum):
-    """What happened to the cluster."""
+    """The kind of event at a mark."""
 
     FAULT = "fault"
     HEAL = "heal"
@@ -36,12 +36,12 @@ class Mark:
 
 @dataclass(frozen=True)
 class Window:
-    """What one stream felt between a mark and the next one."""
+    """One stream's failures between a mark and the next one."""
 
     requests: int
     failed: int
     in_a_row: int
-    """Most requests in a row that failed: a client that retries once feels two."""
+    """Most requests in a row that failed: a client that retries once notices two."""
     longest_gap: float
     """Seconds between two consecutive acknowledgements, at its longest; it may reach over the window's edges."""
     last_failure: float
@@ -62,7 +62,7 @@ class Window:
 
 @dataclass(frozen=True)
 class Baseline:
-    """What a stream did before the first mark."""
+    """A stream's requests before the first mark."""
 
     intended_rate: float
     achieved_rate: float
@@ -73,7 +73,7 @@ class Baseline:
 
 @dataclass(frozen=True)
 class Felt:
-    """Everything that one stream felt in one drill."""
+    """The failures of one stream in one drill."""
 
     stream: str
     baseline: Baseline
@@ -101,7 +101,7 @@ def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon
 
 
 def felt(records: Iterable[Record], marks: Sequence[Mark], end: float) -> list[Felt]:
-    """What each stream felt, sorted by name; `end` is when the last window ends.
+    """Each stream's windows, sorted by name; `end` is when the last window ends.
 
     Raises:
         ValueError: no mark, or marks out of order.
@@ -124,7 +124,7 @@ def _stream(name: str, records: Sequence[Record], marks: Sequence[Mark], end: fl
 def _before(record: Record, fault: float) -> bool:
     """Whether a fault at that time has nothing to do with what became of a request.
 
-    What was open then may have failed because of it; what had been open for long had failed already.
+    A request in flight then may have failed because of it; a much older one had failed already.
     """
     return record.end < fault or record.intended < fault - OPEN_SECONDS
 

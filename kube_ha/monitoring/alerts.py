@@ -15,7 +15,7 @@ from kube_ha.node.agent.cloud import OUTAGES
 
 PAGE: Final = "docs/on-call.md"
 MONITOR_PORT: Final = 8428
-"""Where `make monitor` answers on this machine, as Prometheus does."""
+"""The port of `make monitor` on this machine, the same as Prometheus'."""
 CRITICAL: Final = "critical"
 """Clients notice, or the next fault will be an outage that does not end by itself."""
 WARNING: Final = "warning"
@@ -195,7 +195,7 @@ def burning(topology: Topology) -> Sequence[Alert]:
 
 
 def alerts(topology: Topology) -> Sequence[Alert]:
-    """Those of a control plane. Where the cloud keeps the members to itself, it watches them."""
+    """Those of a control plane. A cloud that hides etcd watches it itself."""
     own = (NOTICE, *SELF_MANAGED, redundancy_lost(topology), snapshot_is_old(topology)) if topology.members else ()
     return (UNAVAILABLE, *own, *burning(topology))
 

@@ -1,4 +1,4 @@
-"""What the dashboards show: one definition for Grafana, and for `make monitor`. Pure.
+"""The dashboards: one definition for Grafana, and for `make monitor`. Pure.
 
 Jobs and labels are those of `scraping`; names of jobs are also those of the Kubernetes and etcd mixins.
 """
@@ -12,7 +12,7 @@ from kube_ha.monitoring import objectives
 from kube_ha.node.boot.machine import Proxy
 
 NONE: Final = " or vector(0)"
-"""What has not happened yet is a line at zero, and no empty graph."""
+"""A counter without samples is a line at zero, and no empty graph."""
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class Panel:
     queries: Mapping[str, str]
     """Legend → PromQL. A legend names labels in double braces."""
     says: str = ""
-    """What to read out of it, where the title does not say."""
+    """A description, if the title is not enough."""
 
 
 @dataclass(frozen=True)
@@ -248,7 +248,7 @@ SERVER: Final = "{{machine}}: {{server}}"
 
 
 def serving(up: str, connections: str) -> tuple[Panel, ...]:
-    """Where balancers lead, by these two queries."""
+    """The load balancers' backends, by these two queries."""
     told = "By each load balancer's own health checks; one of the two has the virtual address"
     return (
         Panel("Control plane nodes that get requests", "short", {SERVER: up}, told),
@@ -272,7 +272,7 @@ BALANCERS: Final[Mapping[Proxy, tuple[Panel, ...]]] = {
 
 
 def dashboards(topology: Topology, *, balancers: Proxy | None = None) -> Sequence[Dashboard]:
-    """Those of a control plane. Where the cloud keeps machines and members to itself, the API's; `balancers` are
+    """Those of a control plane. A managed one has only the API's; `balancers` are
     machines with this program, which a cloud has a service for."""
     if not topology.members:
         shown = {row: OVERVIEW.rows[row] for row in ("Service level", "Resources")}

@@ -10,7 +10,7 @@ SCHEMA: Final = 39
 WIDTH: Final = 24
 HEIGHT: Final = 8
 SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
-"""What the viewer chooses at the top of the page."""
+"""The data source that the viewer chooses at the top of the page."""
 
 
 def dashboard(of: Dashboard) -> dict[str, Any]:

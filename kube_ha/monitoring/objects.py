@@ -1,4 +1,4 @@
-"""What the Prometheus operator reads, and the identity by which anybody scrapes. Pure.
+"""The Prometheus operator's objects, and the identity for scraping. Pure.
 
 All of it is in `kube-system`, beside the Secret that scraping takes.
 """
@@ -26,7 +26,7 @@ def metadata(name: str, **labels: str) -> Document:
 
 
 def identity() -> list[Document]:
-    """Who may read metrics and find what has them, and nothing else."""
+    """An account that may read metrics and discover targets, and nothing else."""
     finding = {"verbs": ["get", "list", "watch"]}
     rules = [
         {"nonResourceURLs": ["/metrics"], "verbs": ["get"]},

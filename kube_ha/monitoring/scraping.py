@@ -1,4 +1,4 @@
-"""What is scraped, where and as whom: one table, for Prometheus' configuration and for its operator's objects. Pure.
+"""The scrape jobs: one table, for Prometheus' configuration and for its operator's objects. Pure.
 
 Everything that is not a Node is found by the Service `kube-ha-etcd`, which the masters keep.
 """

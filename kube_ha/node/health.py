@@ -9,16 +9,16 @@ from dataclasses import dataclass
 from typing import Final
 
 API_PORT: Final = 6443
-"""Where API servers listen, and load balancers in front of them."""
+"""The port of API servers, and of load balancers in front of them."""
 
 READINESS_PATH: Final = "/readyz"
-"""What every load balancer asks masters for: unlike a TCP connection it fails while a master cannot serve."""
+"""The path of every load balancer's check: unlike a TCP connect it fails while a node cannot serve."""
 
 AGENT_PORT: Final = 9900
-"""Where an agent says how its machine is."""
+"""The port of an agent's status."""
 
 LEADER_PORT: Final = 2383
-"""Where a master says in one line whether balancers should leave it out, since etcd has no leader there."""
+"""The port on which a node says whether balancers should leave it out, since etcd has no leader there."""
 
 LEADER_CHECK_MILLISECONDS: Final = 200
 """How often balancers ask there."""

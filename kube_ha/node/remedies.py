@@ -1,4 +1,4 @@
-"""What is done about a part of a machine that is not well: nothing yet, a restart, or another machine. Pure.
+"""The remedy for an unhealthy part of a machine: nothing yet, a restart, or another machine. Pure.
 
 Each part has something nearer that repairs it first: systemd, or the kubelet by its liveness probes. This is for what
 they do not see or cannot do, with patience, growing pauses and a budget, so that it never adds to an outage.
@@ -28,7 +28,7 @@ class Part(StrEnum):
 
 
 class Remedy(StrEnum):
-    """What is done."""
+    """The kind of remedy."""
 
     WAIT = "wait"
     RESTART = "restart"
@@ -51,7 +51,7 @@ FIRST_PAUSE_SECONDS: Final = 120.0
 
 WINDOW_SECONDS: Final = 3600.0
 RESTARTS: Final = 3
-"""In a window. What is unwell again after so many has a cause that a restart does not end."""
+"""In a window. A part that fails again after so many has a cause that a restart does not end."""
 
 OWN_REPLACEMENT_SECONDS: Final = 6 * 3600.0
 """Between two replacements of one machine: the second would not help either."""
@@ -62,14 +62,14 @@ OTHERS_REPLACEMENT_SECONDS: Final = 3600.0
 
 @dataclass(frozen=True)
 class Decision:
-    """What to do, and why, in words."""
+    """A remedy and its reason, in words."""
 
     remedy: Remedy
     reason: str
 
 
 def decide(part: Part, unwell_seconds: float, restarts: Sequence[float], *, etcd_serves: bool) -> Decision:
-    """What to do about `part`.
+    """The remedy for `part`.
 
     Args:
         part: the part that is not well.

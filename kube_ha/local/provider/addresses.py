@@ -1,4 +1,4 @@
-"""Where things are in a network, and what they are called in the kernel. Pure arithmetic.
+"""A network's addresses, and its names in the kernel. Pure arithmetic.
 
 x.y.0.0/24     edge segment, router at .1
 x.y.i.0/24     zone number i (from 1), router at .1
@@ -58,7 +58,7 @@ class Addresses:
         return [self.edge, *self.zones.values()]
 
     def segment(self, slot: Slot) -> Segment:
-        """Where a slot's machine is plugged in."""
+        """The network segment of a slot's machine."""
         return self.edge if slot.edge else self.zones[slot.zone]
 
     def machine_namespace(self, machine: str) -> str:
@@ -82,5 +82,5 @@ def router(network: str) -> str:
 
 
 def prefix(network: str) -> str:
-    """What the names of all namespaces of a network start with. Names have no dot, so no other network matches."""
+    """The prefix of all namespaces of a network. Names have no dot, so no other network matches."""
     return f"kha-{network}."

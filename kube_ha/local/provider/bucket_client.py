@@ -47,7 +47,7 @@ class BucketClient:
             answer.read()
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """What a machine of this host had wrapped."""
+        """Unwrap data that a machine of this host had wrapped."""
         return self._call("POST", "/v1/unwrap", wrapped)[0]
 
     def _call(

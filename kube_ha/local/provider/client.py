@@ -38,7 +38,7 @@ class UnreachableError(Exception):
 
 
 def root() -> Path:
-    """Where the local cloud keeps all that it has: `$KUBE_HA_LOCAL_ROOT`, or `/var/lib/kube-ha/local`."""
+    """The local cloud's folder: `$KUBE_HA_LOCAL_ROOT`, or `/var/lib/kube-ha/local`."""
     return Path(os.environ.get("KUBE_HA_LOCAL_ROOT") or "/var/lib/kube-ha/local")
 
 

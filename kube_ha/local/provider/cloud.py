@@ -24,7 +24,7 @@ REMOVAL_TIMEOUT = 60.0
 
 
 class ConflictError(Exception):
-    """What was asked for does not fit what exists."""
+    """The request conflicts with an existing resource."""
 
 
 class Cloud:

@@ -1,4 +1,4 @@
-"""What a change of a resource means: nothing, an update, or a replacement. Pure."""
+"""The effect of a change to a resource: nothing, an update, or a replacement. Pure."""
 
 from collections.abc import Mapping
 from typing import Any, Final

@@ -25,7 +25,7 @@ class Faults:
         self._client.order(self.stack, machine, "kill")
 
     def power_off(self, machine: str) -> None:
-        """Shut a machine down in order; its group boots a new one."""
+        """Shut a machine down gracefully; its group boots a new one."""
         self._client.order(self.stack, machine, "power-off")
 
     def cut(self, target: str, kind: CutKind = CutKind.LINK) -> None:

@@ -25,7 +25,7 @@ LEAVING_POLL = 0.2
 
 
 class MissingError(Exception):
-    """What was asked for does not exist."""
+    """The requested resource does not exist."""
 
 
 class Hardware:
@@ -227,7 +227,7 @@ class Hardware:
             self._save()
 
     def _end(self, name: str, keeper: Keeper) -> None:
-        """End a machine for good. A worker leaves in order for as long as there is a cluster that it leaves."""
+        """End a machine for good. A worker leaves gracefully for as long as there is a cluster that it leaves."""
         if keeper.rolling:
             keeper.order(Order.LEAVE)
             until = time.monotonic() + POWER_OFF_TIMEOUT

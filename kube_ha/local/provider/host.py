@@ -1,4 +1,4 @@
-"""What this host has to give, and what of it a resource needs."""
+"""This host's capacity, and each resource's demand."""
 
 import json
 import os
@@ -49,7 +49,7 @@ def look(root: Path) -> Host:
 def lacks(
     resource: Resource, planned: Sequence[Resource], existing: Sequence[Resource], host: Host
 ) -> Iterator[Failure]:
-    """What the host lacks for a resource, given what else is planned and what exists already."""
+    """The capacity missing for a resource, beside the planned and the existing ones."""
     spec = resource.spec
     if isinstance(spec, specs.Network):
         if not host.is_root:

@@ -15,7 +15,7 @@ def end_at_once() -> None:
 
 
 class Interrupts:
-    """For who ends in order.
+    """For a process that ends gracefully.
 
     A threading.Event does not do: its lock is held while it is set and while its wait begins, and a signal that comes
     in that moment waits for the lock in the thread that has it, for ever. Ctrl-C and an engine that ends its plugins

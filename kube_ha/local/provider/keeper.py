@@ -21,7 +21,7 @@ from kube_ha.local.provider.processes import POWER_OFF_SIGNAL
 from kube_ha.local.provider.specs import MachineGroup
 
 POWER_OFF_TIMEOUT = 120.0
-"""Seconds that a machine may take to power off in order: a master's drain hook has a budget of about 70."""
+"""Seconds that a machine may take to power off gracefully: a master's drain hook has a budget of about 70."""
 POWERING_OFF = "powering off"
 """Phase of a machine that leaves."""
 QUICK_DEATH = 10.0
@@ -31,11 +31,11 @@ MAX_BACK_OFF = 30.0
 BOOT_YIELDS = 60.0
 """Seconds after its start for which a machine that is not ready yet leaves the processors to the others: where all are
 taken it would never be. A master takes 10 to 30. With 15 the one that took longer got its share just when its API
-server started, and clients felt that 15 to 25 s after a fault. On a crowded host it gets its share at once, since one
+server started, and clients saw that 15 to 25 s after a fault. On a crowded host it gets its share at once, since one
 that is up but starved keeps a third of all clients waiting (docs/timeouts.md)."""
 HEAL_YIELDS = 2.0
 """Seconds after a heal for which a machine still leaves the processors to the others: it opens all its watches anew and
-its member catches up, which takes 2 s of processor time, and clients felt that (docs/timeouts.md)."""
+its member catches up, which takes 2 s of processor time, and clients saw that (docs/timeouts.md)."""
 WATCH_STARTED = 0.1
 """Seconds between two looks whether cloud-init has started; afterwards only events count."""
 WATCH_CONSOLE = 300.0
@@ -43,7 +43,7 @@ WATCH_CONSOLE = 300.0
 
 
 class Status(BaseModel):
-    """What a machine said of itself last."""
+    """A machine's last reported status."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -53,7 +53,7 @@ class Status(BaseModel):
 
 
 class Order(Enum):
-    """What the supervisor wants of a machine that runs."""
+    """The supervisor's order for a running machine."""
 
     NONE = auto()
     KILL = auto()
@@ -66,7 +66,7 @@ class Order(Enum):
 
 @dataclass(frozen=True)
 class Hooks:
-    """What a keeper asks of the cloud around it."""
+    """A keeper's callbacks into the cloud."""
 
     group: Callable[[], MachineGroup]
     """The group as it is now."""
@@ -104,7 +104,7 @@ class Keeper(threading.Thread):
         super().__init__(name=f"keeper {place.label}", daemon=True)
         self.place = place
         self.rolling = rolling
-        """Whether the machine has no agent, so that it is the cloud that lets it leave in order."""
+        """Whether the machine has no agent, so that it is the cloud that lets it leave gracefully."""
         self.volume = volume
         self.incarnation = last
         self.status: Status | None = None

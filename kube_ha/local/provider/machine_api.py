@@ -43,7 +43,7 @@ STATUSES: dict[type[Exception], int] = {PreconditionError: 412, RetainedError: 4
 
 
 class Surroundings(Protocol):
-    """What the machine API needs of the cloud."""
+    """The machine API's view of the cloud."""
 
     state: State
     keepers: dict[tuple[str, str], Keeper]

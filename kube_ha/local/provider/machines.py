@@ -54,7 +54,7 @@ class Incarnation(BaseModel):
 
 @dataclass(frozen=True)
 class Place:
-    """Where a slot's machine lives on this host."""
+    """The paths and names of a slot's machine on this host."""
 
     addresses: Addresses
     slot: Slot
@@ -62,7 +62,7 @@ class Place:
 
     @property
     def label(self) -> str:
-        """What its container and its cgroups are called."""
+        """The name of its container and its cgroups."""
         return f"kha-{self.addresses.name}.{self.slot.machine}"
 
 
@@ -105,7 +105,7 @@ def _nspawn(place: Place) -> Iterator[str]:
     yield from (f"--directory={place.disk.root}", f"--machine={place.label}", f"--hostname={machine}")
     yield f"--network-namespace-path={namespace_path(place.addresses.machine_namespace(machine))}"
     yield from ("--capability=all", "--bind=/dev/kmsg", "--resolv-conf=off", "--link-journal=no", "--console=read-only")
-    # What container runtimes call and nspawn forbids by default.
+    # System calls that container runtimes need and nspawn forbids by default.
     yield "--system-call-filter=bpf keyctl perf_event_open add_key"
     if place.disk.containerd.is_dir():
         yield f"--bind={place.disk.containerd}:/var/lib/containerd"
@@ -141,7 +141,7 @@ def _is_pid_one(pid: int) -> bool:
 
 
 def power_off(incarnation: Incarnation, seconds: float) -> None:
-    """Ask a machine to shut down in order and wait for it; after `seconds` it is killed."""
+    """Ask a machine to shut down gracefully and wait for it; after `seconds` it is killed."""
     incarnation.init.send(POWER_OFF_SIGNAL)
     if not incarnation.container.wait(seconds):
         kill(incarnation)

@@ -43,7 +43,7 @@ def remove(name: str) -> None:
 
 
 def inside(name: str, call: Callable[[], T]) -> T:
-    """What `call` answers when it runs in a namespace; sockets that it opens stay there."""
+    """The result of `call`, run in a namespace; sockets that it opens stay there."""
     answer: list[T] = []
     failure: list[BaseException] = []
 

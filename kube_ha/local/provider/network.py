@@ -17,7 +17,7 @@ from kube_ha.local.provider.cuts import UPLINK
 from kube_ha.local.provider.specs import Slot
 
 METADATA_ADDRESS = "169.254.169.254"
-"""Where clouds' metadata services answer, and so the machine API of this one."""
+"""The address of clouds' metadata services, and of this one's machine API."""
 
 
 def ensure(addresses: Addresses) -> None:
@@ -30,7 +30,7 @@ def ensure(addresses: Addresses) -> None:
     try:
         outside.open_for(addresses)
     except (CommandError, OSError) as error:
-        # What images it has, a cluster runs without.
+        # A cluster runs without it, on the images that it has.
         print(f"network {addresses.name} has no way out: {error}", flush=True)
 
 
@@ -140,7 +140,7 @@ def blackhole(addresses: Addresses, cidr: IPv4Network) -> None:
 
 
 def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
-    """Where the router sends what is not its own: CIDR → the machine's address."""
+    """The router's routes to machines: CIDR → the machine's address."""
     entries = json.loads(run("ip", "-n", addresses.router_namespace, "-json", "-4", "route", "show"))
     return {
         IPv4Network(entry["dst"]): IPv4Address(entry["gateway"])

@@ -62,7 +62,7 @@ class ObjectApi:
 
 
 def condition(headers: Mapping[str, str]) -> Condition:
-    """What `If-None-Match` and `If-Match` ask for.
+    """The condition in `If-None-Match` and `If-Match`.
 
     Raises:
         RefusalError: another condition than is understood.

@@ -50,7 +50,7 @@ class Entry(BaseModel):
 
 @dataclass(frozen=True)
 class Condition:
-    """What must hold for a write: that the object is absent, or that it still has this etag."""
+    """A write's precondition: that the object is absent, or that it still has this etag."""
 
     absent: bool = False
     etag: str | None = None
@@ -155,7 +155,7 @@ class Bucket:
                 return
             if not force:
                 _refuse_retained(entry)
-            # What was removed by hand must not keep its owner from being removed.
+            # A file removed by hand must not keep its owner from being removed.
             self._entry_file(key).unlink(missing_ok=True)
             del self._entries[key]
             (self._folder / "contents" / entry.content).unlink(missing_ok=True)

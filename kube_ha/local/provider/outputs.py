@@ -1,4 +1,4 @@
-"""What a resource says of itself beyond what it was asked to be. Pure, so that previews can say most of it too."""
+"""A resource's computed outputs. Pure, so that previews can show most of them too."""
 
 from pathlib import Path
 from typing import Any
@@ -11,7 +11,7 @@ MACHINE_API = "http://169.254.169.254"
 
 
 def network_folder(root: Path, network: str) -> Path:
-    """Where all that belongs to a network is kept."""
+    """The folder with all files of a network."""
     return root / "networks" / network
 
 

@@ -11,7 +11,7 @@ FULL = 0.9
 
 
 def lacking(view: MachineView, templates: Mapping[str, str]) -> str | None:
-    """What keeps a machine from being ready with its template, or None when it is."""
+    """Why a machine is not ready with its template, or None when it is."""
     wanted = templates.get(view.group)
     if wanted and view.template != wanted:
         return f"has an older template; {say(view)}"
@@ -19,7 +19,7 @@ def lacking(view: MachineView, templates: Mapping[str, str]) -> str | None:
 
 
 def say(view: MachineView) -> str:
-    """What a machine does now."""
+    """A machine's current activity."""
     return f"{view.phase}: {view.message}" if view.message else view.phase
 
 

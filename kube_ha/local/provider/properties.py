@@ -6,7 +6,7 @@ from typing import Any, Final
 from google.protobuf import json_format, struct_pb2
 
 UNKNOWN_TEXT: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
-"""What the engine sends for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
+"""The engine's placeholder for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
 """Key that marks a special object (sdk/go/common/resource/sig)."""
 SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - the mark of a secret, not one

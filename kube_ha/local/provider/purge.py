@@ -15,13 +15,13 @@ from kube_ha.local.provider.supervisor import leave_nothing
 
 STOP_TIMEOUT = 10.0
 NAMES = (b"kube_ha.local.provider", b"providers.local")
-"""What a supervisor is started as; the second by the first release, whose supervisor may still run."""
+"""A supervisor's module names; the second is of the first release, whose supervisor may still run."""
 
 
 def purge(client: Client, stack: str) -> list[str]:
     """Remove a stack's resources and what its networks left on the host; the URNs.
 
-    The supervisor does it in order; what it cannot do, or does not know of, is swept from the host afterwards.
+    The supervisor does it gracefully; what it cannot do, or does not know of, is swept from the host afterwards.
     """
     resources = [r for r in state.load(client.root / "state.json").resources.values() if r.owner.stack == stack]
     names = {resource.spec.name for resource in resources if isinstance(resource.spec, Network)}

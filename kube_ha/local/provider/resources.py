@@ -70,7 +70,7 @@ class MachineGroupArgs:
     image: pulumi.Input[str]
     """Folder with `root/` and, where the image has one, the `containerd/` template."""
     user_data: pulumi.Input[str]
-    """What cloud-init gets. A change reaches machines when they are replaced, which they ask for themselves."""
+    """cloud-init's input. A change reaches machines when they are replaced, which they ask for themselves."""
     memory_mb: pulumi.Input[int]
     """MiB; each machine's limit."""
     slots: pulumi.Input[Sequence[SlotArgs]]
@@ -141,7 +141,7 @@ def _plain(value: object) -> object:
 
 
 class LocalResource(pulumi.CustomResource):
-    """What all resources of the local cloud share: their names and how their properties are spelt."""
+    """The base of the local cloud's resources: their names and how their properties are spelt."""
 
     computed: ClassVar[tuple[str, ...]] = ()
     """Outputs that are not inputs."""
@@ -232,7 +232,7 @@ class Bucket(LocalResource):
     name: pulumi.Output[str]
     network: pulumi.Output[str]
     url: pulumi.Output[str]
-    """Where the network's machines find it."""
+    """Its URL for the network's machines."""
 
     def __init__(self, resource_name: str, args: BucketArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)

@@ -1,4 +1,4 @@
-"""What each resource of the local cloud is asked to be. Pure; the provider, the supervisor and its state share it."""
+"""The specifications of the local cloud's resources. Pure; the provider, the supervisor and its state share it."""
 
 import hashlib
 import json

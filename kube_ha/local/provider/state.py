@@ -1,4 +1,4 @@
-"""What exists in the local cloud, on disk: all that the supervisor must know again after it was ended in any way."""
+"""The local cloud's state on disk: all that the supervisor needs to start again after any end."""
 
 from pathlib import Path
 from typing import Any, Final
@@ -26,7 +26,7 @@ REMOVAL_ORDER: Final = (
 
 
 class Owner(BaseModel):
-    """Who a resource belongs to."""
+    """A resource's owner."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -79,7 +79,7 @@ class Resource(BaseModel):
 
     @property
     def identity(self) -> tuple[str, ...]:
-        """What no other resource may have: its kind and its name, in the scope in which names differ."""
+        """A resource's unique key: its kind and its name, in the scope in which names differ."""
         return identity(self.kind, self.spec)
 
 
@@ -117,7 +117,7 @@ class State(BaseModel):
 
     def removal_order(self) -> list[Resource]:
         """All resources, in an order in which each can be removed. Control planes go first: their workers have nothing
-        to leave in order then."""
+        to leave gracefully then."""
         return sorted(self.resources.values(), key=lambda one: (REMOVAL_ORDER.index(one.kind), is_rolling(one.spec)))
 
 

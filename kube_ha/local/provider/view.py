@@ -1,4 +1,4 @@
-"""What the supervisor tells of a machine; shared with its clients."""
+"""The supervisor's view of a machine; shared with its clients."""
 
 from pydantic import BaseModel, ConfigDict
 
@@ -30,7 +30,7 @@ class MachineView(BaseModel):
     phase: str
     message: str
     template: str
-    """What it booted from; empty before the first boot."""
+    """The template that it booted from; empty before the first boot."""
     desired_template: str
     rolling: bool = False
     """Whether the cloud replaces it once its template is old."""

@@ -32,14 +32,14 @@ class WaitError(Exception):
 
 @dataclass(frozen=True)
 class Goal:
-    """What is waited for."""
+    """The state that machines are to reach."""
 
     verb: str
     network: str
     machines: frozenset[str]
     seconds: float
     lacks: Callable[[MachineView], str | None]
-    """What a machine still lacks, or None."""
+    """Why a machine has not reached it, or None."""
     hopeless: Callable[[MachineView], bool]
     """Whether to give up before the time is over."""
 

@@ -28,7 +28,7 @@ class RefusalError(Exception):
 
 @dataclass(frozen=True)
 class Request:
-    """What a client asks."""
+    """A client's request."""
 
     client: str
     """Its address; empty on a unix socket."""
@@ -62,7 +62,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Response:
-    """What it gets: JSON, or bytes as they are."""
+    """The answer: JSON, or bytes as they are."""
 
     content: Any = field(default_factory=dict)
     status: int = 200

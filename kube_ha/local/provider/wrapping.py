@@ -1,6 +1,6 @@
 """The local cloud's key service: machines wrap what only its owner can unwrap, as with a cloud's KMS.
 
-The key is a file that only root of this host reads and that no machine sees. Who can read that file can unwrap.
+The key is a file that only root of this host reads and that no machine sees. That file suffices to unwrap.
 """
 
 import secrets
@@ -14,11 +14,11 @@ from kube_ha.local.provider.objects import write_atomically
 
 KEY_BYTES = 32
 NONCE_BYTES = 12
-"""What AES-GCM takes; random nonces are safe for far more messages (2^32) than there are versions of keys."""
+"""AES-GCM's nonce size; random nonces are safe for far more messages (2^32) than there are versions of keys."""
 
 
 class WrappingError(ValueError):
-    """What was to be unwrapped was not wrapped by this key, or was changed since."""
+    """The data was not wrapped by this key, or was changed since."""
 
 
 class Wrapping:

@@ -1,4 +1,4 @@
-"""Where everything is in the network of a local control plane. Pure arithmetic.
+"""The addresses in the network of a local control plane. Pure arithmetic.
 
 The /16 is cut into /24 networks: number 0 is the edge segment with the balancers, number i the i-th zone.
 """
@@ -54,7 +54,7 @@ class Addresses:
 
     @property
     def endpoint_address(self) -> str:
-        """Where clients go."""
+        """The address for clients."""
         return self.virtual.split("/")[0] if self.virtual else self.machines["master-1"]
 
 

@@ -19,7 +19,7 @@ class Upload:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """What the bucket starts with."""
+    """The bucket's inputs."""
 
     network: pulumi.Input[str]
     uploads: Mapping[str, Upload]
@@ -32,7 +32,7 @@ class Backups(pulumi.ComponentResource):
     bucket: pulumi.Output[str]
     url: pulumi.Output[str]
     uploads: Sequence[local.BucketObject]
-    """What machines need to boot; they depend on these by name, since they are children of the bucket."""
+    """The objects that machines boot from; they depend on these by name, since they are children of the bucket."""
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Backups", name, None, opts)

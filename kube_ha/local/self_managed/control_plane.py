@@ -78,7 +78,7 @@ class ControlPlane(control_plane.ControlPlane):
             opts=pulumi.ResourceOptions(parent=self, depends_on=[*groups, self.pki], protect=True),
         )
 
-        # Whoever reads the endpoint or the kubeconfig gets one that answers.
+        # The endpoint and the kubeconfig resolve only once the API answers.
         answering = ready.network.apply(lambda _: self.host)
         self.endpoint = pulumi.Output.concat("https://", answering)
         self.kubeconfig = self.pki.kubeconfig(name, answering)
@@ -86,7 +86,7 @@ class ControlPlane(control_plane.ControlPlane):
         self.complete()
 
     def uploads(self) -> Mapping[str, Upload]:
-        """What a machine fetches, by its key in the bucket: the agent, a word for it, and what the image lacks."""
+        """A machine's downloads, by key in the bucket: the agent, the cluster's size, and what the image lacks."""
         told = machine_document.size(self.settings, self.topology, self.addresses.machines)
         known = told.write(cache.root() / "agent")
         return {
@@ -187,7 +187,7 @@ class ControlPlane(control_plane.ControlPlane):
 
 
 def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
-    """What balancers need for their program and their image lacks.
+    """The files that load balancers need and their image lacks.
 
     Raises:
         RunError: it can be had in no way; says what was tried.

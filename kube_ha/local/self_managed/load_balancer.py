@@ -17,7 +17,7 @@ ENVOY_MB: Final = 128
 
 @dataclass(frozen=True, kw_only=True)
 class LoadBalancerArgs:
-    """What a load balancer is made from."""
+    """The inputs of a load balancer."""
 
     network: pulumi.Input[str]
     image: Path

@@ -31,7 +31,7 @@ class Slot:
 
 @dataclass(frozen=True, kw_only=True)
 class MachineGroupArgs:
-    """What a group is made from."""
+    """The inputs of a group."""
 
     network: pulumi.Input[str]
     role: str
@@ -44,7 +44,7 @@ class MachineGroupArgs:
     durable: bool = False
     """Whether each machine has a volume that outlives it: one that carries an etcd member does."""
     needs: Sequence[pulumi.Resource] = ()
-    """What is there before a machine boots, and until the last one is gone. The engine does not pass a component's own
+    """Resources that exist before a machine boots, and outlive the last one. The engine does not pass a component's own
     `depends_on` on to its children."""
 
 

@@ -10,7 +10,7 @@ from kube_ha.local.provider import resources as local
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """What a network is made from."""
+    """The inputs of a network."""
 
     cidr: str
     zones: Sequence[str]

@@ -12,7 +12,7 @@ from kube_ha.node.boot.machine import Role
 
 @dataclass(frozen=True, kw_only=True)
 class SecretsArgs:
-    """What the store holds, and for whom."""
+    """The secrets, and their readers."""
 
     network: pulumi.Input[str]
     values: Mapping[str, pulumi.Output[str]]
@@ -20,7 +20,7 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per authority or key, readable by the roles that need it and no other."""
+    """One secret per CA or key, readable by the roles that need it and no other."""
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Secrets", name, None, opts)

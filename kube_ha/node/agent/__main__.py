@@ -87,7 +87,7 @@ def live(context: Context, steps: Sequence[Step]) -> None:
     reporter = Reporter(context)
     serve(context, reporter)
     loop = Loop(context, steps, reporter)
-    # What was imported lives as long as the process: no collection needs to look at it again.
+    # Imported modules live as long as the process: the collector need not look at them again.
     gc.freeze()
     loop.forever(Rolling(context, loop.leave))
 

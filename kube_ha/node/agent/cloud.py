@@ -1,11 +1,11 @@
-"""What the agent asks of a cloud: the one seam between the agent and where it runs."""
+"""The interface of a cloud: the one seam between the agent and where it runs."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final, Protocol, runtime_checkable
 
 OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy"})
-"""Subjects of concerns that the cluster's users feel already, though every machine is ready."""
+"""Subjects of concerns that the cluster's users notice already, though every machine is ready."""
 
 
 class CloudError(Exception):
@@ -108,7 +108,7 @@ class Cloud(Protocol):
         """Send `cidr` (a node's pods) to this machine, or to the one that has the address `via`."""
 
     def routes(self) -> dict[str, str]:
-        """What the network sends to machines: CIDR → address of the machine."""
+        """The network's routes to machines: CIDR → address of the machine."""
 
     def unroute(self, cidr: str, via: str) -> None:
         """Send `cidr` nowhere, if it still goes to the machine that has, or had, the address `via`."""

@@ -13,10 +13,10 @@ from kube_ha.node.agent.step import Context, NotYetError, Step
 TICK_SECONDS: Final = 2.0
 
 HURRY_TICK_SECONDS: Final = 0.5
-"""Between ticks of a machine that is not whole: others boot, or restore, at the same time."""
+"""Between ticks of a machine that is not ready: others boot, or restore, at the same time."""
 
 HURRY_SECONDS: Final = 60.0
-"""So long after its boot, or after it was whole. Not for ever: what takes longer does not wait for a tick."""
+"""So long after its boot, or after it was ready. Not for ever: what takes longer does not wait for a tick."""
 
 
 class Loop:
@@ -52,7 +52,7 @@ class Loop:
         return unwell is None
 
     def leave(self) -> None:
-        """Prepare for the machine's end, last step first. What fails is said and does not stop the others."""
+        """Prepare for the machine's end, last step first. A failure is logged and does not stop the others."""
         self._reporter.say(ready=False, phase="leaving", message="this machine is about to be replaced")
         for step in reversed(self._done):
             try:

@@ -1,4 +1,4 @@
-"""What a step of the agent is, and what every step is given."""
+"""The base class of the agent's steps, and the context that each is given."""
 
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -23,7 +23,7 @@ class NotYetError(Exception):
 
 @dataclass(frozen=True)
 class Paths:
-    """Where things are on a machine, below `root` (another root only in tests)."""
+    """The paths on a machine, below `root` (another root only in tests)."""
 
     root: Path = Path("/")
 
@@ -34,12 +34,12 @@ class Paths:
 
     @property
     def state(self) -> Path:
-        """What the agent remembers over restarts of itself; dies with the machine."""
+        """State that outlives restarts of the agent; lost with the machine."""
         return self.root / "var/lib/kube-ha"
 
     @property
     def run(self) -> Path:
-        """What the agent tells others on this machine; dies with a reboot."""
+        """Files for other processes of this machine; lost with a reboot."""
         return self.root / "run/kube-ha"
 
     @property
@@ -80,7 +80,7 @@ class Context:
     paths: Paths = field(default_factory=Paths)
     metrics: Metrics = field(default_factory=Metrics)
     concerns: dict[str, str] = field(default_factory=dict)
-    """What people should know of though the machine is ready, by subject."""
+    """Warnings of a machine that is ready, by subject."""
     booted: bool = False
     """Whether all steps were done once; before, parts that are not well are still being made."""
     refusal: str | None = None
@@ -114,7 +114,7 @@ class Step:
         raise NotImplementedError
 
     def tick(self, context: Context) -> str | None:
-        """Look after it, every two seconds, cheaply. What is not well, in words; None when all is well."""
+        """A cheap check, every two seconds. Returns the problem in words, or None."""
         return None
 
     def leave(self, context: Context) -> None:

@@ -1,7 +1,7 @@
 """HAProxy's connections to a server that is down end, once another server can take them over, and not again and again.
 
 HAProxy's own `on-marked-down shutdown-sessions` has three faults. It ends those that are still being made as well, a
-moment before they would have been sent to another server. Where all servers are too busy to answer checks, it ends all
+moment before they would have been sent to another server. If all servers are too busy to answer checks, it ends all
 connections, whose clients then come anew, all at once. And it ends them each time that a busy server is late: an API
 server that lost its connections to etcd reads everything again, which makes the next check late. With 800 small
 CustomResourceDefinitions a cluster never came out of that.

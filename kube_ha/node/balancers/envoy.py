@@ -63,7 +63,7 @@ ExecStartPost=/bin/sh -c 'until {ready}; do kill -0 $MAINPID || exit 1; sleep 0.
 
 
 def listener(port: int, *, idle_seconds: int) -> dict[str, Any]:
-    """Where clients connect."""
+    """The listener for clients."""
     proxy = {
         "@type": f"{TYPES}.filters.network.tcp_proxy.v3.TcpProxy",
         "stat_prefix": "kubernetes",

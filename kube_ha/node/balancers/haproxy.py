@@ -31,7 +31,7 @@ defaults
 
 
 def server_defaults(timings: Haproxy) -> str:
-    """The check's timings. Who ends the connections to a server that is down says the caller."""
+    """The check's timings. The caller says who ends connections to a server that is down."""
     observed = f" observe layer4 error-limit {timings.errors} on-error mark-down" if timings.errors else ""
     return (
         f"inter {timings.inter}ms fastinter {timings.fastinter}ms downinter {timings.downinter}ms"

@@ -22,14 +22,14 @@ REACHES_NONE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
 """1 while no master answers this balancer's checks, else 0; the agent writes it."""
 
 IN_FLIGHT_SECONDS: Final = 0.05
-"""How long HAProxy still answers after the address has left: most requests on their way are over. What comes over a
+"""How long HAProxy still answers after the address has left: most requests on their way are over. A request over a
 kept connection meanwhile is reset by the other balancer, so that it is less than clients take for a second try."""
 
 LEAVING_SECONDS: Final = 5
 """A Keepalived that has not taken the address away by then is ended with it."""
 
 LESS: Final = 100
-"""What such a balancer's priority is lowered by: below every other that reaches one."""
+"""The priority that such a balancer loses: below every other that reaches one."""
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
 """A balancer that listens for so long has heard the other, or has the address: three advertisements and a skew below
@@ -40,7 +40,7 @@ STANDS_BY: Final = "balancer_stands_by"
 """The agent's metric (without its prefix): 1 while this balancer has listened for `TAKEOVER_SECONDS`, else 0."""
 
 RAW_SOCKETS: Final = "proc/net/raw"
-"""Where the kernel lists a network's raw sockets: proc(5)."""
+"""The kernel's list of a network's raw sockets: proc(5)."""
 
 PROTOCOL: Final = 112
 """VRRP's number among the protocols of IP (RFC 9568)."""
@@ -165,7 +165,7 @@ WantedBy=multi-user.target
 
 
 def balancer_directives() -> tuple[str, ...]:
-    """What the unit of whichever program balances has for Keepalived."""
+    """The directives for Keepalived in the unit of whichever program balances."""
     return (
         "RuntimeDirectoryPreserve=yes",
         f"ExecStartPost=/bin/sh -c 'echo 0 > {STATE}'",

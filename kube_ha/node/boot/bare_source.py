@@ -1,7 +1,7 @@
 """Python source without comments, docstrings and layout: whoever cleans those up changes nothing on any machine.
 
 Made from tokens, which every Python splits alike; `ast.unparse` writes differently in each. A statement is one line, so
-a traceback on a machine shows it whole. Where that line is in the source:
+a traceback on a machine shows it whole. To find that line in the source:
 
     python -m kube_ha.node.boot.bare_source kube_ha/node/agent/loop.py 57
 """
@@ -24,7 +24,7 @@ CLOSING: Final = (")", "]", "}")
 
 
 class Token(NamedTuple):
-    """What a token says, and whether it is a word: a name, a number or a string."""
+    """A token's text, and whether it is a word: a name, a number or a string."""
 
     text: str
     word: bool

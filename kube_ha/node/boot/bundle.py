@@ -37,14 +37,14 @@ class Bundle:
 
     @property
     def key(self) -> str:
-        """Where it belongs in the stack's bucket: a new one beside the old one, which machines may still boot from."""
+        """Its key in the stack's bucket: a new one beside the old one, which machines may still boot from."""
         return f"agent/{self.sha256}.tar"
 
 
 def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> Bundle:
     """The bundle of the source at hand, in `folder`: the same code gives the same bytes, whoever builds it and when.
 
-    It takes a second, so one that is there already is taken, if it is whole.
+    It takes a second, so one that is there already is taken, if it is intact.
     """
     source = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):  # the builders too: a bundle is what they make of the others

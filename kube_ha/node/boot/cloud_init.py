@@ -37,7 +37,7 @@ class UserDataTooLargeError(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class AgentSource:
-    """Where a machine gets the agent from."""
+    """The source from which a machine fetches the agent."""
 
     bundle_key: str
     bundle_sha256: str

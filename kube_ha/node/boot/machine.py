@@ -14,7 +14,7 @@ MACHINE_FILE: Final = Path("/etc/kube-ha/machine.json")
 
 
 class Role(StrEnum):
-    """What a machine is for."""
+    """A machine's role."""
 
     MASTER = "master"
     MEMBER = "member"
@@ -70,7 +70,7 @@ class Etcd(Document):
 
 
 class Kubernetes(Document):
-    """What kubeadm's configuration is rendered from."""
+    """The inputs of kubeadm's configuration."""
 
     version: str
     """With the leading v, as kubeadm writes it: v1.37.2."""
@@ -119,7 +119,7 @@ class Authorities(Document):
 
 
 class Balancing(Document):
-    """What a balancer balances, and with whom it shares the virtual address."""
+    """A load balancer's backends, and the peers that share the virtual address."""
 
     virtual_address: str
     """IPv4 address with prefix length."""

@@ -43,7 +43,7 @@ class Size(Stored):
 
 
 def read(store: Store) -> Size | None:
-    """What the program said last; None where it never did, or where that is no size. Raises `CloudError`."""
+    """The size that the program last wrote; None if there is none, or it is invalid. Raises `CloudError`."""
     try:
         return Size.model_validate_json(store.get(KEY)[0])
     except (NotFoundError, ValidationError):

@@ -34,11 +34,11 @@ STOPPING_SECONDS: Final = 10
 """How long a system that goes down waits for pods that no kubelet ends any more: kube-proxy ignores SIGTERM. systemd's
 own is 90."""
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-"""What the kubelet has once the cluster took it. Its kubeconfig is there before that."""
+"""The kubelet has this once it has joined. Its kubeconfig is there before that."""
 HALF_JOINED: Final = tuple(
     f"/etc/kubernetes/{name}" for name in ("kubelet.conf", "bootstrap-kubelet.conf", "pki/ca.crt")
 )
-"""What `kubeadm join` leaves behind when it fails, and takes for another cluster's when it is run again."""
+"""Files that `kubeadm join` leaves behind when it fails, and takes for another cluster's when it is run again."""
 SECRET: Final = "worker-token"  # noqa: S105 - its name
 """Name of the secret with the token, below the cluster's own."""
 MACHINE_API: Final = "http://169.254.169.254/v1"
@@ -65,7 +65,7 @@ PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bi
 
 @dataclass(frozen=True, kw_only=True)
 class Worker:
-    """What a worker must know of its cluster."""
+    """A worker's view of its cluster."""
 
     endpoint: str
     """host:port of the API."""
@@ -77,7 +77,7 @@ class Worker:
     bucket: str = ""
     """Of the stack; where there are `files`."""
     files: tuple[Artifact, ...] = ()
-    """What its image lacks."""
+    """The files that its image lacks."""
     authority_hash: str
     """Of the Kubernetes CA's public key, as kubeadm takes it: sha256:<hexadecimal>."""
     pod_cidr: str | None
@@ -95,11 +95,11 @@ class Worker:
     lifecycle_hook: str = ""
     """Of its Auto Scaling group, which waits until it is drained."""
     host: Host
-    """What kind of machine it is."""
+    """The kind of machine."""
 
 
 def render(worker: Worker) -> str:
-    """A `#cloud-config`. Where it holds the bootstrap token, it is a secret for as long as that is valid."""
+    """A `#cloud-config`. If it holds the bootstrap token, it is a secret for as long as that is valid."""
     files = {
         **pod_network(worker),
         **({} if worker.secret else {JOIN: json.dumps(join(worker), indent=2) + "\n"}),
@@ -151,7 +151,7 @@ def fetches(worker: Worker, path: str) -> bool:
 
 
 def group_units(worker: Worker) -> dict[str, str]:
-    """What a machine runs beside that its cloud starts by itself; the local one asks no controller manager about it."""
+    """The extra units of a machine that its cloud's group starts; the local one asks no controller manager about it."""
     if not worker.secret:
         return {}
     ready = {READY_UNIT: ready_service(worker)} if worker.cloud == "local" else {}

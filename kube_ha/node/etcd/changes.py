@@ -1,4 +1,4 @@
-"""What was written to etcd between its snapshots, in the object store: how it is named, encoded and put together. Pure.
+"""etcd's writes between snapshots, in the object store: how they are named, encoded and put together. Pure.
 
 clusters/<uid>/changes/<time>-<first>-<last>.gz    all changes from one revision to another, the time is the last one's
 

@@ -1,4 +1,4 @@
-"""What etcd has to be told before a member may have an older minor version. Pure.
+"""The steps that etcd needs before a member may run an older minor version. Pure.
 
 An older etcd refuses to start on what newer ones have written, until these were told to go back (`etcdctl downgrade
 enable`) and have put their data into its format. While that is in force no member can join: it is called off as soon as
@@ -15,7 +15,7 @@ Version = tuple[int, ...]
 
 @dataclass(frozen=True)
 class Member:
-    """What a member says about itself."""
+    """A member's status."""
 
     version: Version
     storage: Version
@@ -25,7 +25,7 @@ class Member:
 
 
 class Task(Enum):
-    """What comes next."""
+    """The next step."""
 
     NOTHING = auto()
     """Any member may have the wanted version now."""
@@ -36,7 +36,7 @@ class Task(Enum):
 
 
 def task(wanted: Version, members: Collection[Member]) -> Task:
-    """What has to be done before one of the members has the `wanted` version; none of them is known to be away."""
+    """The step needed before one of the members has the `wanted` version; none of them is known to be away."""
     if not members:
         return Task.NOTHING
     oldest = min(member.version for member in members)
@@ -53,5 +53,5 @@ def task(wanted: Version, members: Collection[Member]) -> Task:
 
 
 def minor(version: str) -> Version:
-    """What etcd's storage depends on. Empty where a member or a snapshot does not say: older than 3.6."""
+    """The minor version, which decides etcd's storage. Empty if a member or a snapshot does not say: older than 3.6."""
     return tuple(int(part) for part in version.split(".")[:2]) if version else ()

@@ -34,7 +34,7 @@ cut, 5 s, a second cut: writes again after 21 s with the default, 0.7 s (0.85 s 
 
 @dataclass(frozen=True)
 class Files:
-    """Where the certificates and the configuration are, all in one folder."""
+    """The paths of the certificates and the configuration, all in one folder."""
 
     folder: Path
 
@@ -52,7 +52,7 @@ class Files:
         return self.folder / f"{leaf}.key"
 
     def authority(self, leaf: str) -> Path:
-        """Certificate of the authority that signs the leaf."""
+        """Certificate of the CA that signs the leaf."""
         return self.folder / ("peer-ca.crt" if leaf == "peer" else "client-ca.crt")
 
 

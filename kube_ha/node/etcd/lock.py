@@ -1,6 +1,6 @@
 """The cluster's lock, on conditional writes to the object store: one membership change or replacement at a time.
 
-No clock is compared with another machine's. Whoever wants the lock watches the holder's last write; when it has not
+No clock is compared with another machine's. A contender watches the holder's last write; when it has not
 changed for the lock's own time, by the watcher's clock, it is taken over with a conditional write. The holder confirms
 with a conditional write before each thing that it does, so that one that was overtaken stops.
 """
@@ -88,10 +88,10 @@ class ClusterLock:
                 renewing.join()
 
     def acquire(self, purpose: str, seconds: float) -> Lock | None:
-        """Take the lock, or raise as `hold` does. What this machine held already; that goes on under its purpose."""
+        """Take the lock, or raise as `hold` does. Returns an earlier hold of this machine, which keeps its purpose."""
         current, etag = self.read()
         own = current is not None and current.holder == self._holder
-        # What this machine meant to free is nothing longer that goes on.
+        # A hold that this machine meant to release is not continued.
         mine = current if own and current is not None and current.nonce != self._left_behind else None
         if current is not None and current.holder and not own and not self._abandoned(current, etag):
             raise LockedError(f"{current.holder} holds the cluster's lock: {current.purpose}")
@@ -144,13 +144,13 @@ class ClusterLock:
         if self._held is not None or current is None or current.holder != self._holder:
             return
         if current.nonce == self._left_behind or current.purpose != spared:
-            # Where this fails, somebody has overtaken it.
+            # If this fails, somebody has overtaken it.
             with suppress(ConflictError):
                 self._put(_free(current), etag)
         self._left_behind = None
 
     def read(self) -> tuple[Lock | None, str | None]:
-        """What the store says, with its etag; None where the lock was never held."""
+        """The stored lock, with its etag; None if the lock was never held."""
         try:
             content, etag = self._store.get(self._key)
         except NotFoundError:

@@ -2,7 +2,7 @@
 
 Pure: what is known goes in as a `Situation`, what to do comes out as a `Decision`. Two rules carry it:
 
-- A member votes in a generation with one history. Whoever has an empty disk may form a cluster only together with all
+- A member votes in a generation with one history. One with an empty disk may form a cluster only together with all
   of its members, each with a blank disk that the record knows; else it comes in as a learner, by the consent of a
   quorum, under a new ID.
 - "Unreadable" is not "absent": nothing is formed, removed or set aside because something did not answer.
@@ -16,7 +16,7 @@ from typing import Final
 from kube_ha.node.etcd.record import Record, RestoreOrder, State
 
 NO_QUORUM: Final = "no data, the cluster exists, and no quorum of it answers"
-"""What a member says whose disk is empty, while it waits for the others."""
+"""The message of a member with an empty disk, while it waits for the others."""
 
 
 class Unreadable(Enum):
@@ -29,7 +29,7 @@ UNREADABLE: Final = Unreadable.UNREADABLE
 
 
 class Mark(Enum):
-    """What the object store says about this member having had data in a generation."""
+    """The object store's record of this member having had data in a generation."""
 
     NONE = "none"
     OURS = "ours"
@@ -40,7 +40,7 @@ class Mark(Enum):
 
 @dataclass(frozen=True)
 class Data:
-    """What etcd has on this member's volume."""
+    """etcd's data on this member's volume."""
 
     uid: str
     generation: int
@@ -83,7 +83,7 @@ class Quorum:
         return tuple(one for one in self.members if one.name not in stack and one.peer_url not in stack.values())
 
     def next_removal(self, stack: Mapping[str, str]) -> Voter | None:
-        """Whom to remove next of those that the stack has no more; None where there is nobody, or where the others
+        """The next member to remove of those that the stack dropped; None if there is none, or if the others
         would be left without a quorum. First who costs it nothing: learners, then the dead.
         """
         ordered = sorted(self.given_up(stack), key=lambda one: (not one.learner, one.healthy))
@@ -118,7 +118,7 @@ class Situation:
 
 
 class Action(Enum):
-    """What the member does. Those that say "again" decide anew afterwards."""
+    """The member's action. Those that say "again" decide anew afterwards."""
 
     RESTORE = "restore the ordered snapshot, start"
     SET_ASIDE = "set the data aside, decide again"

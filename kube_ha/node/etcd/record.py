@@ -1,4 +1,4 @@
-"""What lives in the object store under `clusters/<uid>/`: the cluster's record, restore orders, the lock.
+"""The objects under `clusters/<uid>/`: the cluster's record, restore orders, the lock.
 
 Each object can be deleted at any time without a second cluster coming of it. So what a record or an order means, and
 which members have acted on it, is one object: nobody can delete the one without the other.
@@ -97,7 +97,7 @@ class RestoreOrder(Static):
     begins_at: int = 0
     """Revision of the new history's first write; beyond every revision that any history before it came to."""
     bump: int = REVISIONS
-    """What is added to the snapshot's revision for that."""
+    """The number added to the snapshot's revision for that."""
     masters: tuple[str, ...] = ()
     """Masters whose API servers stop first."""
     time: float = 0
@@ -119,7 +119,7 @@ class RestoreOrder(Static):
 
 
 class Encrypted(Stored):
-    """`encrypted.json`: all that is encrypted in etcd was written with one key. Where this is not known, API servers
+    """`encrypted.json`: all that is encrypted in etcd was written with one key. If this is not known, API servers
     read with every key that there ever was."""
 
     key: str
@@ -160,15 +160,15 @@ class Keys:
         self.all_settings: Final = f"{self._prefix}/settings/"
 
     def restored(self, generation: int, member: str) -> str:
-        """Where agents of earlier versions put down what is in `RestoreOrder.restored` now."""
+        """The key under which older agents record the content of `RestoreOrder.restored`."""
         return f"{self._prefix}/restored/{generation}/{member}"
 
     def presence(self, machine: str) -> str:
-        """What a machine last said about itself."""
+        """The key of a machine's own record."""
         return f"{self._prefix}/machines/{machine}.json"
 
     def settings(self, machine: str) -> str:
-        """What a machine's components run with (`agent/health/settings_in_force.py`)."""
+        """The key of the settings that a machine's components run with (`agent/health/settings_in_force.py`)."""
         return f"{self.all_settings}{machine}.json"
 
     def healed(self, machine: str) -> str:

@@ -118,7 +118,7 @@ class Progress:
         return max(self.left.values(), default=0) or None
 
     def stage(self) -> str:
-        """What is being waited for, in words."""
+        """The current stage, in words."""
         if self.finished:
             return "finished"
         if self.is_impossible:

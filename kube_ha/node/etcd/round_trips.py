@@ -29,7 +29,7 @@ class Stream:
 
 def trips(before: Mapping[bytes, Stream], after: Mapping[bytes, Stream]) -> dict[str, float]:
     """Seconds to other members and back, of those that were written to between two looks; by the connection that was
-    used most. What the kernel measured on others is old."""
+    used most. The kernel's figures for others are stale."""
     used: dict[str, tuple[int, float]] = {}
     for identity, stream in after.items():
         sent = stream.segments - (before[identity].segments if identity in before else 0)
@@ -45,9 +45,9 @@ def near_seconds(heartbeat_seconds: float) -> float:
 
 @dataclass
 class Link:
-    """What several connections share, from looks at them. Times are monotonic.
+    """The path that several connections share, from looks at them. Times are monotonic.
 
-    What is slow to a single machine may be that machine's. To all others, for as long as it takes to be sure, it is
+    A slow path to one machine may be that machine's fault. To all others, for as long as it takes to be sure, it is
     what they share: of a member it is known only while it leads, since it alone writes to all others.
     """
 

@@ -16,7 +16,7 @@ WELL_SECONDS: Final = 10.0
 
 @dataclass
 class Judgement:
-    """What one member is taken for, and when leadership was moved away from it last. Times are monotonic."""
+    """The verdict on one member, and when leadership was moved away from it last. Times are monotonic."""
 
     slow_at: float | None = None
     """When it was slow last; None while it counts as well."""

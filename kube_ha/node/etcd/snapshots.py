@@ -74,14 +74,14 @@ class Proof(Stored):
     machine: str
     proven: bool
     message: str
-    """What was compared, or what is wrong, in words."""
+    """The comparison or the problem, in words."""
     seconds: float
     changes: str = ""
-    """What is wrong with the changes that lead to it; empty where nothing is, or where none do."""
+    """The fault in the changes that lead to it; empty if they are good, or if there are none."""
 
 
 class RequestKind(StrEnum):
-    """What a person may ask the machines for."""
+    """The kinds of operators' requests to the machines."""
 
     SNAPSHOT = "snapshot"
     DRILL = "drill"
@@ -105,7 +105,7 @@ class Request(Stored):
     overwrite: bool = False
     """Whether objects that are there become what they were, too."""
     revision: int = 0
-    """What was written after the snapshot counts up to this one; 0: nothing of it."""
+    """Writes after the snapshot count up to this revision; 0: none."""
     revisions: tuple[int, ...] = ()
     """At which an object is compared with itself."""
 
@@ -118,7 +118,7 @@ class Response(Stored):
     """Name of the snapshot that was taken, or drilled."""
     error: str | None = None
     report: tuple[str, ...] = ()
-    """What came back, or would, in words."""
+    """The objects that came back, or would, in words."""
     revision: int = 0
     """As `Request.revision`; 0 also where an agent of an earlier version answers, which knows snapshots only."""
 
@@ -173,7 +173,7 @@ class SnapshotKeys:
         self.drill_lock: Final = f"{self.prefix}drill-lock.json"
 
     def database(self, name: str) -> str:
-        """What `etcdutl snapshot restore` takes."""
+        """The key of the file for `etcdutl snapshot restore`."""
         return f"{self.prefix}{name}/snapshot.db"
 
     def metadata(self, name: str) -> str:
@@ -197,7 +197,7 @@ class SnapshotKeys:
         return f"{self._cluster}/requests/{kind}-answer.json"
 
     def clock(self, machine: str) -> str:
-        """What it holds says nothing; when it was written is what counts."""
+        """Only the time at which it was written counts, not its content."""
         return f"{self._cluster}/clocks/{machine}"
 
     def inventory(self, day: str, file: str) -> str:
@@ -213,7 +213,7 @@ class SnapshotKeys:
 
 @dataclass(frozen=True)
 class Catalogue:
-    """What is under a cluster's `snapshots/`."""
+    """The objects under a cluster's `snapshots/`."""
 
     snapshots: tuple[Snapshot, ...]
     """Complete ones, oldest first."""

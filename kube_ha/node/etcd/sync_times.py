@@ -12,7 +12,7 @@ QUICK: Final = "0.016"
 """Seconds, a bound of etcd's histogram. Its documents want the 99th percentile below 0.01."""
 
 BEARABLE: Final = "0.064"
-"""Four times as long. Beyond it heartbeats come late (measured: syncs of 0.2 s are felt by every client)."""
+"""Four times as long. Beyond it heartbeats come late (measured: syncs of 0.2 s delay every client)."""
 
 FEWEST: Final = 2
 """Syncs in a window, below which nothing is said of it: half a second holds two of 0.2 s, which is what a leader needs
@@ -46,7 +46,7 @@ class Syncs:
 
 @dataclass(frozen=True)
 class Look:
-    """What a member's metrics say at one moment."""
+    """A member's metrics at one moment."""
 
     member_id: int
     leads: bool

@@ -1,4 +1,4 @@
-"""What the cluster needs once: where CoreDNS lives, how it may be disturbed, and who installs it."""
+"""The cluster's add-ons: CoreDNS's placement, its disruption budget, and who installs it."""
 
 from collections.abc import Iterable
 from typing import Any, Final

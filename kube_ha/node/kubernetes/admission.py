@@ -1,4 +1,4 @@
-"""What the API server itself writes into objects that are created: no webhook has to run, or can be dead. Pure."""
+"""Mutations of new objects by the API server itself: no webhook has to run, or can be dead. Pure."""
 
 from collections.abc import Mapping
 from typing import Any, Final

@@ -6,7 +6,7 @@ still shakes hands. While one does not, new connections go to the others, and th
 to it: what a client sends over one of them then reaches another API server, which resets it, and a connection that was
 not made yet is made there. Clients that only listen are asked whether they live, and what they answer does the same.
 
-While all answer, nothing on the node is other than Kubernetes has it. What is changed holds for `HOLDS_SECONDS`, and so
+While all answer, nothing on the node is other than Kubernetes has it. A change holds for `HOLDS_SECONDS`, and so
 ends with this program. It is one file for masters and workers, and runs alone: only the standard library.
 """
 
@@ -234,7 +234,7 @@ def question(service: str, client: Server) -> bytes:
 
 
 def listed(service: str) -> list[Server]:
-    """Where Kubernetes says that API servers are.
+    """The API servers' addresses as Kubernetes lists them.
 
     Raises:
         OSError, ValueError, http.client.HTTPException: it does not say.

@@ -1,4 +1,4 @@
-"""What the API server's audit log tells: who changed what and who read secrets, without the control plane's chatter."""
+"""The API server's audit policy: who changed what and who read secrets, without the control plane's chatter."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""Who may call the API server: anonymous callers for exact paths only, users by OIDC where a stack says so."""
+"""The API server's authentication: anonymous callers for exact paths only, users by OIDC where a stack says so."""
 
 from typing import Any, Final
 

@@ -22,7 +22,7 @@ STATUS: Final = "cluster-autoscaler-status"
 
 
 def flags(machine: Machine) -> dict[str, str]:
-    """What it is started with."""
+    """Its command-line flags."""
     return {
         "cloud-provider": "aws",
         "node-group-auto-discovery": f"asg:tag={TAG}/enabled,{TAG}/{machine.cluster}",

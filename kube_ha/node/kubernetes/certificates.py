@@ -1,4 +1,4 @@
-"""Leaf certificates, issued on the machine that uses them from an authority's key pair.
+"""Leaf certificates, issued on the machine that uses them from a CA's key pair.
 
 etcd and the API server's etcd client read their certificate files anew at each TLS handshake (`GetCertificate` and
 `GetClientCertificate` of etcd's transport.TLSInfo), so renewal is writing a file.
@@ -37,13 +37,13 @@ class KeyPair:
     """A certificate and its key, PEM."""
 
     certificate: bytes
-    """Of an authority: its own first, then those of its other generations that are trusted."""
+    """Of a CA: its own first, then those of its other generations that are trusted."""
     key: bytes
 
 
 @dataclass(frozen=True)
 class Request:
-    """What a leaf certificate is for."""
+    """The subject and usage of a leaf certificate."""
 
     common_name: str
     organization: str | None = None
@@ -55,7 +55,7 @@ class Request:
 
 
 def public_key_hash(certificate: bytes) -> str:
-    """What kubeadm pins an authority by: the sha256 of its public key."""
+    """kubeadm's pin of a CA: the sha256 of its public key."""
     key = x509.load_pem_x509_certificate(certificate).public_key()
     der = key.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
     return f"sha256:{hashlib.sha256(der).hexdigest()}"
@@ -77,7 +77,7 @@ def authority(secret: bytes, name: str) -> KeyPair:
 
 
 def signing(certificates: bytes) -> bytes:
-    """Of an authority's certificates the one that signs, PEM."""
+    """Of a CA's certificates the one that signs, PEM."""
     return x509.load_pem_x509_certificate(certificates).public_bytes(serialization.Encoding.PEM)
 
 

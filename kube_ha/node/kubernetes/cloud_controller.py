@@ -41,7 +41,7 @@ def manifests(machine: Machine) -> list[Document]:
 
 
 def flags(machine: Machine) -> dict[str, str]:
-    """What it is started with."""
+    """Its command-line flags."""
     balancing = [service_balancers.CONTROLLER] if machine.kubernetes.load_balancers else []
     return {
         "cloud-provider": machine.cloud,
@@ -58,7 +58,7 @@ def flags(machine: Machine) -> dict[str, str]:
 
 
 def permissions() -> list[Document]:
-    """What it may do: Nodes and events, and one Lease."""
+    """Its permissions: Nodes and events, and one Lease."""
     nodes = {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch", "patch", "update", "delete"]}
     status = {"apiGroups": [""], "resources": ["nodes/status"], "verbs": ["patch"]}
     events = {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch", "update"]}
@@ -76,7 +76,7 @@ def permissions() -> list[Document]:
 
 
 def permissions_to_balance() -> list[Document]:
-    """What it may do beside that where it makes load balancers: telling Services where they are reached, and keeping
+    """Its further permissions if it makes load balancers: telling Services where they are reached, and keeping
     those whose load balancer is still there."""
     name = f"kube-ha:{NAME}:{service_balancers.CONTROLLER}"
     services = {"apiGroups": [""], "resources": ["services"], "verbs": ["get", "list", "watch"]}
@@ -102,7 +102,7 @@ def configuration(machine: Machine) -> Document:
 
 
 def daemon_set(machine: Machine) -> Document:
-    """Where it runs: on masters alone, before any Node is initialised and any pod network is there."""
+    """It runs on control plane nodes alone, before any Node is initialised and any pod network is there."""
     folder = CONFIGURATION.rpartition("/")[0]
     container = {
         "name": NAME,

@@ -9,7 +9,7 @@ TEMPLATE: Final = "/etc/kube-ha/pod-network.template"
 """Not in the folder of `CONFIGURATION`, of which all is read."""
 RULES: Final = "/etc/kube-ha/pods.nft"
 METADATA: Final = "169.254.169.254"
-"""Where clouds tell a machine who it is, and give it the credentials of its role."""
+"""The address at which clouds tell a machine who it is, and give it the credentials of its role."""
 BRIDGE: Final = "cni0"
 
 

@@ -9,7 +9,7 @@ from kube_ha.node.kubernetes.kubelet import Host
 UNIT: Final = "containerd.service"
 CONFIGURATION: Final = "/etc/containerd/config.toml"
 SANDBOX_IMAGE: Final = "registry.k8s.io/pause:3.10.2"
-"""What Kubernetes 1.37 wants (`kubeadm config images list`)."""
+"""The image that Kubernetes 1.37 wants (`kubeadm config images list`)."""
 
 
 def render(host: Host, pod_network: str = "", images: Iterable[str] = ()) -> str:

@@ -27,7 +27,7 @@ def differences(old: Values | None, new: Values | None) -> list[str]:
 
 
 def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
-    """What became of one value."""
+    """The change of one value."""
     old, new = ("(hidden)" if hidden else json.dumps(one.get(path), ensure_ascii=False) for one in (before, after))
     if path not in before:
         return f"+ {path}: {new}"

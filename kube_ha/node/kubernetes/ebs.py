@@ -64,7 +64,7 @@ def storage_class(machine: Machine) -> Document:
 
 
 def csi_driver() -> Document:
-    """What Kubernetes knows of the driver."""
+    """The driver's CSIDriver object."""
     return {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "CSIDriver",
@@ -141,7 +141,7 @@ def controller_deployment(machine: Machine) -> Document:
 
 
 def node_daemon_set() -> Document:
-    """Formats and mounts volumes, wherever pods run. What its machine is, it reads from its Node: it needs neither the
+    """Formats and mounts volumes, wherever pods run. It identifies its machine by its Node: it needs neither the
     metadata service nor a role."""
     driver = {
         "endpoint": "unix:///csi/csi.sock",

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 KEY_BYTES: Final = 32
-"""What secretbox (XSalsa20 and Poly1305) takes."""
+"""The key size of secretbox (XSalsa20 and Poly1305)."""
 
 NAME: Final = re.compile(r"key([1-9][0-9]*)")
 

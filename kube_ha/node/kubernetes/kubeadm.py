@@ -30,7 +30,7 @@ SIGNING_AUTHORITY: Final = f"{PKI}/signing-ca.crt"
 """Of the certificates in ca.crt the one that signs."""
 
 LEADER_ELECTION: Final = {
-    # A hard-killed leader is taken over in 17 s on average, 23 s at most. One that a master ends in order, at once: the
+    # A hard-killed leader is taken over in 17 s on average, 23 s at most. One that ends gracefully, at once: the
     # scheduler gives its lease back, the agent the controller managers'.
     "leader-elect-lease-duration": "15s",
     "leader-elect-renew-deadline": "10s",

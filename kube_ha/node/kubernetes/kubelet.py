@@ -21,13 +21,13 @@ ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 GROUP_LABEL: Final = "kube-ha/worker-group"
 """Of each worker that a group started: the group's name."""
 LOCAL_PROVIDER: Final = "local://"
-"""What the provider ID of a worker on the local cloud starts with; the end is the identity of its machine."""
+"""The prefix of a local worker's provider ID; the end is the identity of its machine."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Host:
-    """What is found out on the machine, since it is not the cloud that decides it."""
+    """Properties detected on the machine, since the cloud does not decide them."""
 
     container: bool
     """The machine is a container: it shares the host's kernel, disks and limits."""
@@ -65,7 +65,7 @@ def _in_a_container() -> dict[str, Any]:
 
 
 def master_patch() -> dict[str, Any]:
-    """What masters have beyond the cluster's configuration (kubeadm's patch target `kubeletconfiguration`)."""
+    """The extra configuration of control plane nodes (kubeadm's patch target `kubeletconfiguration`)."""
     return {
         # Back-off of up to 5 min would keep a master away long after the quorum that it crashed for is back.
         "crashLoopBackOff": {"maxContainerRestartPeriod": "5s"},

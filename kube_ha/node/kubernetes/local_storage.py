@@ -38,7 +38,7 @@ def storage_class() -> Document:
 
 
 def objects() -> list[Document]:
-    """What makes and removes the folders."""
+    """The provisioner, which makes and removes the folders."""
     metadata = {"name": NAME, "namespace": NAMESPACE}
     reads = ["get", "list", "watch"]
     changes = [*reads, "create", "patch", "update", "delete"]
@@ -80,7 +80,7 @@ def helper() -> Document:
 
 
 def deployment() -> Document:
-    """Where the provisioner runs: on a control plane node, which is there before any worker."""
+    """The provisioner runs on a control plane node, which is there before any worker."""
     flags = {
         "provisioner-name": PROVISIONER,
         "namespace": NAMESPACE,

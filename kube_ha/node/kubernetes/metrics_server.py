@@ -1,4 +1,4 @@
-"""What `kubectl top` and the autoscaling of pods ask: metrics-server, unless the cluster has one of the user's.
+"""metrics-server, for `kubectl top` and the autoscaling of pods, unless the cluster has one of the user's.
 
 It runs on control plane nodes, which are there before any worker and bring its image along.
 """
@@ -81,7 +81,7 @@ def api_service() -> Document:
 
 
 def deployment(machine: Machine) -> Document:
-    """Where it runs: on as many control plane nodes as CoreDNS has replicas."""
+    """It runs on as many control plane nodes as CoreDNS has replicas."""
     probe = {"port": PORT, "scheme": "HTTPS"}
     container = {
         "name": "metrics-server",

@@ -1,4 +1,4 @@
-"""Where a monitoring system finds etcd: members need not be Nodes, so a Service without pods names their addresses."""
+"""Discovery of etcd for monitoring: members need not be Nodes, so a Service without pods names their addresses."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""What enforces NetworkPolicies where the pod network is ours: kube-network-policies, on every Node.
+"""Enforcement of NetworkPolicies on our pod network: kube-network-policies, on every Node.
 
 The kernel hands the first packet of each connection from or to a pod that a policy selects to it, by a queue. It fails
 open: while it does not run, connections are not judged. Otherwise a restart of it would be an outage of every such pod.
@@ -17,7 +17,7 @@ NAME: Final = "kube-ha-network-policies"
 """Not its project's own name for it: whoever installed it by hand before goes on having both."""
 
 RUNTIME: Final = "/var/run/nri"
-"""Where containerd says which address a pod got, before the API does."""
+"""The socket on which containerd says which address a pod got, before the API does."""
 
 FLAGS: Final = {
     "fail-open": "true",
@@ -33,7 +33,7 @@ def enforced(machine: Machine) -> bool:
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """What is installed."""
+    """The installed objects."""
     return objects() if enforced(machine) else []
 
 
@@ -53,7 +53,7 @@ def objects() -> list[Document]:
 
 
 def daemon_set() -> Document:
-    """Where it runs: on every Node, from its first moment on."""
+    """It runs on every Node, from its first moment on."""
     container = {
         "name": "kube-network-policies",
         "image": IMAGE,

@@ -1,6 +1,6 @@
 """Pods that act in AWS as their service account's role: who issues their tokens, and what pods get to use them. Pure.
 
-The annotation, the paths and the variables are those of EKS, so that charts need no change. What EKS does in a webhook
+The annotation, the paths and the variables are those of EKS, so that charts need no change. The work of EKS' webhook
 a MutatingAdmissionPolicy does here, within the API server: nothing has to run, or can be dead while pods are created.
 """
 
@@ -26,7 +26,7 @@ def bucket(uid: str) -> str:
 
 
 def issuer(uid: str, region: str) -> str:
-    """Where they are: the issuer in those tokens."""
+    """Their location: the issuer in those tokens."""
     return f"https://{bucket(uid)}.s3.{region}.amazonaws.com"
 
 
@@ -78,7 +78,7 @@ def volume() -> str:
 
 
 def containers(region: str) -> str:
-    """Where each container finds it, and for which role. A variable that the pod has already stays as it is."""
+    """Gives each container the token's path and the role. A variable that the pod has already stays as it is."""
 
     def equipped(kind: str) -> str:
         made = f"Object.spec.{kind}"

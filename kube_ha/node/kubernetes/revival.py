@@ -50,12 +50,12 @@ REVISION: Final = "deployment.kubernetes.io/revision"
 
 @dataclass(frozen=True)
 class Revival:
-    """What comes back, and what cannot."""
+    """The objects that come back, and those that cannot."""
 
     objects: Sequence[Object]
     """To be created, in this order."""
     left: Sequence[str]
-    """What does not come back as it was, in words."""
+    """The objects that do not come back unchanged, in words."""
     released: Sequence[str]
     """Volumes that have to forget their deleted claim first."""
     changed: Sequence[Object] = ()
@@ -78,7 +78,7 @@ def refused(namespace: str, name: str) -> str:
 
 
 def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object]) -> Revival:
-    """What of a snapshot's objects is missing among the `live` ones; `volumes` are the live PersistentVolumes."""
+    """A snapshot's objects that are missing among the `live` ones; `volumes` are the live PersistentVolumes."""
     there = {identity(one) for one in live}
     known = {one["metadata"]["name"]: one for one in old if kind(one) == VOLUME and is_retained(one)}
     known |= {one["metadata"]["name"]: one for one in volumes if not is_doomed(one)}
@@ -180,7 +180,7 @@ def is_over(one: Object) -> bool:
 
 
 def lost(one: Object, volumes: Mapping[str, Object]) -> str:
-    """What of it does not come back; empty where all does."""
+    """The part of it that does not come back; empty if all does."""
     if is_over(one):
         return "a new token has to be asked for" if kind(one) == "Secret" else "it has ended, and is not run again"
     if is_ending(one):

@@ -1,7 +1,7 @@
 """Network Load Balancers for Services of type LoadBalancer, by the cloud's controller manager. Pure.
 
 Left to itself it makes Classic Load Balancers, unless a Service says `nlb`: here the API server says it for those that
-say nothing. Whoever names a class or another type has a controller of their own for it.
+say nothing. A Service that names a class or another type has its own controller.
 """
 
 from collections.abc import Iterable

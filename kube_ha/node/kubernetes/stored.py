@@ -10,7 +10,7 @@ from kube_ha.node.etcd.protobuf import fields
 
 PREFIX: Final = "/registry/"
 PROTOBUF: Final = b"k8s\0"
-"""What comes before a `runtime.Unknown`. Objects of CustomResourceDefinitions are JSON."""
+"""The prefix of a `runtime.Unknown`. Objects of CustomResourceDefinitions are JSON."""
 
 OTHER_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
 """Names of the first years, which only etcd still knows."""

@@ -109,7 +109,7 @@ def remaining(api: Call, node: str) -> list[dict[str, Any]]:
 
 
 def volumes(api: Call, node: str) -> list[str]:
-    """What is attached to this node. Kubernetes waits for six minutes before it takes one from a machine that ended
+    """The volumes attached to this node. Kubernetes waits for six minutes before it takes one from a machine that ended
     with it, and so does the pod that needs it elsewhere."""
     attached = api("GET", f"/api/v1/nodes/{node}", None).get("status", {}).get("volumesAttached", ())
     return [volume["name"] for volume in attached]
@@ -153,7 +153,7 @@ def drain(api: Call, node: str, seconds: float, mark: Path = CORDONED) -> bool:
 
 
 def metadata(path: str) -> str:
-    """What EC2 says of this instance; empty where it says nothing.
+    """An entry of EC2's instance metadata; empty if there is none.
 
     Raises:
         OSError: it does not answer.

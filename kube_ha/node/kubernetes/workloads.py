@@ -1,4 +1,4 @@
-"""What the objects of the cluster's add-ons have in common: accounts, what these may do, and where pods run. Pure."""
+"""Building blocks of the cluster's add-ons: accounts, permissions, and placement of pods. Pure."""
 
 from typing import Any, Final
 
@@ -25,7 +25,7 @@ CONFINED: Final[Document] = {
 
 
 def account(name: str) -> Document:
-    """Who it is."""
+    """Its ServiceAccount."""
     return {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": NAMESPACE}}
 
 
@@ -54,7 +54,7 @@ def allowed(name: str, rules: list[Document]) -> list[Document]:
 
 
 def leading(*leases: str) -> list[Document]:
-    """What it takes to elect a leader by these leases."""
+    """The permissions to elect a leader by these leases."""
     lease = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"]}
     return [{**lease, "verbs": ["create"]}, {**lease, "resourceNames": list(leases), "verbs": ["get", "update"]}]
 

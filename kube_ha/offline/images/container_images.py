@@ -2,7 +2,7 @@
 
 They are made here from the same sources as the official ones (the binaries of the table of versions), not pulled: an
 archive is then a file with a sha256 like every other artifact, a machine boots without a registry, and they exist where
-no registry can be reached. What differs: no shell, no package database; the sandbox's process is catatonit, the one
+no registry can be reached. Differences: no shell, no package database; the sandbox's process is catatonit, the one
 that Podman uses for it; kube-proxy's nft comes from the machine's own Debian.
 """
 

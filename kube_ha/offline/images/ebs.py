@@ -41,7 +41,7 @@ CALLED: Final = (
     "usr/bin/lsblk", "usr/bin/mount", "usr/bin/umount", "usr/sbin/blkid", "usr/sbin/blockdev", "usr/sbin/fsck",
     "usr/sbin/fsck.ext4", "usr/sbin/mkfs.ext4", "usr/sbin/resize2fs",
 )  # fmt: skip
-"""What the driver calls to format, check, mount and grow volumes."""
+"""The programs that the driver calls to format, check, mount and grow volumes."""
 
 
 def build(root: Path) -> list[Path]:

@@ -1,4 +1,4 @@
-"""What makes folders for volumes, as a container image: local-path-provisioner, and the shell of its helpers."""
+"""The container image that makes folders for volumes: local-path-provisioner, and the shell of its helpers."""
 
 from pathlib import Path
 from typing import Final

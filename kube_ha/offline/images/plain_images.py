@@ -16,7 +16,7 @@ from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.image.oci import File, Link
 
 Binary = Callable[[str], Path]
-"""Where a program for the machines is; it is got when it is asked for."""
+"""The path of a program for the machines, obtained on demand."""
 
 PURPOSE: Final = "images"
 
@@ -43,7 +43,7 @@ def build(references: Sequence[str], architecture: str, binary: Binary, fetcher:
 
 
 def place(reference: str, architecture: str) -> Path:
-    """Where an image's archive is."""
+    """The path of an image's archive."""
     return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-r{REVISION}-made-here.tar"
 
 
@@ -59,7 +59,7 @@ def unpacked(architecture: str, root: Path, fetcher: Fetcher) -> Path:
 
 
 def netfilter_of(root: Path) -> list[File | Link]:
-    """What kube-proxy starts, and every library there is: only a run could tell which of them it loads."""
+    """The programs that kube-proxy starts, and every library there is: only a run could tell which of them it loads."""
     paths = {path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LOADED) for path in root.glob(pattern)}
     return [
         *(entry(root, path) for path in sorted(paths)),
@@ -85,7 +85,7 @@ def write(image: oci.Image, archive: Path) -> None:
 
 
 def folder() -> Path:
-    """Where archives of images are."""
+    """The folder of image archives."""
     return cache.root() / "images"
 
 

@@ -31,7 +31,7 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.way_error import WayError
 
 REFUSALS: Final = (RefusedError, SettingsError, TopologyError, MissingToolError, MissingArtifactsError, WayError)
-"""What there is to say before anything was played."""
+"""Errors that refuse a run before it starts."""
 
 ENDINGS: Final = (signal.SIGINT, signal.SIGTERM)
 

@@ -1,4 +1,4 @@
-"""AKS, on the stand-in that holds every request against the models of Azure's own libraries."""
+"""AKS, on the mock provider that holds every request against the models of Azure's own libraries."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

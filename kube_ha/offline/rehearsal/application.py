@@ -37,7 +37,7 @@ MANIFEST: Final = {
 
 
 class Application:
-    """What becomes of it, as its users see it."""
+    """Its state as its users see it."""
 
     def __init__(self, cluster: Cluster, aws: Aws) -> None:
         self.cluster, self.kubectl, self.aws = cluster, cluster.kubectl, aws
@@ -57,7 +57,7 @@ class Application:
         return self.runs_on() not in ("", identity)
 
     def volume(self) -> dict[str, Any]:
-        """What Kubernetes knows of its volume."""
+        """Its PersistentVolume."""
         claim = self.kubectl.get("persistentvolumeclaim", CLAIM)
         return self.kubectl.get("persistentvolume", claim["spec"]["volumeName"])
 
@@ -66,7 +66,7 @@ class Application:
         self._within(f"echo '{text}' > written && sync")
 
     def read(self) -> str:
-        """What its volume has."""
+        """The content of its volume."""
         return self._within("cat written").strip()
 
     def _within(self, command: str) -> str:

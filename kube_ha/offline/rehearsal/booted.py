@@ -39,7 +39,7 @@ SYSTEM: Final = ("dnsmasq", "haproxy", "iproute2", "mmdebstrap", "nftables", "sy
 """Tools of the table of versions that a region runs on."""
 
 FAULTS: Final = ("zone-silent", "master-power-off")
-"""What drills do by EC2's API: a network ACL cuts a zone, and an instance is stopped."""
+"""The faults made by EC2's API: a network ACL cuts a zone, and an instance is stopped."""
 
 WORKERS: Final = [{"name": "general", "count": 1}]
 """A group for a stack that has none."""
@@ -114,7 +114,7 @@ class BootedLife(Life):
 
     @property
     def drills(self) -> Sequence[Callable[[], Step]]:
-        """One master promises no failover."""
+        """One control plane node has no failover."""
         return [partial(self.drill, fault) for fault in FAULTS] if len(self.topology.masters) > 1 else ()
 
     def drill(self, fault: str) -> Step:
@@ -125,7 +125,7 @@ class BootedLife(Life):
         where = [f"--kubeconfig={self.kubeconfig}", f"--inventory={inventory}", f"--harm={stack}"]
         what = [f"--fault={fault}", f"--pace={drilled.PACE}", f"--output={folder / fault}"]
         command = [sys.executable, "-m", "kube_ha.drills", "run", *where, *what]
-        # Whatever this desk is logged in to: a drill asks the emulator.
+        # A drill asks the emulator, regardless of this desk's login.
         account = dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), "emulated")
         emulator = {"AWS_ENDPOINT_URL": self.scene.environment[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
         env = {**self.engine.env, **account, **emulator}
@@ -169,7 +169,7 @@ class BootedLife(Life):
         )
 
     def group(self) -> Step:
-        """A group's workers end, in order and by a loss of power, and a pod has its data on each successor; a worker
+        """A group's workers end, gracefully and by a loss of power, and a pod has its data on each successor; a worker
         outlives its Node."""
         begun = time.monotonic()
         application = Application(self.cluster, self.aws)

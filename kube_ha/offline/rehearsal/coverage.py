@@ -1,4 +1,4 @@
-"""What a rehearsal proves and what it cannot: which types were checked how, and what the emulator lets pass."""
+"""A rehearsal's coverage: which types were checked how, and what the emulator lets pass."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

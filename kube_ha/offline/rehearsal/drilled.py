@@ -1,4 +1,4 @@
-"""What a drill has to find on machines that share two cores with their cloud."""
+"""The verdict on a drill whose machines share two cores with their cloud."""
 
 from pathlib import Path
 from typing import Final

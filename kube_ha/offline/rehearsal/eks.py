@@ -84,7 +84,7 @@ class Eks(EmulatedAws):
         ]
 
     def inspect(self) -> list[str]:
-        """What was found, in words."""
+        """The findings, in words."""
         look = Inspection(self.aws, self.settings.topology)
         wrong = [
             *look.subnets(),

@@ -1,4 +1,4 @@
-"""What every rehearsal on an emulated AWS does alike."""
+"""The common part of all rehearsals on an emulated AWS."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -15,7 +15,7 @@ from kube_ha.offline.rehearsal.project import Project
 
 @dataclass(frozen=True)
 class Operation:
-    """What the engine did with a resource: `create`, `update`, `replace`, `delete`, `same`, `refresh`."""
+    """The engine's operation on a resource: `create`, `update`, `replace`, `delete`, `same`, `refresh`."""
 
     kind: str
     type: str
@@ -74,7 +74,7 @@ class Engine(cli.Engine):
 
 
 def operations(events: Path) -> list[Operation]:
-    """What an event log says was done, one entry per resource."""
+    """The operations in an event log, one entry per resource."""
     if not events.exists():
         return []
     found = []

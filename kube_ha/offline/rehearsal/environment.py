@@ -1,4 +1,4 @@
-"""What an engine runs with in a rehearsal: stand-ins where it looks for plugins, and no way to a real account."""
+"""The engine's environment in a rehearsal: mock providers where it looks for plugins, and no way to a real account."""
 
 import os
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ PASSPHRASE: Final = "rehearsal"  # noqa: S105 - of a state without a secret of a
 
 
 def stand_in(home: Path, providers: Path) -> None:
-    """Have the engine whose PULUMI_HOME is `home` find the stand-ins of a folder."""
+    """Have the engine whose PULUMI_HOME is `home` find the mock providers of a folder."""
     for name in STAND_INS:
         folder = plugins.folder(home, name, version(f"pulumi-{name}"))
         folder.mkdir(parents=True, exist_ok=True)
@@ -29,7 +29,7 @@ def stand_in(home: Path, providers: Path) -> None:
 
 
 def variables(home: Path, state: Path, environ: Mapping[str, str] = os.environ) -> dict[str, str]:
-    """What to set on top of `environ`; makes the state's folder."""
+    """The variables to set on top of `environ`; makes the state's folder."""
     state.mkdir(parents=True, exist_ok=True)
     pulumi = str(binary("pulumi").parent)
     others = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder != pulumi]

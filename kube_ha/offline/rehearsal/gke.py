@@ -1,4 +1,4 @@
-"""GKE, on the stand-in that holds every request against Google's discovery documents."""
+"""GKE, on the mock provider that holds every request against Google's discovery documents."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

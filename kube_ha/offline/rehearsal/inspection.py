@@ -1,4 +1,4 @@
-"""What the emulated cloud holds after `up`, asked of it as any client would: not what the program says it wanted."""
+"""Inspects the emulated cloud after `up` through its API, as any client would, not through the program."""
 
 import json
 from collections.abc import Iterator
@@ -29,10 +29,10 @@ class Inspection:
         self.aws, self.topology, self.workers = aws, topology, workers
 
     def __call__(self) -> list[str]:
-        """What was found, in words.
+        """The findings, in words.
 
         Raises:
-            RehearsalError: something is not as promised.
+            RehearsalError: something is not as expected.
         """
         wrong = [
             *self.subnets(),
@@ -147,7 +147,7 @@ class Inspection:
 
 
 def bare(role: str, statement: dict[str, Any]) -> Iterator[str]:
-    """What a statement allows on everything although AWS could bind it to something."""
+    """The actions that a statement allows on `*` although AWS could scope them."""
     for action in statement["Action"]:
         if "*" in action:
             yield f"{role}: {action}"

@@ -18,7 +18,7 @@ class Step:
     title: str
     outcome: Outcome
     says: str
-    """What was seen, in words."""
+    """The observations, in words."""
 
 
 class Life:
@@ -42,7 +42,7 @@ class Life:
         yield from self.between("destroy")
 
     def between(self, title: str) -> Iterator[Step]:
-        """What there is to see after a step where machines run: nothing, where they only exist."""
+        """The checks of running machines after a step; none if machines do not boot."""
         yield from ()
 
     def must(self, outcome: Outcome) -> Outcome:
@@ -92,7 +92,7 @@ class Life:
         return Step("refresh", outcome, f"{taken} was taken away behind the engine's back, and missed")
 
     def destroy_is_refused(self) -> Step:
-        """What is protected makes a destroy refuse in its preview, before it removes anything."""
+        """A protected resource makes a destroy refuse in its preview, before it removes anything."""
         before = len(self.engine.resources())
         outcome = self.engine.operate("destroy")
         after = len(self.engine.resources())

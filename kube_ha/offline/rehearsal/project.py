@@ -39,7 +39,7 @@ class Project:
         environment.stand_in(self.home, self.program / "kube_ha/offline/plugins")
 
     def copy_program(self) -> None:
-        """What is rehearsed is one state of the program, whatever is edited meanwhile."""
+        """A rehearsal runs one state of the program, whatever is edited meanwhile."""
         for part in PROGRAM:
             source, target = REPOSITORY / part, self.program / part
             target.parent.mkdir(parents=True, exist_ok=True)
@@ -79,6 +79,6 @@ def rehearsable() -> list[str]:
 
 
 def configuration(file: Path) -> dict[str, Any]:
-    """What a stack says."""
+    """A stack's configuration."""
     found: dict[str, Any] = yaml.safe_load(file.read_text())["config"]
     return found

@@ -1,4 +1,4 @@
-"""A cloud that nothing emulates, pretended by a stand-in that holds everything against what the cloud publishes."""
+"""A cloud that nothing emulates, played by a mock provider that holds everything against what the cloud publishes."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -22,14 +22,14 @@ NOT_ENFORCED: Final = (
 
 
 class PublishedScene:
-    """What is the same in every such cloud (see `kube_ha.offline.rehearsal.scene.Scene`)."""
+    """The common part of all such clouds (see `kube_ha.offline.rehearsal.scene.Scene`)."""
 
     settings: Settings
     changes: Mapping[str, Any]
     kept: tuple[str, ...]
     not_enforced: Sequence[str] = NOT_ENFORCED
     kinds: Mapping[str, Kind]
-    """Of the stand-in."""
+    """Of the mock provider."""
     alarms: str
     """Type of which one is taken away."""
     outliving: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""What a rehearsal needs of the cloud that it pretends."""
+"""The interface of a rehearsal's emulated cloud."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
@@ -14,14 +14,14 @@ Ways = Mapping[str, Sequence[tuple[str, int]]]
 
 
 class RehearsalError(Exception):
-    """The cloud, or what the engine did, is not as promised; one line for each thing."""
+    """The cloud, or what the engine did, is not as expected; one line for each thing."""
 
 
 class Scene(Protocol):
     """A pretended cloud, and what is played on it."""
 
     environment: Mapping[str, str]
-    """What the engine and its plugins find the cloud by."""
+    """The variables by which the engine and its plugins find the cloud."""
     settings: Settings
     """Those of the stack, by which it is judged."""
     changes: Mapping[str, Any]
@@ -29,17 +29,17 @@ class Scene(Protocol):
     kept: tuple[str, ...]
     """Ends of types that this change may not replace."""
     not_enforced: Sequence[str]
-    """What the rehearsal does not prove."""
+    """The limits of the rehearsal's proof."""
 
     def inspect(self) -> list[str]:
-        """What the cloud holds after `up`, asked of it and not of the program, in words.
+        """The cloud's resources after `up`, asked of it and not of the program, in words.
 
         Raises:
-            RehearsalError: something is not as promised.
+            RehearsalError: something is not as expected.
         """
 
     def running(self) -> set[str]:
-        """What must still run after the change."""
+        """The machines that must still run after the change."""
 
     def unharmed(self, before: set[str], operations: Sequence[Operation]) -> str:
         """That it does, in words, and what becomes of it by what the engine did."""
@@ -51,7 +51,7 @@ class Scene(Protocol):
         """Do by hand what a person does before a destroy of what is guarded; options that the destroy then needs."""
 
     def left(self) -> str:
-        """What outlives the stack, in words.
+        """The resources that outlive the stack, in words.
 
         Raises:
             RehearsalError: more than should.
@@ -61,4 +61,4 @@ class Scene(Protocol):
         """How the types of these resources were checked."""
 
     def log(self) -> str:
-        """What the cloud itself says when something went wrong; nothing where it has nothing to say."""
+        """The cloud's own log, for failures; empty if it has none."""

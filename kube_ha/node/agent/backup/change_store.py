@@ -1,4 +1,4 @@
-"""What was written between snapshots, read back from the object store."""
+"""The writes between snapshots, read back from the object store."""
 
 import zlib
 from collections.abc import Iterable, Iterator
@@ -26,7 +26,7 @@ class ChangeStore:
         self._keys = ChangeKeys(uid)
 
     def segments(self) -> list[Segment]:
-        """What there is, by time."""
+        """The stored segments, by time."""
         return self._keys.segments(entry.key for entry in self._objects.list(self._keys.prefix))
 
     def read(self, segments: Iterable[Segment], after: int = 0) -> Iterator[Change]:

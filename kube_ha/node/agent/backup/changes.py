@@ -1,6 +1,6 @@
 """The step `changes`: between two snapshots, every write goes to the object store within seconds.
 
-A member begins where the segments end, since etcd keeps its history for minutes. Where nobody uploaded for longer, the
+A member begins where the segments end, since etcd keeps its history for minutes. If nobody uploaded for longer, the
 changes go on from a new snapshot.
 """
 

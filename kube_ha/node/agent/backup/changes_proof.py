@@ -11,7 +11,7 @@ from kube_ha.node.etcd.changes import reached
 
 
 def disproof(context: Context, name: str) -> str | None:
-    """What is wrong with the changes that lead to a snapshot; empty: nothing. None: none do, or nobody knows."""
+    """The fault in the changes that lead to a snapshot; empty: none. None: none do, or nobody knows."""
     known = store(context)
     target = known.metadata(name)
     segments = ChangeStore(context.cloud, context.machine.uid).segments()

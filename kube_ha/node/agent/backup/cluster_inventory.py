@@ -1,4 +1,4 @@
-"""What etcd's file does not show a person: what kinds of things there are and how the stack is set, day by day.
+"""A daily inventory for people, who cannot read etcd's file: the kinds of objects, and the stack's settings.
 
 Sorted and without what changes by itself, so that two days differ only where somebody changed something. Never
 Secrets: the API returns them decrypted.
@@ -23,7 +23,7 @@ KINDS: Final = ("storageclasses", "csidrivers", "ingressclasses", "priorityclass
 VOLATILE: Final = ("creationTimestamp", "generation", "managedFields", "resourceVersion", "uid")
 
 OF_A_MACHINE: Final = ("role", "name", "zone", "address", "artifacts", "balancing")
-"""What of the machine document differs between the machines of a stack."""
+"""The fields of the machine document that differ between the machines of a stack."""
 
 DAY_SECONDS: Final = 86400.0
 
@@ -74,7 +74,7 @@ def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
 
 
 def settings(machine: Machine) -> dict[str, Any]:
-    """What all machines of the stack are told alike; the document holds no secret."""
+    """The settings that all machines of the stack share; the document holds no secret."""
     return machine.model_dump(mode="json", exclude=set(OF_A_MACHINE))
 
 

@@ -1,4 +1,4 @@
-"""What a snapshot holds, against what is live: pure."""
+"""Compares a snapshot's objects with the live ones. Pure."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -30,14 +30,14 @@ LISTS: Final = (
     f"/api/v1/namespaces?fieldSelector=metadata.name%3D{IDENTITY}",
     *(f"{path}?limit={LIMIT}" for path in PATHS),
 )
-"""What is asked for."""
+"""The lists that are compared."""
 
 SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """What was found."""
+    """The result of a comparison."""
 
     equal: int
     later: int

@@ -22,7 +22,7 @@ HARMLESS: Final = ("(AlreadyExists)", "Warning: ")
 
 
 def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
-    """What is asked for with all that was deleted with it; and the definitions and volumes that these need."""
+    """The requested objects, those deleted with them, and the definitions and volumes that these need."""
     defined = definitions(kubectl)
     scope = [f"--namespace={request.namespace}"] if request.namespace else []
     first = kubectl.get(request.object or f"namespace/{request.namespace}", *scope)
@@ -42,7 +42,7 @@ def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]
 
 
 def content(kubectl: Kubectl, namespace: str, defined: Sequence[Object]) -> Iterator[Object]:
-    """What is in a namespace, and can be created."""
+    """The objects of a namespace that can be created."""
     stored = {one["metadata"]["name"]: as_stored(one) for one in defined}
     known = resources(kubectl, "--namespaced", "--verbs=list,create", "--output=name")
     kinds = [stored.get(name, name) for name in known if name not in ("events", "events.events.k8s.io")]

@@ -15,7 +15,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.snapshots import SnapshotKeys
 
 SECRETS: Final = ("encryption-at-rest", "front-proxy-ca", "kubernetes-ca", "service-account")
-"""Not etcd's: its authorities sign nothing that outlives its members' machines."""
+"""Not etcd's: its CAs sign nothing that outlives its members' machines."""
 
 MONTH_SECONDS: Final = 31 * 86400.0
 

@@ -139,7 +139,7 @@ def _operation(one: Change) -> bytes:
 
 
 def _revision(answer: bytes) -> int:
-    """What the header of an answer says."""
+    """The revision in an answer's header."""
     header = dict(fields(answer)).get(1)
     found = dict(fields(header)).get(3) if isinstance(header, bytes) else None
     return found if isinstance(found, int) else 0

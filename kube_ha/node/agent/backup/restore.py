@@ -125,7 +125,7 @@ class Restore(Step):
 
     def run(self, context: Context) -> None:
         message = self.tick(context)
-        # Where etcd is on this machine, the steps that follow carry the restore out.
+        # If etcd is on this machine, the steps that follow carry the restore out.
         if message is not None and not context.machine.carries_member:
             raise NotYetError(message)
 
@@ -207,7 +207,7 @@ def start(context: Context) -> None:
 
 
 def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
-    """What the machines have said about an order."""
+    """Each machine's progress with a restore order."""
     prefix = RestoreKeys(uid, order.generation).prefix
     return Progress.read(order, uid, {one.key: cloud.get(one.key)[0] for one in cloud.list(prefix)})
 

@@ -44,7 +44,7 @@ LOCK_SECONDS: Final = 60.0
 PURPOSE: Final = "restore drill"
 
 BAD: Final = (DamagedError, BrokenSnapshotError, ThrowawayError, KubectlError, ValueError, KeyError)
-"""What says something about the snapshot; anything else is about this machine or its cloud."""
+"""Errors that blame the snapshot; any other is about this machine or its cloud."""
 
 
 class RestoreDrill(Step):

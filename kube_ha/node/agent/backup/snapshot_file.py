@@ -1,4 +1,4 @@
-"""A snapshot as a file on a machine: what is in it, and whether it is whole.
+"""A snapshot as a file on a machine: what is in it, and whether it is intact.
 
 `etcdutl snapshot status` opens a file whose pages were changed or whose end is missing without a complaint; what tells
 is the sha256 of everything before it that etcd put at the end of the stream.
@@ -41,7 +41,7 @@ def patience(size: float, least: float = PATIENCE_SECONDS) -> float:
 
 @dataclass(frozen=True)
 class Contents:
-    """What a whole snapshot holds."""
+    """The contents of an intact snapshot."""
 
     sha256: str
     bytes: int
@@ -55,7 +55,7 @@ def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:
     """Read and verify a snapshot; `bare`: or a member's own database, which has no checksum at its end.
 
     Raises:
-        DamagedError: it is not whole.
+        DamagedError: it is not intact.
         TookTooLongError: nobody knows.
     """
     sha256 = sha256_of(path) if bare and is_bare(path) else verified(path)

@@ -54,12 +54,12 @@ class SnapshotStore:
         self.keys = SnapshotKeys(uid)
 
     def catalogue(self) -> Catalogue:
-        """What there is."""
+        """The snapshots in the bucket."""
         listing = {entry.key: entry.size for entry in self._objects.list(self.keys.prefix)}
         return catalogue(listing, self._uid)
 
     def metadata(self, name: str) -> Metadata:
-        """What is known of a snapshot.
+        """A snapshot's metadata.
 
         Raises:
             NotFoundError: there is no such snapshot.
@@ -75,7 +75,7 @@ class SnapshotStore:
         return metadata
 
     def proof(self, name: str) -> Proof | None:
-        """What the last restore drill of a snapshot found; None where there was none."""
+        """The result of a snapshot's last restore test; None if there was none."""
         try:
             return Proof.model_validate_json(self._objects.get(self.keys.proof(name))[0])
         except NotFoundError:

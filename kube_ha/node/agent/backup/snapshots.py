@@ -57,14 +57,14 @@ class Snapshots(Step):
         self._rounds_due = 0
         self._alone_since: float | None = None
         self._saved: Data | None = None
-        """What was saved while no quorum answered: it does not change until one does."""
+        """The survivor's snapshot, saved without a quorum: the data does not change until one does."""
 
     def applies(self, machine: Machine) -> bool:
         return machine.carries_member
 
     def run(self, context: Context) -> None:
         if self._background is None:
-            # What a crash of the agent left.
+            # Leftovers of a crash of the agent.
             shutil.rmtree(context.paths.state / "snapshots", ignore_errors=True)
             self._background = Background(context, self.name, lambda: self.round(context), ROUND_SECONDS)
             self._background.start()
@@ -87,7 +87,7 @@ class Snapshots(Step):
             context.log.changed(self.name, str(error))
 
     def _save_what_is_left(self, context: Context, lock: ClusterLock) -> None:
-        """Where the disks of a majority are lost, what was written since the last snapshot is on this one's alone."""
+        """If a majority's disks are lost, only this one has the writes since the last snapshot."""
         now = time.monotonic()
         self._alone_since = self._alone_since or now
         request = requests.pending(context, RequestKind.SNAPSHOT)

@@ -36,7 +36,7 @@ class ThrowawayError(Exception):
 
 @dataclass(frozen=True)
 class Kit:
-    """What it is made from."""
+    """The inputs of a throwaway control plane."""
 
     etcd: Path
     etcdutl: Path

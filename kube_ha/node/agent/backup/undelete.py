@@ -91,7 +91,7 @@ def undelete(context: Context, request: Request) -> Response:
 
 
 def wanted(context: Context, name: str, request: Request) -> Revival | None:
-    """What is missing of what there was then; None where there was none of it."""
+    """The requested objects that existed then and are missing now; None if none existed."""
     try:
         with (
             state(context, name, request.revision) as path,
@@ -118,4 +118,4 @@ ANSWERS: Final[Mapping[RequestKind, Callable[[Context, Request], Response]]] = {
     RequestKind.UNDELETE: undelete,
     RequestKind.VERSIONS: lambda context, request: versions(context, request, kit(context)),
 }
-"""What a person may ask of an earlier state."""
+"""The handlers of requests about an earlier state."""

@@ -14,7 +14,7 @@ from kube_ha.node.kubernetes.differences import differences
 
 
 def versions(context: Context, request: Request, kit: Kit) -> Response:
-    """What changed from each of the asked revisions to the next, a text each. Values of Secrets stay here."""
+    """The diff from each requested revision to the next, as text. Values of Secrets stay here."""
     kind, _, name = request.object.partition("/")
     snapshot = str(request.snapshot)
     with state(context, snapshot, request.revision) as path, opened(kit, path, path.parent) as kubectl:

@@ -14,7 +14,7 @@ RETRY_SECONDS: Final = 60.0
 
 
 class Background:
-    """Calls `work` again and again. What it raises becomes a concern of the machine until it goes well again."""
+    """Calls `work` again and again. An exception is a concern of the machine until a call succeeds."""
 
     def __init__(self, context: Context, subject: str, work: Callable[[], None], pause_seconds: float) -> None:
         self._context = context
@@ -66,4 +66,4 @@ class Looking(Step, ABC):
 
     @abstractmethod
     def look(self, context: Context) -> None:
-        """Once. What it raises is a concern."""
+        """Call it once. An exception becomes a concern."""

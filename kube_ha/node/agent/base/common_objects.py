@@ -59,7 +59,7 @@ def change(store: Store, key: str, kind: type[Kept], how: Callable[[Kept], Kept]
 
 
 def restored_by(store: Store, uid: str, order: RestoreOrder, member: str) -> str | None:
-    """What a member put down when it restored the ordered snapshot; None where it has not."""
+    """A member's record of having restored the ordered snapshot; None if it has not."""
     if (nonce := order.restored.get(member)) is not None:
         return nonce
     try:

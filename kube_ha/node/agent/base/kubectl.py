@@ -24,7 +24,7 @@ class KubectlError(Exception):
     def __init__(self, message: str, output: str = "") -> None:
         super().__init__(message)
         self.output = output
-        """What it printed all the same."""
+        """Its output before it failed."""
 
 
 class KubectlTimeoutError(KubectlError):

@@ -1,4 +1,4 @@
-"""What the agent of another machine says of that machine: a few kilobytes, where etcd's metrics are 200."""
+"""Another machine's status, from its agent: a few kilobytes, where etcd's metrics are 200."""
 
 import urllib.request
 from http.client import HTTPException

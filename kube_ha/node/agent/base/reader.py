@@ -17,7 +17,7 @@ from kube_ha.node.health import API_PORT
 
 TIMEOUT_SECONDS: Final = 3.0
 TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
-"""What kubectl prints, instead of the objects."""
+"""Asks for the table that kubectl prints, instead of the objects."""
 METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 

@@ -1,4 +1,4 @@
-"""What a person asks of the machines, through the object store, and what a machine answers."""
+"""Operators' requests to the machines through the object store, and the machines' answers."""
 
 from collections.abc import Callable
 
@@ -8,7 +8,7 @@ from kube_ha.node.etcd.snapshots import Request, RequestKind, Response, Snapshot
 
 
 def pending(context: Context, kind: RequestKind) -> Request | None:
-    """What is asked for now."""
+    """The open requests."""
     key = SnapshotKeys(context.machine.uid).request(kind)
     try:
         return Request.model_validate_json(context.cloud.get(key)[0])
@@ -19,7 +19,7 @@ def pending(context: Context, kind: RequestKind) -> Request | None:
 def serve(context: Context, kind: RequestKind, request: Request, work: Callable[[], str]) -> None:
     """Do it and answer with the name of the snapshot that `work` returns, or with what it raised; then it is done.
 
-    Whatever it raised is answered and raised again: who asked has to know, and so does the machine's status.
+    An exception is answered and raised again: the requester has to know, and so does the machine's status.
     """
     try:
         response = Response(id=request.id, snapshot=work())

@@ -19,7 +19,7 @@ INET_DIAG_INFO: Final = 2
 """Names and numbers as in the kernel's headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h."""
 
 UNABLE: Final = (errno.EOPNOTSUPP, errno.ENOENT)
-"""What a kernel says that was built without CONFIG_INET_DIAG_DESTROY, or without tcp_diag."""
+"""The errors of a kernel built without CONFIG_INET_DIAG_DESTROY, or without tcp_diag."""
 
 _HEADER: Final = struct.Struct("=IHHII")
 _REQUEST: Final = struct.Struct("=BBBxI48s")
@@ -43,7 +43,7 @@ class Connection:
     silent_seconds: float
     """How long ago data came last."""
     sent_bytes: int
-    """What the other side has acknowledged."""
+    """The bytes that the peer has acknowledged."""
     sent_segments: int
     """How many of data there were, those that were sent again among them."""
     round_trip_seconds: float
@@ -79,7 +79,7 @@ def accepted(port: int) -> list[Connection]:
 
 
 def streams(connections: Iterable[Connection]) -> dict[bytes, Stream]:
-    """What is written over them."""
+    """The streams written over them."""
     return {one.identity: Stream(one.peer, one.sent_segments, one.round_trip_seconds) for one in connections}
 
 

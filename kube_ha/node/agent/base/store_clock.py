@@ -1,4 +1,4 @@
-"""What time it is by the object store: the one clock that all machines of a cluster share."""
+"""The object store's time: the one clock that all machines of a cluster share."""
 
 from kube_ha.node.agent.backup.take_snapshot import store
 from kube_ha.node.agent.step import Context

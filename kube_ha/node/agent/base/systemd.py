@@ -127,7 +127,7 @@ def written_after(entries: str, since: float) -> str:
     for entry in map(json.loads, entries.splitlines()):
         if int(entry["__MONOTONIC_TIMESTAMP"]) > since * 1e6:
             message = entry.get("MESSAGE") or ""
-            # What is no text comes as its bytes.
+            # A value that is not text comes as a list of bytes.
             messages.append(message if isinstance(message, str) else bytes(message).decode(errors="replace"))
     return "\n".join(messages)
 

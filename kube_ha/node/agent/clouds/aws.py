@@ -52,13 +52,13 @@ LEAVE_SECONDS: Final = 240
 drains for two minutes or more, however short its deregistration delay is."""
 
 NO_HOOK_YET: Final = "No active Lifecycle Action"
-"""What the group answers while its load balancer still drains the machine."""
+"""The group's answer while its load balancer still drains the machine."""
 
 FILTER_VALUES: Final = 200
 """How many values EC2 takes for a filter."""
 
 DEVICE: Final = "/dev/sdf"
-"""What EC2 asks for and Nitro ignores; the machine knows the volume by its serial number."""
+"""EC2 requires a device name, and Nitro ignores it; the machine knows the volume by its serial number."""
 
 DISKS: Final = Path("/dev/disk/by-id")
 METRICS_NAMESPACE: Final = "kube-ha"
@@ -246,7 +246,7 @@ class Aws(Objects):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """What holds this machine when it is to end, as actions of its lifecycle name it."""
+        """The lifecycle hooks that delay this machine's termination, as lifecycle actions name them."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translated(group):

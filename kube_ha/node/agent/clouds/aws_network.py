@@ -15,7 +15,7 @@ Run = Callable[[Sequence[str]], None]
 
 
 def commands(device: str, address: str, subnet: str) -> list[list[str]]:
-    """What makes `address` the machine's, and the source of what it sends.
+    """The commands that make `address` the machine's, and the source of what it sends.
 
     Args:
         subnet: in CIDR notation; its first address is the gateway, as in every subnet of AWS.

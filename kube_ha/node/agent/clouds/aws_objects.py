@@ -34,7 +34,7 @@ class Objects:
                 )
                 return str(answer["ETag"])
         except NotFoundError as error:
-            # What should be replaced is gone: somebody else was first here too.
+            # The object to replace is gone: somebody else was first here too.
             raise ConflictError(str(error)) from None
 
     def delete(self, key: str) -> None:
@@ -60,7 +60,7 @@ class Objects:
             self._transfers().upload_file(path, self._bucket, key, ExtraArgs=locked(retain_until) or None)
 
     def _first(self, key: str) -> dict[str, str]:
-        """What asks for the version that was written first, where it matters and there are several."""
+        """The arguments that select the version that was written first, where it matters and there are several."""
         if not key.endswith(WRITTEN_ONCE):
             return {}
         try:
@@ -75,7 +75,7 @@ class Objects:
 
 
 def locked(retain_until: float | None) -> dict[str, Any]:
-    """What locks an object for its own life: nobody, the account's owner included, deletes it before."""
+    """The arguments that lock an object for its retention: not even the account's owner can delete it before."""
     if retain_until is None:
         return {}
     return {

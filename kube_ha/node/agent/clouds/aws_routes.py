@@ -80,5 +80,5 @@ def node_address(interface: dict[str, Any]) -> str:
 
 
 def filters(wanted: dict[str, str]) -> list[dict[str, Any]]:
-    """What EC2's lists are narrowed by."""
+    """Filters for EC2's describe calls."""
     return [{"Name": name, "Values": [value]} for name, value in wanted.items()]

@@ -45,7 +45,7 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
 
 
 def holder(objects: Objects, key: str) -> tuple[str | None, str | None]:
-    """Who holds a slot, and the etag of what says so."""
+    """A slot's holder, and the etag of its record."""
     try:
         content, etag = objects.get(key)
     except NotFoundError:

@@ -1,4 +1,4 @@
-"""What EC2 tells a machine about itself: the instance metadata service, by its second version."""
+"""A client of EC2's instance metadata service, version 2."""
 
 import os
 import urllib.error

@@ -51,7 +51,7 @@ class Local:
 
     def instance(self) -> Instance:
         answer = json.loads(self._call("GET", "/v1/instance")[0])
-        # What has a default is other clouds' alone.
+        # Only other clouds use the fields that have a default.
         always = [field.name for field in fields(Instance) if field.default is MISSING]
         try:
             return Instance(**{name: str(answer[name]) for name in always})

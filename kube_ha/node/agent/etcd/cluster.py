@@ -52,7 +52,7 @@ UNSAFE: Final = (
     # Also the answer to an addition right after a removal that the answering member has not applied.
     "member not found",
 )  # fmt: skip
-"""What etcd says when it refuses a change for now (server/etcdserver/errors of etcd)."""
+"""etcd's errors when it refuses a change for now (server/etcdserver/errors of etcd)."""
 
 
 class SnapshotError(Exception):
@@ -245,7 +245,7 @@ class EtcdCluster:
             return None
 
     def _await_turn(self) -> None:
-        """Where no quorum serves, let the members before this one start first, so that they answer when it compares."""
+        """Without a quorum, let the members before this one start first, so that they answer when it compares."""
         others = sorted((one for one in self.etcd.members if one.name != self.me.name), key=lambda one: one.name)
         before = [one for one in others if one.name < self.me.name]
         ready = [metrics_url(one.address, LIVING) for one in before[-1:]]
@@ -271,7 +271,7 @@ def etcdctl(binaries: Path, files: Files) -> Etcdctl:
 
 
 def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
-    """What a joining member starts with: all others by name, itself by the name that the list lacks yet."""
+    """A joining member's initial cluster: all others by name, itself by the name that the list lacks yet."""
     names = {member.id: own_name if member.id == own_id else member.name for member in members.members}
     # A member that never started has no name; etcd compares peer URLs only.
     return ",".join(

@@ -28,7 +28,7 @@ LOCK_SECONDS: Final = 180.0
 
 @dataclass(frozen=True)
 class Size:
-    """What a member's metrics say about its database, and about itself."""
+    """A member's database size and state, from its metrics."""
 
     file_bytes: float
     used_bytes: float

@@ -13,7 +13,7 @@ from kube_ha.node.etcd.downgrade import Member, Task, minor, task
 from kube_ha.node.etcd.etcd import Files, client_url
 
 TOO_NEW: Final = re.compile(r"invalid downgrade; server version is lower|version \S+ is not supported")
-"""What etcd says of data that a newer one has written."""
+"""etcd's error for data that a newer version has written."""
 
 
 def prepare(context: Context, *, joins: bool = False) -> None:

@@ -38,7 +38,7 @@ class MemberList:
 
 @dataclass(frozen=True)
 class EndpointStatus:
-    """What one member says about itself."""
+    """One member's status."""
 
     member_id: int
     leader_id: int
@@ -103,7 +103,7 @@ class Etcdctl:
         self._json(endpoints, "member", "remove", f"{member_id:x}")
 
     def status(self, endpoint: str) -> EndpointStatus:
-        """What the member at one endpoint says about itself; does not need a quorum."""
+        """The status of the member at one endpoint; does not need a quorum."""
         answer = self._json((endpoint,), "endpoint", "status", timeout=2)[0]["Status"]
         return EndpointStatus(
             member_id=answer["header"]["member_id"],

@@ -31,7 +31,7 @@ class Folders:
         self._volume = volume
 
     def data(self, uid: str) -> Data | None:
-        """What etcd ran on: of this cluster the newest generation, else of whatever cluster there is.
+        """etcd's data folder: this cluster's newest generation, else that of any cluster.
 
         Data is what has a write-ahead log: etcd votes and acknowledges nothing before it has one.
         """
@@ -55,7 +55,7 @@ class Folders:
         return self._volume / f"{self.path(data).name}{RESTORED}"
 
     def restoring(self, data: Data) -> Path:
-        """Where a snapshot is restored to."""
+        """The folder that a snapshot is restored into."""
         return self._volume / f"{self.path(data).name}{RESTORING}"
 
     def set_aside(self, data: Data) -> Path:

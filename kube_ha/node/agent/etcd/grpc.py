@@ -19,7 +19,7 @@ WINDOW: Final = 1024 * 1024
 """Bytes that etcd may send ahead of what was read."""
 DEFAULT_WINDOW: Final = 65_535
 FRAME_BYTES: Final = 16_384
-"""What every peer takes."""
+"""The frame size that every peer accepts."""
 CHUNK: Final = 65_536
 
 
@@ -139,7 +139,7 @@ class Connection:
             self._unconfirmed = 0
 
     def _fill(self, size: int) -> None:
-        # What has come stays where a timeout ends the wait.
+        # Received bytes are kept if a timeout ends the wait.
         while len(self._received) < size:
             chunk = self._socket.recv(CHUNK)
             if not chunk:

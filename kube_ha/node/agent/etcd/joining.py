@@ -129,7 +129,7 @@ class Joining:
         raise NotYetError(f"membership: nothing settled in {ROUNDS} decisions; the last was row {decision.row}")
 
     def observe(self) -> Situation:
-        """What is known now. Asks for a quorum only where a row could turn on it."""
+        """The current facts. Asks for a quorum only if a row could depend on it."""
         data = self.disk.data(self.uid)
         record = self._record()
         order = None
@@ -378,7 +378,7 @@ class Joining:
 
 
 def _mark(said: str | None, prepared: str | None) -> Mark:
-    """What a nonce in the object store means to the member whose volume has `prepared`."""
+    """The meaning of a nonce in the object store for the member whose volume has `prepared`."""
     if said is None:
         return Mark.NONE
     return Mark.OURS if said == prepared else Mark.SPENT

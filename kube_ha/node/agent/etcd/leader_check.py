@@ -2,7 +2,7 @@
 
 An API server's `/readyz` says so as well, but it waits a second for etcd each time that it is asked, and it takes three
 answers. HAProxy takes what it hears here at once (`agent-check` in its manual): `down` ends what goes to this
-master, `up` leaves it to `/readyz`, and where nobody answers nothing changes. What the user's own probe says
+master, `up` leaves it to `/readyz`, and where nobody answers nothing changes. The answer of the user's probe
 (`health/probe`) goes the same way.
 """
 
@@ -37,7 +37,7 @@ STALE_SECONDS: Final = 1.0
 
 
 class Answer(Enum):
-    """What a member says."""
+    """A member's answer."""
 
     LED = auto()
     NO_LEADER = auto()
@@ -46,7 +46,7 @@ class Answer(Enum):
 
 @dataclass
 class Knowledge:
-    """What is known of a member's leader; all times in seconds of one clock."""
+    """The known state of a member's leader; all times in seconds of one clock."""
 
     led_at: float | None = None
     heard_at: float = 0.0
@@ -98,7 +98,7 @@ class Question:
         self._connection = HTTPConnection(address, port, timeout=ANSWER_SECONDS)
 
     def ask(self) -> Answer:
-        """What it says now; never raises."""
+        """The member's current answer; never raises."""
         try:
             self._connection.request("GET", PATH)
             answer = self._connection.getresponse()
@@ -137,7 +137,7 @@ class Watch:
         self._out = leaderless
 
     def state(self) -> bytes:
-        """What balancers hear, a line as HAProxy's agent check takes it."""
+        """The answer to load balancers: a line of HAProxy's agent-check protocol."""
         return b"down\n" if self._context.unfit or (self._out and self._leaderless()) else b"up\n"
 
     def _hear(self) -> None:

@@ -42,7 +42,7 @@ class Watch:
         now = time.monotonic()
         to_it = [one for one in sock_diag.established(CLIENT_PORT) if one.peer == self._member.address]
         far = self._link.look(now, sock_diag.streams(to_it))
-        # Where all are far it is this machine's own link, or the network.
+        # If all are far, it is this machine's own link, or the network.
         self._slow.found(now, slow=far and any(is_near(other, self._near_seconds) for other in self._others))
 
 

@@ -38,7 +38,7 @@ DAMAGE: Final = re.compile(
     "|invalid database|checksum error|file size too small|panic: freepages|unexpected page|assertion failed: [Pp]age"
     r"|panic: page \d+"
 )
-"""What etcd 3.7 says when it cannot go on with the data that it has."""
+"""etcd 3.7's messages for data that it cannot run on."""
 
 
 def damage(output: str) -> str | None:
@@ -110,7 +110,7 @@ class Repair:
             context.log("etcd", f"rebuilding: {reason}")
             etcd.stop()
             Folders(context.paths.etcd_volume).set_aside(now.data)
-            # What etcd said of that data counts no more.
+            # etcd's messages about that data no longer count.
             self._rebuilt = time.monotonic()
             way.cluster.disarm()
             way.settle()
@@ -123,7 +123,7 @@ class Repair:
         listed = [members[alarm.member_id] for alarm in corrupt if alarm.member_id in members]
         if listed:
             return f"etcd takes no writes until {', '.join(listed)} is rebuilt: its data is corrupt"
-        # Whom it was raised for has been removed.
+        # The member that it was raised for has been removed.
         etcd.etcdctl.disarm((endpoint,))
         return "the alarm of a removed member was cleared"
 

@@ -1,4 +1,4 @@
-"""etcd's certificates on this machine: issued from the secrets of its two authorities, renewed long before they end."""
+"""etcd's certificates on this machine: issued from the secrets of its two CAs, renewed long before they end."""
 
 import time
 from pathlib import Path
@@ -12,7 +12,7 @@ from kube_ha.node.etcd.etcd import Files, requests
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, good, issue, renewal_time
 
 AUTHORITIES: Final = {"server": "etcd-client-ca", "client": "etcd-client-ca", "peer": "etcd-peer-ca"}
-"""Which secret signs which leaf. Clients and servers trust one authority, peers another."""
+"""Which secret signs which leaf. Clients and servers trust one CA, peers another."""
 
 CHECK_SECONDS: Final = 600.0
 
@@ -51,7 +51,7 @@ class Secrets(Step):
         except AccessDeniedError:
             raise
         except CloudError:
-            # What is here serves until it ends: a member does not stay down because the cloud's API is.
+            # The local certificates serve until they expire: a member does not stay down because the cloud's API is.
             if present is None or not issuer_file.is_file():
                 raise
             return

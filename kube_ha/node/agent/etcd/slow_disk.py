@@ -25,13 +25,13 @@ from kube_ha.node.etcd.sync_times import BEARABLE, QUICK, Look, parse, quicker
 ROUND_SECONDS: Final = 0.5
 
 GAUGE: Final = "etcd_volume_sync_seconds"
-"""What a sync of our own took last on the member's volume. etcd's metrics are looked at only when it was long: 200 kB,
+"""The duration of our own last sync on the member's volume. etcd's metrics are looked at only when it was long: 200 kB,
 which take etcd 7 ms of a core (measured)."""
 
 CONFIRM_SECONDS: Final = 1.5
 """The second window, in which the others' disks are looked at, too. In one of 0.5 s a disk was taken for slow that
 others kept busy for a second, and leadership moved for nothing: a machine that booted beside it (measured: in the drill
-`balancer-and-master-kill`, clients felt it 17 s after the fault)."""
+`balancer-and-master-kill`, clients saw it 17 s after the fault)."""
 
 ANSWER_SECONDS: Final = 0.5
 
@@ -103,8 +103,8 @@ class Watch:
 
 
 def look_at(member: Peer, *, packed: bool = False) -> Look | None:
-    """What a member's metrics say now; None where it does not answer. `packed` they are 15 kB instead of 200, which is
-    felt on a slow link, and cost etcd a third more."""
+    """A member's current metrics; None if it does not answer. `packed` they are 15 kB instead of 200, which is
+    noticeable on a slow link, and cost etcd a third more."""
     url = metrics_url(member.address, "/metrics")
     request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"} if packed else {})  # noqa: S310 the URL is built from the document
     try:

@@ -35,7 +35,7 @@ FRESH_SECONDS: Final = 2.0
 
 MOVABLE_SHARE: Final = 0.25
 """Of an election timeout, in which a move of leadership has to come to an end: the last entries have to be there and
-acknowledged, and then the word to begin. Where five members share 1 Mbit/s a way and back takes 0.1 s after one second
+acknowledged, and then the word to begin. If five members share 1 Mbit/s a way and back takes 0.1 s after one second
 and 0.2 s after three, and one of nine moves came to something (measured, with a timeout of 0.4 s)."""
 
 CAUSE: Final = replace(
@@ -62,7 +62,7 @@ class SlowLink(Step):
 
 
 def watching(context: Context) -> Background:
-    """What this machine can know of."""
+    """The causes that this machine can observe."""
     if context.machine.carries_member:
         return Background(context, CAUSE.name, Watch(context).once, ROUND_SECONDS)
     return Background(context, CAUSE.name, member_link.Watch(context).once, member_link.ROUND_SECONDS)
@@ -101,7 +101,7 @@ class Watch:
             self._slow.hand_over(now, self._quick, movable=self._link.way_seconds < self._movable_seconds)
 
     def _quick_voters(self) -> Mapping[str, int]:
-        # What this machine's own etcd knows, for the same reason.
+        # The view of this machine's own etcd, for the same reason.
         listed = cluster(self._context).etcdctl.known_members(client_url(self._member.address))
         voters = {member.name: member.id for member in listed if not member.learner}
         others = [other for other in self._others if other.name in voters]

@@ -1,4 +1,4 @@
-"""What is done about a member that holds up who waits for it: another one leads, and masters ask another one."""
+"""Handles a slow etcd member: leadership moves away, and API servers use another member."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.slowness import Judgement
 
 ON_THE_WAY_SECONDS: Final = 0.5
-"""How much of what a leader has sent may still be on its way. Who hears nothing after it elects another within two
+"""How much of what a leader has sent may still be on its way. A follower that then hears nothing elects within two
 election timeouts."""
 
 START_SECONDS: Final = 0.3
@@ -23,7 +23,7 @@ START_SECONDS: Final = 0.3
 
 @dataclass(frozen=True, kw_only=True)
 class Cause:
-    """What makes a member slow."""
+    """The reason why a member is slow."""
 
     name: str
     """Of the step that looks for it."""
@@ -32,7 +32,7 @@ class Cause:
     gauge: str
     """1 while it lasts."""
     words: str
-    """What on-call reads, right after the member's name."""
+    """The message for on-call, right after the member's name."""
     spares: bool
     """Whether a master asks another member meanwhile."""
 

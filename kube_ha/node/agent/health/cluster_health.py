@@ -1,7 +1,7 @@
 """The step `cluster-health`: what a cluster's own users can take from it while every machine is well.
 
 No name service, no Services, an API that nobody serves, a flood of objects: each is a concern that names its cause,
-since no restart and no other machine would help. What was deleted, the administrators' rights included, is made again.
+since no restart and no other machine would help. Deleted objects, the administrators' rights too, are recreated.
 """
 
 from collections import Counter, deque
@@ -26,7 +26,7 @@ HANDSHAKES: Final = 4
 
 SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
-"""What concerns are about."""
+"""The subjects of its concerns."""
 
 ADMINISTRATORS: Final = "kubeadm:cluster-admins"
 """Group of whoever has the kubeconfig of `make kubeconfig`, and the binding that gives it its rights."""
@@ -147,7 +147,7 @@ def serves(endpoint: Mapping[str, Any]) -> bool:
 
 
 def without_proxy(context: Context, reader: Reader) -> str | None:
-    """Where no Service is reached; None where all are, or something of the user's does what kube-proxy does."""
+    """The message for nodes that reach no Service; None if all do, or if the user has replaced kube-proxy."""
     daemons = reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
     if daemons is None:
         return "kube-proxy was deleted, without which no Service is reached" if own_network(context) else None
@@ -194,7 +194,7 @@ def cause(reader: Reader, app: str) -> str:
 
 
 def complaints(pod: Mapping[str, Any]) -> Iterator[str]:
-    """What keeps a pod from running."""
+    """The reasons why a pod does not run."""
     status = pod.get("status", {})
     for container in status.get("containerStatuses", ()):
         if (waiting := container["state"].get("waiting")) is not None and "message" in waiting:

@@ -25,7 +25,7 @@ LIVE: Final = "/livez?exclude=etcd"
 
 
 def examine(context: Context) -> Mapping[Part, str | None]:
-    """What is wrong with each part, in words, and None where nothing is. Parts that are not to run now are left out:
+    """Each part's problem in words, or None. Parts that are not to run now are left out:
     while a master is restored its manifests are gone, while it leaves its kubelet is."""
     checks: dict[Part, Callable[[], str | None]] = {}
     pods = context.services.active(kubelet.UNIT)

@@ -27,7 +27,7 @@ from kube_ha.node.remedies import Part, Remedy, decide, may_not_replace
 ROUND_SECONDS: Final = 30.0
 
 UNITS: Final = {Part.KUBELET: kubelet.UNIT, Part.CONTAINERD: containerd.UNIT}
-"""What systemd runs; all else is a static pod."""
+"""The parts that systemd runs; all else is a static pod."""
 
 FREE_SHARE: Final = 0.1
 """Of a disk. etcd's quota is four fifths of its volume at most, so a volume with less has something else on it."""
@@ -99,7 +99,7 @@ class Healing(Step):
 
     @staticmethod
     def _withdraw(context: Context) -> None:
-        """What asked for another machine is over before the others could spare this one."""
+        """The reason for a replacement has passed before the others could spare this machine."""
         context.concerns.pop("replacement", None)
         if context.replacement is not None:
             context.replacement = None
@@ -121,7 +121,7 @@ def restart(context: Context, part: Part) -> None:
 
 
 def mark(reason: str) -> bytes:
-    """What says that a machine was replaced for its health, and when by its own clock: for people."""
+    """The record that a machine was replaced for its health, and when by its own clock: for people."""
     return json.dumps({"time": time.time(), "reason": reason}).encode()
 
 

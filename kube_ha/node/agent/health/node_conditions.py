@@ -1,4 +1,4 @@
-"""What a master thinks of itself, where whoever operates the cluster looks: conditions of its Node, and events.
+"""Publishes a control plane node's health where operators look: conditions of its Node, and events.
 
 As node-problem-detector has it, a condition is True where there is a problem.
 """
@@ -28,7 +28,7 @@ HEARTBEAT: Final = timedelta(minutes=5)
 
 REPORTER: Final = "kube-ha-agent"
 NAMESPACE: Final = "default"
-"""Where events of what has no namespace are."""
+"""The namespace for events of cluster-scoped objects."""
 
 
 class NodeConditions:

@@ -1,6 +1,6 @@
 """The step `probe`: a script of the user's has a say in whether load balancers lead to this master.
 
-They hear it from the agent: `etcd/leader_check` tells local balancers, `machine/status` a cloud's. Where every
+They hear it from the agent: `etcd/leader_check` tells local balancers, `machine/status` a cloud's. If every
 master's script says no, they lead to all of them: a check that is wrong must not be the outage.
 """
 

@@ -1,7 +1,7 @@
 """Replaces this machine when its group's template changes, or when its own parts cannot be mended: one of the cluster
-at a time, while all others are well. Leaves in order when the cloud ends it.
+at a time, while all others are well. Leaves gracefully when the cloud ends it.
 
-The lock is taken by this incarnation and freed by the next one, when that is whole. A template that makes no whole
+The lock is taken by this incarnation and freed by the next one, when that is ready. A template that makes no ready
 machine stops there: the others see that a machine is not ready.
 """
 
@@ -31,7 +31,7 @@ PURPOSE: Final = "replacement"
 TEMPLATE_CHANGED: Final = "its group's template changed"
 
 LOCK_SECONDS: Final = 600.0
-"""Longer than a machine takes from its end to being whole again, in any cloud."""
+"""Longer than a machine takes from its end to being ready again, in any cloud."""
 
 CHECK_SECONDS: Final = 10.0
 
@@ -200,7 +200,7 @@ class Rolling:
         return ", ".join(unwell)
 
     def _known(self, stack: size.Size | None) -> list[dict[str, Any]]:
-        """What machines said about themselves; those whose members the stack has no more are forgotten."""
+        """The machines' own records; those whose members the stack has no more are forgotten."""
         prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
         known = [json.loads(self._context.cloud.get(entry.key)[0]) for entry in self._context.cloud.list(prefix)]
         gone = [

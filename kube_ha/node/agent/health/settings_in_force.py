@@ -59,7 +59,7 @@ class SettingsInForce(Step):
         self._background.start()
 
     def look(self, context: Context) -> None:
-        """Once. Where the bucket does not answer others say so."""
+        """Check once. Other steps report a bucket that does not answer."""
         with suppress(CloudError):
             self._write(context)
 
@@ -97,7 +97,7 @@ def gather(context: Context) -> dict[str, Any]:
 
 
 def flags(program: str, proc: Path) -> dict[str, str] | None:
-    """What a program was started with; None where it does not run."""
+    """A program's command-line flags; None if it does not run."""
     for process in processes(program, proc):
         with suppress(OSError):
             words = (proc / str(process) / "cmdline").read_text(errors="replace").split("\0")

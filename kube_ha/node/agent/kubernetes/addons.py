@@ -1,4 +1,4 @@
-"""What a master does once its API server answers: its Node, its pod network, and what the cluster needs once."""
+"""A control plane node's work once its API server answers: its Node, its pod network, the cluster's add-ons."""
 
 import hashlib
 import json
@@ -93,7 +93,7 @@ class Addons(Step):
     def _own_node(self, context: Context, kubectl: Kubectl) -> nodes.Node:
         """This machine's Node. Raises `NotYetError`.
 
-        A kubelet registers only when it starts, or finds the Node of the machine before. Where the cloud's controller
+        A kubelet registers only when it starts, or finds the Node of the machine before. If the cloud's controller
         manager deletes that one afterwards, the kubelet has to start again.
         """
         try:
@@ -116,7 +116,7 @@ class Addons(Step):
                 self._unwell = self._look_after(context, kubectl, found)
             except (KubectlError, KubeadmError, CloudError, NotYetError) as error:
                 self._unwell = str(error)
-        # What refuses writes is a concern of `leaders`, and another machine would not mend it.
+        # Refused writes are a concern of `leaders`, and a new machine would not help.
         return None if context.refusal is not None else self._unwell
 
     def _look_after(self, context: Context, kubectl: Kubectl, found: Sequence[nodes.Node]) -> str | None:
@@ -161,7 +161,7 @@ def lock_of(context: Context) -> ClusterLock:
 
 
 def fingerprint(context: Context, token: str) -> str:
-    """What the addons depend on."""
+    """A hash of the add-ons' inputs."""
     machine, found = context.machine, host.detect(context.paths.root)
     inputs = [
         kubeadm.cluster(machine),
@@ -287,7 +287,7 @@ def wait_until_ready(kubectl: Kubectl, name: str) -> None:
 
 
 def unready(context: Context, node: nodes.Node) -> str | None:
-    """Why this machine is not well while its Node is not Ready. Where the user's plugin makes the pod network, a Node
+    """Why this machine is not well while its Node is not Ready. If the user's plugin makes the pod network, a Node
     without it is the user's to look after, and no reason not to serve the API."""
     context.concerns.pop(SUBJECT, None)
     if nodes.ready(node):

@@ -28,7 +28,7 @@ def not_ready(address: str, authority: Path) -> str | None:
 
 
 def unmet(status: int, body: str) -> str:
-    """What an answer to a health check says is wrong: a component lists every check that it has, the good ones too."""
+    """The failed checks in a health answer: a component lists every check that it has, the good ones too."""
     failed = [line.split()[0].removeprefix("[-]") for line in body.splitlines() if line.startswith("[-]")]
     if status == http.client.FORBIDDEN:
         return "its own roles are not there yet"

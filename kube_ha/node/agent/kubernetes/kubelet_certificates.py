@@ -50,7 +50,7 @@ class KubeletCertificates(Looking):
 
 
 def approve(context: Context) -> None:
-    """What is asked for now. Raises `RefusedError`."""
+    """Approve the pending requests. Raises `RefusedError`."""
     with suppress(ReadError):
         reader = Reader(context)
         waiting = serving_requests.pending(

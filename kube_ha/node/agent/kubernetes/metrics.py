@@ -17,7 +17,7 @@ START: Final = timedelta(seconds=60)
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """What makes it as the stack says. Where the user's answers, or nobody is to, what we made goes."""
+    """The changes towards the stack's settings. Ours is removed if the user has one, or wants none."""
     found = kubectl.get("apiservice", metrics_server.API)
     free = found is None or metrics_server.ours(found)
     if free and machine.kubernetes.metrics_server:

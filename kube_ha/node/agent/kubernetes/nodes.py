@@ -28,7 +28,7 @@ def pod_cidr(node: Node) -> str | None:
 
 
 def address(node: Node) -> str | None:
-    """Where its machine is in the network; None before its kubelet has said so."""
+    """Its machine's address; None before its kubelet has reported one."""
     addresses = node.get("status", {}).get("addresses", ())
     return next((str(entry["address"]) for entry in addresses if entry["type"] == "InternalIP"), None)
 

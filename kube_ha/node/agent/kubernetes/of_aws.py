@@ -1,4 +1,4 @@
-"""What a cluster on AWS has on request: roles for pods, load balancers for Services, groups of workers that grow."""
+"""Optional add-ons on AWS: roles for pods, load balancers for Services, groups of workers that grow."""
 
 from kube_ha.node.agent.base.kubectl import Changes, Kubectl
 from kube_ha.node.boot.machine import Machine
@@ -20,7 +20,7 @@ def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """What makes it as the stack says. A pod that has its token keeps it, as a Service does its load balancer."""
+    """The changes towards the stack's settings. Pods keep their tokens, and Services their load balancers."""
     found = offered(machine)
     made = [one for wanted, objects in found if wanted for one in objects]
     if machine.kubernetes.load_balancers:

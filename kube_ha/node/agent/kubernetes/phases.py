@@ -20,7 +20,7 @@ TIMEOUT_SECONDS: Final = 120
 
 KUBECONFIGS: Final = ("admin", "super-admin", "kubelet", "controller-manager", "scheduler")
 
-# What kubeadm keeps as it is if it is there, and refuses when it does not fit the configuration any more.
+# Files that kubeadm keeps if they exist, and refuses when they no longer fit the configuration.
 _LEAVES: Final = (
     *(f"{PKI}/{name}.{end}" for name in ("apiserver", "apiserver-kubelet-client", "front-proxy-client")
       for end in ("crt", "key")),
@@ -47,7 +47,7 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
 
 
 def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
-    """What the phases' outcome depends on: configuration and authorities. The API server reads the keys of Secrets."""
+    """A hash of the phases' inputs: configuration and CAs. The API server reads the keys of Secrets."""
     contents = {path: content for path, content in contents.items() if path != kubeadm.ENCRYPTION_FILE}
     pki = context.paths.root / PKI
     authorities = {name: (pki / name).read_text() for name in ("ca.crt", "front-proxy-ca.crt", "etcd/ca.crt", "sa.pub")}
@@ -89,7 +89,7 @@ def run_local(context: Context, host: Host) -> bool:
 
 
 def trust_every_generation(context: Context) -> None:
-    """In kubeconfigs too: kubeadm writes the signing authority into them alone, but they also meet masters whose
+    """In kubeconfigs too: kubeadm writes the signing CA into them alone, but they also meet masters whose
     certificate another generation signed."""
     for name in KUBECONFIGS:
         path = context.paths.root / f"etc/kubernetes/{name}.conf"
@@ -105,7 +105,7 @@ def kubeadm_init(context: Context, phase: Iterable[str], configuration: Path | N
 
 
 def run_kubeadm(context: Context, *arguments: str) -> str:
-    """What kubeadm prints; its complaint is in the error. Raises `KubeadmError`."""
+    """kubeadm's output; its stderr is in the error. Raises `KubeadmError`."""
     return _run(context, "kubeadm", *arguments)
 
 

@@ -24,18 +24,18 @@ ROUND_SECONDS: Final = 10.0
 
 @dataclass(frozen=True)
 class Changes:
-    """What makes the routes fit the Nodes: CIDR → address of the machine."""
+    """The route changes that match the Nodes: CIDR → address of the machine."""
 
     make: Mapping[str, str]
     end: Mapping[str, str]
     refused: Sequence[str]
-    """What Nodes may not have, in words."""
+    """The routes that Nodes may not have, in words."""
 
 
 def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: str) -> Changes:
     """Routes to make and to end; those outside the pod network are not ours.
 
-    A Node with an agent keeps its own route: its machine may have moved before its Node says so. What several Nodes
+    A Node with an agent keeps its own route: its machine may have moved before its Node says so. One that several Nodes
     claim stays where it is: one of them took it from the other.
     """
     pods, make, refused = ipaddress.ip_network(pod_cidr), {}, []

@@ -22,7 +22,7 @@ Service = Mapping[str, Any]
 GIVEN: Final = "kube-ha/addresses"
 """Annotation with what this step wrote last: other addresses are somebody else's, such as MetalLB's."""
 NODES_OWN: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
-"""What listens on a worker itself: a shell, kube-proxy and the kubelet."""
+"""The ports of a worker itself: SSH, kube-proxy and the kubelet."""
 
 
 def wrong(services: Iterable[Service], found: Iterable[nodes.Node]) -> Iterator[tuple[Service, list[str]]]:

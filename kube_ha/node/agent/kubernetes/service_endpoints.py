@@ -21,7 +21,7 @@ def withdraw(kubectl: Kubectl, node: str) -> None:
     found = kubectl.items("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")
     names = defaultdict(list)
     for pod in found:
-        # Whoever has the machine's address is asked there, as the API server is, and not through a Service.
+        # A pod with the machine's address is asked there, as the API server is, and not through a Service.
         if not pod["spec"].get("hostNetwork"):
             names[pod["metadata"]["namespace"]].append(pod["metadata"]["name"])
     patch = f"--patch={json.dumps({'status': {'conditions': [NOT_READY]}})}"

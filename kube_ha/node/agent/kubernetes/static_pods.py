@@ -11,7 +11,7 @@ from typing import Final
 MANIFESTS: Final = "etc/kubernetes/manifests"
 API_SERVER: Final = "kube-apiserver"
 ELECTED: Final = ("kube-scheduler", "kube-controller-manager")
-"""What another master's takes over from."""
+"""The components that elect a leader, so that another node takes over."""
 
 PODS_SECONDS: Final = 4.0
 """For the other pods of a machine that goes down. A container whose first process is a shell ignores SIGTERM, and

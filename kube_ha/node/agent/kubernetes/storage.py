@@ -12,7 +12,7 @@ Document = dict[str, Any]
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """What makes it as the stack says. No volume goes with it: as long as there is one, its driver stays."""
+    """The changes towards the stack's settings. No volume is deleted, and the driver stays while there is one."""
     wanted, *objects = offered(machine)
     if machine.cloud == "aws" and (there := kubectl.get("csidriver", ebs.DRIVER)) is not None and not ours(there):
         return [], []

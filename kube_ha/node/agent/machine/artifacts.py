@@ -30,7 +30,7 @@ class Artifacts(Step):
 
 
 class Ledger:
-    """What was verified, by size and modification time: hashing 600 MB at every start would take seconds.
+    """The verified files, by size and modification time: hashing 600 MB at every start would take seconds.
 
     The machine image brings one along for what it has in it. A file that is not in it is hashed once.
     """

@@ -104,7 +104,7 @@ class Balancer(Step):
         context.services.stop(haproxy.UNIT)
 
     def _before(self, context: Context) -> Front:
-        """What stands before the masters."""
+        """The load balancer in front of the control plane nodes."""
         self._front = self._front or front(context)
         return self._front
 

@@ -132,7 +132,7 @@ class Checked(ABC):
         verdict = self._verdicts[master.name]
 
         def ask() -> None:
-            # Where no agent answers nothing changes.
+            # If no agent answers, nothing changes.
             with (
                 suppress(OSError),
                 socket.create_connection((master.address, LEADER_PORT), LEADER_PAUSE_SECONDS) as connection,

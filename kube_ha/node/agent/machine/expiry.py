@@ -14,7 +14,7 @@ PATTERNS: Final = (
     "etc/kube-ha/etcd/*.crt",
     "var/lib/kubelet/pki/kubelet-client-current.pem",
 )
-"""Leaves and authorities. Of those inside kubeconfigs kubeadm renews each with the leaves."""
+"""Leaves and CAs. Of those inside kubeconfigs kubeadm renews each with the leaves."""
 
 DAY: Final = 86400
 

@@ -23,7 +23,7 @@ class Kernel(Step):
 
 
 def detect(root: Path = Path("/")) -> Host:
-    """What systemd and the kernel say about this machine."""
+    """This machine's properties, from systemd and the kernel."""
     swaps = root / "proc/swaps"
     return Host(
         # systemd writes it where it is the init of a container.
@@ -34,7 +34,7 @@ def detect(root: Path = Path("/")) -> Host:
 
 
 def container() -> Host:
-    """What a container of this machine finds: a machine of the local cloud."""
+    """The properties within a container of this machine: a machine of the local cloud."""
     return Host(container=True, cgroup_v1=detect().cgroup_v1, swap=False)
 
 

@@ -29,7 +29,7 @@ def complete(machine: Machine, instance: Instance) -> Machine:
 
 
 def instance_of(cloud: Cloud, state: Path) -> Instance:
-    """What the cloud says about this machine; what it said last where it does not answer.
+    """This machine's record from the cloud; the last known one if the cloud does not answer.
 
     A machine that was rebooted while the cloud's API is down still knows who it is.
 

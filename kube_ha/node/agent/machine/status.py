@@ -49,7 +49,7 @@ class Reporter:
 
     @property
     def said(self) -> Status | None:
-        """What was said last."""
+        """The last reported status."""
         return self._said
 
     def say(self, *, ready: bool, phase: str, message: str) -> None:

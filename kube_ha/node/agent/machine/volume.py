@@ -48,7 +48,7 @@ class Volume(Step):
 
 
 def signatures(device: Path) -> list[str]:
-    """What libblkid recognises on a device: file systems, partition tables, RAID members; empty when blank.
+    """The signatures that libblkid finds on a device: file systems, partition tables, RAID members; empty when blank.
 
     Raises:
         StepError: the device cannot be read.

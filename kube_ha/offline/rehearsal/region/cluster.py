@@ -76,7 +76,7 @@ class Cluster:
             time.sleep(PAUSE_SECONDS)
 
     def status(self, machine: Machine) -> str:
-        """What its agent says."""
+        """Its agent's status."""
         try:
             with urllib.request.urlopen(f"http://{machine.instance.address}:{AGENT_PORT}/status", timeout=1) as answer:
                 said: Mapping[str, Any] = json.load(answer)

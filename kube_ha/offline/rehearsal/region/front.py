@@ -26,7 +26,7 @@ backend emulator
 
 
 def authority() -> KeyPair:
-    """Whom the region's machines trust beside the world's authorities, as long as the region lives."""
+    """The CA that the region's machines trust beside the public ones, as long as the region lives."""
     key = str(make_private_key({"algorithm": "ECDSA", "ecdsaCurve": "P256"})["privateKeyPemPkcs8"])
     about = {
         "privateKeyPem": key,

@@ -1,4 +1,4 @@
-"""What EC2 says there is, as far as machines feel it."""
+"""EC2's resources, as far as they affect machines."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -36,7 +36,7 @@ class Instance:
     checks_source: bool
     """Whether packets are dropped that neither come from it nor go to it."""
     pods: tuple[IPv4Network, ...]
-    """What the VPC's route tables send to it."""
+    """The ranges that the VPC's route tables send to it."""
     volumes: tuple[Volume, ...]
     worker: bool = False
     """Whether it has no role in the control plane."""
@@ -56,7 +56,7 @@ class LoadBalancer:
 
 @dataclass(frozen=True)
 class Surroundings:
-    """What changes rarely: who may speak with whom, load balancers, and names."""
+    """Resources that change rarely: security groups, load balancers, and names."""
 
     groups: Sequence[Mapping[str, Any]]
     """Security groups, as EC2 describes them."""

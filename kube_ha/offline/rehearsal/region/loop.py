@@ -26,7 +26,7 @@ from kube_ha.offline.rehearsal.region.services import RegionError, Services
 
 PAUSE_SECONDS: Final = 0.5
 SHUTDOWN_SECONDS: Final = 30.0
-"""What EC2 gives a machine before it is switched off is minutes; one of ours has left before it is ended."""
+"""EC2 gives a machine minutes before it is switched off; one of ours has left before it is ended."""
 
 AROUND_SECONDS: Final = 10.0
 """How long a changed rule of a security group, or a new name, may wait."""
@@ -37,7 +37,7 @@ TOLD_SECONDS: Final = 2.0
 METADATA: Final = "169.254.169.254"
 
 BUNDLES: Final = "io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs/etc/ssl/certs/ca-certificates.crt"
-"""Whom programs in images trust, below containerd's folder."""
+"""The CA bundles in images, below containerd's folder."""
 
 
 class Region:
@@ -82,7 +82,7 @@ class Region:
         self.services.close()
 
     def remains(self) -> list[str]:
-        """What is left of machines on this host."""
+        """The leftovers of machines on this host."""
         mounts = (str(point) for point in mounts_below(self.folder))
         loops = (line for line in run("losetup", "--list", "--noheadings").splitlines() if str(self.folder) in line)
         return [*self.machines, *self.ending, *netns.names("i-"), *cgroups.names(f"{self.label}-i-"), *mounts, *loops]
@@ -102,7 +102,7 @@ class Region:
         self.services.check()
 
     def told(self, address: str) -> Tree | None:
-        """What EC2 tells the machine that speaks from an address about itself."""
+        """The instance metadata of the machine with this address."""
         owner = next((one.id for one in self._powered() if address in one.addresses), None)
         if owner is None:
             return None
@@ -150,7 +150,7 @@ class Region:
         self._report()
 
     def _look_around(self, instances: list[Instance]) -> None:
-        """What changes rarely is asked for when machines change, and now and then."""
+        """Resources that change rarely are listed when machines change, and now and then."""
         if instances == self._seen and time.monotonic() - self._looked < AROUND_SECONDS:
             return
         around = listing.surroundings(self.aws)
@@ -222,7 +222,7 @@ class Region:
                 machine.attach(volume, self.folder / "volumes" / volume.id)
 
     def _trust(self, machine: Machine) -> None:
-        """Have programs that speak with AWS from a pod trust this one: their images bring their own authorities."""
+        """Have programs that speak with AWS from a pod trust this one: their images bring their own CAs."""
         for bundle in machine.disk.containerd.glob(BUNDLES):
             with contextlib.suppress(FileNotFoundError):
                 if self._trusting.get(bundle) != bundle.stat().st_size and self.authority not in bundle.read_text():

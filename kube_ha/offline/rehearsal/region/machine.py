@@ -48,7 +48,7 @@ shift
 exec "$@"
 """
 
-# What Debian's image has for clouds whose interfaces cannot be told by a permanent address, as a veth's cannot.
+# Debian's image has this for clouds whose interfaces cannot be told by a permanent address, as a veth's cannot.
 NETPLAN: Final = "network: {version: 2, ethernets: {all-en: {match: {name: en*}, dhcp4: true}}}\n"
 
 AUTHORITY: Final = "etc/ssl/emulated-aws.pem"
@@ -163,7 +163,7 @@ class Machine:
         volumes.detach(attached.file)
 
     def run(self, *command: str) -> str:
-        """What a command prints that root types on the machine; nothing of this host's environment is there."""
+        """The output of a command run as root on the machine; nothing of this host's environment is there."""
         within = ("nsenter", f"--target={self.init.pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--")
         return run(*within, "env", "-i", "HOME=/root", f"PATH={PATH}", *command)
 

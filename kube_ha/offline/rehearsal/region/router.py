@@ -12,7 +12,7 @@ from kube_ha.local.provider.commands import CommandError, ip, run
 from kube_ha.offline.rehearsal.region.listing import Instance
 
 DEVICE: Final = "ens5"
-"""What EC2's first interface is called on Nitro."""
+"""The name of EC2's first interface on Nitro."""
 
 
 class Router:
@@ -69,7 +69,7 @@ class Router:
 
 
 def port(instance: Instance) -> str:
-    """What the router calls a machine's port: names of interfaces have 15 characters."""
+    """The name of a machine's port on the router: names of interfaces have 15 characters."""
     return f"i{instance.id[-12:]}"
 
 

@@ -15,7 +15,7 @@ Group = Mapping[str, Any]
 """As EC2 describes it."""
 Permission = Mapping[str, Any]
 Peers = Callable[[Permission], Iterator[Sequence[str]]]
-"""Who may be at a rule's other end, as ranges and addresses."""
+"""The peers at a rule's other end, as ranges and addresses."""
 
 TABLE: Final = "inet region"
 HTTPS: Final = 443
@@ -74,7 +74,7 @@ def hooks(instances: Sequence[Instance], balancers: Sequence[LoadBalancer]) -> I
 
 
 def chain(name: str, groups: Iterable[Group], direction: str, side: str, peers: Peers) -> Iterator[str]:
-    """What some groups let through together; the rest is dropped."""
+    """The traffic that some groups allow together; the rest is dropped."""
     yield f"chain {name} {{"
     for group in groups:
         for permission in group[direction]:
@@ -87,7 +87,7 @@ def chain(name: str, groups: Iterable[Group], direction: str, side: str, peers: 
 def others(
     permission: Permission, members: Mapping[str, Sequence[str]], lists: Mapping[str, Sequence[str]]
 ) -> Iterator[Sequence[str]]:
-    """Who may be at the other end, as ranges and addresses."""
+    """The peers at the other end, as ranges and addresses."""
     yield from ([entry["CidrIp"]] for entry in permission.get("IpRanges", ()))
     pairs = (members.get(pair["GroupId"], ()) for pair in permission.get("UserIdGroupPairs", ()))
     ranges = (lists.get(entry["PrefixListId"], ()) for entry in permission.get("PrefixListIds", ()))

@@ -39,7 +39,7 @@ DISK: Final = "/var/tmp"  # noqa: S108 - machines take gigabytes, and /tmp may b
 
 
 def label() -> str:
-    """What the region within which this process runs is called; empty outside of one."""
+    """The name of the region within which this process runs; empty outside of one."""
     return os.environ.get(VARIABLE, "")
 
 

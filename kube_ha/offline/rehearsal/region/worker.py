@@ -24,7 +24,7 @@ run()
 """
 """A stack's program for workers that are containers."""
 OWNER: Final = ("AWS_ACCESS_KEY_ID=emulated", "AWS_SECRET_ACCESS_KEY=emulated")
-"""Whom the emulator takes for the account's owner, as it does the engine."""
+"""The credentials that the emulator takes for the account's owner, as it does the engine."""
 
 
 def kind() -> Host:

@@ -1,4 +1,4 @@
-"""What machines fetch from the world, where there is none: the EBS CSI driver, and for workers nftables."""
+"""Substitutes for machines' downloads from the internet: the EBS CSI driver, and for workers nftables."""
 
 import tarfile
 import time
