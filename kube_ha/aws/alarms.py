@@ -1,6 +1,6 @@
 """Alarms and graphs of CloudWatch: what every control plane on AWS says of itself with."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -27,6 +27,16 @@ class Alarm:
     missing: str = "breaching"
     """What no data means."""
     says: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Excess(Alarm):
+    """Of something that should not be there; no data is none of it."""
+
+    statistic: str = "Maximum"
+    comparison: str = "GreaterThanOrEqualToThreshold"
+    threshold: float = 1
+    missing: str = "notBreaching"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -109,6 +119,13 @@ def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulu
         ok_actions=[topic_arn],
         opts=opts,
     )
+
+
+def dashboard(name: str, region: str, shown: Mapping[str, list[list[Any]]], opts: pulumi.ResourceOptions) -> None:
+    """A graph for each title, of its metrics."""
+    widgets = [graph(region, title, metrics, place) for place, (title, metrics) in enumerate(shown.items())]
+    body = pulumi.Output.json_dumps({"widgets": widgets})
+    cloudwatch.Dashboard(name, dashboard_name=name, dashboard_body=body, opts=opts)
 
 
 def graph(region: str, title: str, metrics: list[list[Any]], place: int) -> dict[str, Any]:

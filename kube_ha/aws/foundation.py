@@ -1,23 +1,31 @@
 """What every control plane on AWS has, whoever runs it: its provider, its key, and what it says of its topology."""
 
+from typing import Final
+
 import pulumi
 import pulumi_aws as aws
 
-from kube_ha.aws import account, policies
+from kube_ha.aws import policies
 from kube_ha.aws.key import Key, KeyArgs
 from kube_ha.control_plane.contract import ControlPlane, ControlPlaneArgs
 from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.settings import provider as provider_settings
+
+OURS: Final = frozenset({"region", "default_tags"})
+"""What `kube-ha:region` and `kube-ha:tags` say."""
 
 
 class ControlPlaneOnAws(ControlPlane):
     """The part of a control plane that does not depend on who runs it; every resource carries the cluster's tag."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        self.said = provider_settings.chosen("aws", aws.ProviderArgs, OURS)
+        """Which account the stack goes to, and as whom: `aws:profile`, `aws:assumeRoles` and the rest of its file."""
         provider = aws.Provider(
             name,
             region=args.settings.region,
             default_tags=aws.ProviderDefaultTagsArgs(tags={**args.settings.tags, policies.CLUSTER_TAG: name}),
-            **account.chosen(),
+            **self.said,
         )
         ours = pulumi.ResourceOptions(providers={"aws": provider})
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))

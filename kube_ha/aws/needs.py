@@ -150,16 +150,9 @@ def month(needs: Needs, region: str, *, extended: bool = False) -> Bill:
     whose, price = prices.of(region)
     hours = prices.HOURS
     items = [
-        Item(f"{kind}: {count}", price.machine[kind] * count * hours if kind in price.machine else None)
-        for kind, count in needs.machines.items()
-        if count
-    ]
-    items += [
-        Item(
-            f"{kind}: {count} at most, since they are spot machines",
-            price.machine[kind] * count * hours if kind in price.machine else None,
-        )
-        for kind, count in needs.spot.items()
+        Item.of_machines(kind, count, price.machine[kind] * count * hours if kind in price.machine else None, spot=spot)
+        for spot, machines in ((False, needs.machines), (True, needs.spot))
+        for kind, count in machines.items()
         if count
     ]
     if needs.managed:
@@ -177,7 +170,4 @@ def month(needs: Needs, region: str, *, extended: bool = False) -> Bill:
     }
     items += [Item(f"{what}: {count}", count * each) for what, (count, each) in counted.items() if count]
     source = f"AWS's price list of {prices.AS_OF} for {whose}"
-    return Bill(
-        items=sorted(items, key=lambda item: -(item.dollars or 0)),
-        source=source if whose == region else f"an estimate for {region} by {source}",
-    )
+    return Bill.of(items, source if whose == region else f"an estimate for {region} by {source}")

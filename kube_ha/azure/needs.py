@@ -95,8 +95,7 @@ def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
     items = []
     for (kind, spot), count in machines.items():
         hour = prices.machine(kind, region)
-        at_most = " at most, since they are spot machines" if spot else ""
-        items.append(Item(f"{kind}: {count}{at_most}", hour and hour * prices.HOURS * count))
+        items.append(Item.of_machines(kind, count, hour and hour * prices.HOURS * count, spot=spot))
     if tier := prices.TIER_HOUR[needs.tier]:
         items.append(Item(f"AKS, {needs.tier}", tier * prices.HOURS))
     if balanced:
@@ -104,7 +103,4 @@ def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
         items.append(Item("load balancer with its address, for what leaves the cluster: 1", way_out))
     if small := sum(pool.nodes for pool in needs.pools if prices.size(pool.type)[1] == DISKLESS_CORES):
         items.append(Item(f"disks of nodes: {small}", prices.DISK_MONTH * small))
-    return Bill(
-        items=sorted(items, key=lambda item: -(item.dollars or 0)),
-        source=f"Azure's price list of {prices.AS_OF} for {region}",
-    )
+    return Bill.of(items, f"Azure's price list of {prices.AS_OF} for {region}")

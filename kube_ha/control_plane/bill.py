@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Self
 
 
 @dataclass(frozen=True)
@@ -12,6 +13,11 @@ class Item:
     dollars: float | None
     """A month; None where no price is known."""
 
+    @classmethod
+    def of_machines(cls, kind: str, count: int, dollars: float | None, *, spot: bool) -> Self:
+        """So many of one type; spot machines at the price of others."""
+        return cls(f"{kind}: {count}{' at most, since they are spot machines' if spot else ''}", dollars)
+
 
 @dataclass(frozen=True)
 class Bill:
@@ -19,6 +25,11 @@ class Bill:
 
     items: Sequence[Item]
     source: str
+
+    @classmethod
+    def of(cls, items: Sequence[Item], source: str) -> Self:
+        """Dearest first."""
+        return cls(sorted(items, key=lambda item: -(item.dollars or 0)), source)
 
     @property
     def dollars(self) -> float:

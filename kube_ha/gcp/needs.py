@@ -58,9 +58,8 @@ def month(needs: Needs, region: str) -> Bill:
     """What it costs, dearest first."""
     count = sum(needs.machines.values())
     items = [
-        Item(
-            f"{one.kind}: {many}{' at most, since they are spot machines' if one.spot else ''}",
-            price * many if (price := prices.machine(one.kind, region)) else None,
+        Item.of_machines(
+            one.kind, many, price * many if (price := prices.machine(one.kind, region)) else None, spot=one.spot
         )
         for one, many in needs.machines.items()
         if many
@@ -72,7 +71,4 @@ def month(needs: Needs, region: str) -> Bill:
     if needs.own_network:
         way_out = (prices.GATEWAY_HOUR * count + prices.ADDRESS_HOUR) * prices.HOURS
         items.append(Item(f"Cloud NAT with its address, nodes behind it: {count}", way_out))
-    return Bill(
-        items=sorted(items, key=lambda item: -(item.dollars or 0)),
-        source=f"Google's price list of {prices.AS_OF} for {region}",
-    )
+    return Bill.of(items, f"Google's price list of {prices.AS_OF} for {region}")

@@ -6,7 +6,7 @@ from typing import Any, Final
 import pulumi
 from pulumi_aws import arczonalshift
 
-from kube_ha.aws import account, addresses, endpoints, machine_types, needs
+from kube_ha.aws import addresses, endpoints, machine_types, needs
 from kube_ha.aws.foundation import ControlPlaneOnAws
 from kube_ha.aws.managed import existing_network
 from kube_ha.aws.managed.add_ons import AddOns, AddOnsArgs
@@ -47,7 +47,7 @@ class ControlPlane(ControlPlaneOnAws):
         # Whoever reads the endpoint or the kubeconfig gets one whose cluster has nodes and resolves names.
         made = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
         self.endpoint = pulumi.Output.all(*made).apply(lambda known: str(known[0]))
-        known = pulumi.Output.all(self.endpoint, self.cluster.authority, account.chosen())
+        known = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)
         written = known.apply(lambda known: by_aws_cli(self.name, self.settings.region, *known))
         self.kubeconfig = pulumi.Output.secret(written)
         self.backups = self.store.vault_arn

@@ -5,9 +5,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import pulumi
-from pulumi_aws import cloudwatch
 
-from kube_ha.aws.alarms import MINUTE, Alarm, Share, graph, make, make_share, topic
+from kube_ha.aws.alarms import MINUTE, Alarm, Excess, Share, dashboard, make, make_share, topic
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.control_plane.scenarios import Scenario, Tier
 from kube_ha.monitoring import objectives
@@ -58,12 +57,7 @@ class ClusterMonitoring(pulumi.ComponentResource):
             **{suffix: make(f"{name}-{suffix}", alarm, self.topic_arn, child).arn for suffix, alarm in self.alarms()},
             **{suffix: make_share(f"{name}-{suffix}", share, self.topic_arn, child).arn for suffix, share in shares},
         }
-        cloudwatch.Dashboard(
-            name,
-            dashboard_name=name,
-            dashboard_body=pulumi.Output.json_dumps({"widgets": self.widgets()}),
-            opts=child,
-        )
+        dashboard(name, args.region, self.graphs(), child)
         self.register_outputs({"topicArn": self.topic_arn})
 
     def alarms(self) -> Iterator[tuple[str, Alarm]]:
@@ -76,20 +70,16 @@ class ClusterMonitoring(pulumi.ComponentResource):
         if 2 * self.args.first_backup_tier.every.total_seconds() <= LONGEST_SECONDS:
             yield "backup", no_backup(self.args.vault_name, self.args.first_backup_tier)
 
-    def widgets(self) -> list[dict[str, Any]]:
+    def graphs(self) -> dict[str, list[list[Any]]]:
         def of(namespace: str, *metrics: str) -> list[list[Any]]:
             return [[namespace, metric, "ClusterName", self.args.cluster_name] for metric in metrics]
 
         requests = of(EKS, "apiserver_request_total", "apiserver_request_total_5XX", "apiserver_request_total_429")
         pending = of(EKS, "scheduler_pending_pods", "scheduler_pending_pods_UNSCHEDULABLE")
-        widgets = [
-            graph(self.args.region, "Requests to the API", requests, 0),
-            graph(self.args.region, "Pods that wait", pending, 1),
-        ]
+        shown = {"Requests to the API": requests, "Pods that wait": pending}
         if self.args.container_insights:
-            nodes = of(INSIGHTS, "cluster_node_count", "cluster_failed_node_count")
-            widgets.append(graph(self.args.region, "Nodes", nodes, 2))
-        return widgets
+            shown["Nodes"] = of(INSIGHTS, "cluster_node_count", "cluster_failed_node_count")
+        return shown
 
 
 def silent(cluster: dict[str, Any]) -> Alarm:
@@ -125,30 +115,23 @@ def burning(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, Sh
 
 def nearly_full(cluster: dict[str, Any]) -> Alarm:
     """An etcd that will take no more writes."""
-    return Alarm(
+    return Excess(
         namespace=EKS,
         metric="apiserver_storage_size_bytes",
         dimensions=cluster,
-        statistic="Maximum",
-        comparison="GreaterThanOrEqualToThreshold",
         threshold=STORAGE_BYTES,
         minutes=5,
-        missing="notBreaching",
         says=f"the cluster's objects take {STORAGE_BYTES // 1024**3} GiB or more: at its limit it takes no writes",
     )
 
 
 def unschedulable(cluster: dict[str, Any]) -> Alarm:
     """Pods that find no place: too few nodes, or a zone is gone and the others have no room."""
-    return Alarm(
+    return Excess(
         namespace=EKS,
         metric="scheduler_pending_pods_UNSCHEDULABLE",
         dimensions=cluster,
-        statistic="Maximum",
-        comparison="GreaterThanOrEqualToThreshold",
-        threshold=1,
         minutes=10,
-        missing="notBreaching",
         says="pods find no node for ten minutes",
     )
 

@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import pulumi
-from pulumi_aws import cloudwatch, s3
+from pulumi_aws import s3
 
-from kube_ha.aws.alarms import MINUTE, Alarm, graph, make, topic
+from kube_ha.aws.alarms import MINUTE, Alarm, Excess, dashboard, make, topic
 from kube_ha.aws.policies import METRICS_NAMESPACE
 from kube_ha.aws.self_managed.load_balancer import LoadBalancer
 from kube_ha.aws.self_managed.machines import MachineGroup
@@ -59,7 +59,7 @@ class Monitoring(pulumi.ComponentResource):
         self.alarm(f"{name}-certificates", near_its_end(name))
         self.alarm(f"{name}-concerns", concerned(name))
         self.alarm(f"{name}-outage", outage(name))
-        self.dashboard()
+        dashboard(name, args.region, self.graphs(), self.child)
         self.register_outputs({"topicArn": self.topic_arn})
 
     def alarms_of_group(self, group: MachineGroup) -> None:
@@ -93,7 +93,7 @@ class Monitoring(pulumi.ComponentResource):
     def alarm(self, name: str, alarm: Alarm) -> None:
         make(name, alarm, self.topic_arn, self.child)
 
-    def dashboard(self) -> None:
+    def graphs(self) -> dict[str, list[list[Any]]]:
         shown = {
             "Machines in service": in_service(self.args.groups),
             "Agents that are not well": of_agents("Unwell", self.name),
@@ -102,15 +102,7 @@ class Monitoring(pulumi.ComponentResource):
         }
         if self.args.load_balancer:
             shown["Control plane nodes behind the load balancer"] = metrics_of_targets(self.args.load_balancer)
-        widgets = [
-            graph(self.args.region, title, metrics, place) for place, (title, metrics) in enumerate(shown.items())
-        ]
-        cloudwatch.Dashboard(
-            self.name,
-            dashboard_name=self.name,
-            dashboard_body=pulumi.Output.json_dumps({"widgets": widgets}),
-            opts=self.child,
-        )
+        return shown
 
 
 def unhealthy(balancer: LoadBalancer, masters: int) -> Alarm:
@@ -161,13 +153,10 @@ def short(group: MachineGroup | WorkerGroup) -> Alarm:
 
 def failed_check(group: MachineGroup) -> Alarm:
     """A machine or its host that AWS finds broken; its group replaces it."""
-    return Alarm(
+    return Excess(
         namespace="AWS/EC2",
         metric="StatusCheckFailed",
         dimensions={"AutoScalingGroupName": group.group_name},
-        statistic="Maximum",
-        comparison="GreaterThanOrEqualToThreshold",
-        threshold=1,
         minutes=3,
         # Between two incarnations there is nothing to check.
         missing="notBreaching",
@@ -177,28 +166,21 @@ def failed_check(group: MachineGroup) -> Alarm:
 
 def stalled(machine: str, volume: pulumi.Input[str]) -> Alarm:
     """A volume that takes no more writes."""
-    return Alarm(
+    return Excess(
         namespace="AWS/EBS",
         metric="VolumeStalledIOCheck",
         dimensions={"VolumeId": volume},
-        statistic="Maximum",
-        comparison="GreaterThanOrEqualToThreshold",
-        threshold=1,
         minutes=2,
-        missing="notBreaching",
         says=f"the volume of {machine} has stopped answering",
     )
 
 
 def said_by_agents(cluster: str, metric: str, minutes: int, says: str, *, missing: str = "notBreaching") -> Alarm:
     """An agent counts something that should not be. Silence is the alarm `unwell`."""
-    return Alarm(
+    return Excess(
         namespace=METRICS_NAMESPACE,
         metric=metric,
         dimensions={"Cluster": cluster},
-        statistic="Maximum",
-        comparison="GreaterThanOrEqualToThreshold",
-        threshold=1,
         minutes=minutes,
         missing=missing,
         says=says,
