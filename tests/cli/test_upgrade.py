@@ -1,107 +1,20 @@
 """`make upgrade`: which versions there are, when it refuses, and how it goes on and back with machine after machine."""
 
-import json
 import time
 from contextlib import contextmanager
-from types import SimpleNamespace
-from typing import Any, Final
+from typing import Any
 
 import pytest
 
-from kube_ha.cli import configuration, upgrade, upgrade_by_hand, upgrade_order, upgrade_roll, upgrade_state
+from kube_ha.cli import upgrade, upgrade_order, upgrade_roll
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
-from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
-from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
-from kube_ha.releases import RELEASES
 from kube_ha.settings import kubernetes_version as versions
-from kube_ha.settings.stack import load
+from tests.cli.upgraded import NEWEST, OLDER, WORKER, Managed, Stack, no_machines, node
 
-NEWEST: Final = RELEASES[0].kubernetes
-OLDER: Final = next(one.kubernetes for one in RELEASES if one.minor != RELEASES[0].minor)
-MASTERS: Final = ("master-1", "master-2", "master-3")
-WORKER: Final = "worker-general-1"
-
-
-def node(name: str, version: str, *, ready: bool = True) -> dict[str, Any]:
-    labels = {GROUP_LABEL: "general"} if name == WORKER else {CONTROL_PLANE: ""}
-    conditions = [{"type": "Ready", "status": str(ready), "message": "its kubelet is silent"}]
-    status = {"conditions": conditions, "nodeInfo": {"kubeletVersion": f"v{version}"}}
-    return {"metadata": {"name": name, "labels": labels}, "status": status}
-
-
-class Stack:
-    """A stack that replaces a machine at each look, by the rules of its program."""
-
-    stack = "s"
-
-    def __init__(self, version: str, *, cloud: str = "aws") -> None:
-        region = {"region": "eu-west-1"} if cloud == "aws" else {}
-        self.config = {"cloud": cloud, "scenario": "production", "workers": json.dumps([{"name": "general"}]), **region}
-        self.before: dict[str, Any] = {"kubernetesVersion": version}
-        self.declared = version
-        self.nodes = {name: node(name, version) for name in (*MASTERS, WORKER)}
-        self.stuck = ""
-        self.env: dict[str, str] = {}
-        self.seen: list[tuple[set[str], set[str]]] = []
-        """Versions of API servers and of the worker's kubelet, at each look."""
-
-    def resources(self) -> list[dict[str, Any]]:
-        plane = {
-            "kubernetesVersion": self.declared,
-            "controlPlane": self.config.get("controlPlane", "self-managed"),
-            "masters": [{"name": name} for name in MASTERS],
-        }
-        return [
-            {"type": "kube-ha:aws:ControlPlane", "inputs": plane},
-            {"type": "pulumi:index:Stash", "outputs": {"input": self.before}},
-        ]
-
-    def read(self, *arguments: str) -> str:
-        assert arguments[:3] == ("config", "set", "kube-ha:kubernetesVersion")
-        self.config["kubernetesVersion"] = arguments[3]
-        return ""
-
-    def up(self) -> int:
-        settings = load({f"kube-ha:{key}": value for key, value in self.config.items()})
-        assert versions.out_of_reach(settings.kubernetes_version, self.before, managed=False) is None
-        given = versions.given(settings, self.before)
-        self.declared = given.control_plane
-        self.before = {**self.before, **versions.remembered(given, self.before)}
-        return 0
-
-    def get(self, what: str, *_: str) -> dict[str, Any]:
-        assert what == "nodes"
-        found = list(self.nodes.values())
-        running = {one["metadata"]["name"]: one["status"]["nodeInfo"]["kubeletVersion"] for one in found}
-        self.seen.append(({running[name] for name in MASTERS}, {running[WORKER]}))
-        told = {**dict.fromkeys(MASTERS, self.declared), WORKER: self.before.get("workersVersion", self.declared)}
-        late = [name for name, version in running.items() if version != f"v{told[name]}"]
-        if late and late[0] != self.stuck:
-            self.nodes[late[0]] = node(late[0], told[late[0]])
-        return {"items": found}
-
-
-@pytest.fixture(autouse=True)
-def _no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
-    @contextmanager
-    def administrator(engine: Stack) -> Any:
-        yield engine
-
-    for module in (upgrade, upgrade_roll, upgrade_state):
-        monkeypatch.setattr(module, "administrator", administrator)
-    monkeypatch.setattr(upgrade, "judge", lambda *_: None)
-    monkeypatch.setattr(upgrade, "save", lambda engine: engine.seen.clear())
-    monkeypatch.setattr(upgrade_roll, "up", lambda engine: engine.up())
-    monkeypatch.setattr(configuration, "of", lambda engine, _: engine.config)
-    clock = SimpleNamespace(now=0.0)
-
-    def sleep(seconds: float) -> None:
-        clock.now += seconds
-
-    monkeypatch.setattr("time.monotonic", lambda: clock.now)
-    monkeypatch.setattr("time.sleep", sleep)
+__all__ = ["no_machines"]
+pytestmark = pytest.mark.usefixtures("no_machines")
 
 
 def run(stack: Any, to: str = "") -> int:
@@ -307,21 +220,6 @@ def test_a_version_that_runs_already_changes_nothing(capsys: pytest.CaptureFixtu
     assert "kubernetesVersion" not in stack.config
 
 
-class Managed(Stack):
-    """One whose control plane is the cloud's."""
-
-    def __init__(self) -> None:
-        super().__init__("1.35")
-        self.config = {"cloud": "aws", "scenario": "production", "region": "eu-west-1", "controlPlane": "managed"}
-
-    def run(self, *_: str) -> str:
-        return json.dumps({"gitVersion": "v1.35.3-eks-3025e55"})
-
-    def up(self) -> int:
-        self.declared = self.config["kubernetesVersion"]
-        return 0
-
-
 def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -343,62 +241,6 @@ def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
     found.clear()
     assert run(stack, "1.36") == 0
     assert stack.declared == "1.36"
-
-
-@pytest.fixture
-def done(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What the program of a plain `pulumi up` does about an upgrade."""
-    found: list[str] = []
-    monkeypatch.setattr(upgrade_by_hand, "get_kubectl", lambda: None)
-    monkeypatch.setattr(upgrade, "judge", lambda *_: found.append("checks"))
-    monkeypatch.setattr(upgrade, "save", lambda _: found.append("snapshot"))
-    monkeypatch.setattr("pulumi.warn", found.append)
-    return found
-
-
-def test_a_plain_up_checks_and_saves_once_and_keeps_the_order_of_its_two_steps(done: list[str]) -> None:
-    stack: Any = Stack(OLDER)
-    stack.config["kubernetesVersion"] = NEWEST
-    upgrade_by_hand.prepare(stack, NEWEST, preview=True)
-    assert done == ["checks"]
-    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
-    stack.up()
-    with pytest.raises(RefusedError, match=f"master-3 .* must have {NEWEST} first"):
-        upgrade_by_hand.prepare(stack, NEWEST, preview=False)
-    stack.get("nodes")
-    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
-    assert done == ["checks", "checks", "snapshot"]
-
-
-def test_a_plain_up_without_a_way_to_the_api_warns_and_still_saves(
-    done: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def refuse(*_: str) -> Any:
-        raise RefusedError("no way in")
-
-    stack: Any = Stack(OLDER)
-    monkeypatch.setattr(stack, "get", refuse)
-    upgrade_by_hand.prepare(stack, NEWEST, preview=False)
-    assert done == [f"nothing was checked for Kubernetes {NEWEST}: no way in", "snapshot"]
-
-
-def test_a_plain_up_of_a_managed_cluster_is_checked_unless_it_only_names_the_version_that_runs(
-    done: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    stack: Any = Managed()
-    monkeypatch.setattr("kube_ha.cli.upgrade_checks.of_cluster", lambda *_, **__: [problem("webhook guard refuses")])
-    upgrade_by_hand.prepare(stack, "1.35", preview=False)
-    with pytest.raises(upgrade.StaysError, match="KUBE_HA_UPGRADE_CHECKS=no"):
-        upgrade_by_hand.prepare(stack, "1.36", preview=False)
-    assert done == []
-
-
-def test_a_plain_up_reads_a_stack_that_is_named_like_a_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    own = upgrade_by_hand.OwnStack.__new__(upgrade_by_hand.OwnStack)
-    own.stack = "export"
-    monkeypatch.setattr("kube_ha.settings.memory.own", lambda: "acme/kube-ha/export")
-    monkeypatch.setattr("kube_ha.cli.engine.Engine.read", lambda _, *arguments, typed: " ".join(arguments))
-    assert own.read("stack", "export", "--stack", "export") == "stack export --stack acme/kube-ha/export"
 
 
 def test_the_program_does_not_repeat_the_checks_of_make_upgrade() -> None:

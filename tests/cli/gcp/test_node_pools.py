@@ -9,7 +9,7 @@ from kube_ha.cli import configuration, upgrade
 from kube_ha.cli.refused import RefusedError
 from kube_ha.gcp.marks import CLUSTER_LABEL
 from tests.cli.gcp.conftest import NAME, REGION, Project, refused
-from tests.cli.test_upgrade import Managed
+from tests.cli.upgraded import Managed
 
 HOME: Final = f"container/v1/projects/{NAME}/locations"
 UPDATE: Final = f"PUT {HOME}/{REGION}/clusters/s-1"
