@@ -12,7 +12,16 @@ from pulumi.runtime.proto import provider_pb2
 
 from kube_ha.offline.plugins.ledger import Ledger, LedgerError
 from kube_ha.offline.plugins.messages import plain, struct
-from kube_ha.offline.plugins.stand_in import UNKNOWN, Plugin, Properties, answer, changed, difference, with_name
+from kube_ha.offline.plugins.stand_in import (
+    UNKNOWN,
+    Plugin,
+    Properties,
+    answer,
+    changed,
+    covered,
+    difference,
+    with_name,
+)
 
 Config = Mapping[str, str]
 """The provider's own settings, without its package's prefix; what is not text is JSON."""
@@ -70,6 +79,8 @@ class Package:
 
 class PublishedStandIn(Plugin):
     """Refuses what the published API does not take, references to what is not there, and types it cannot check."""
+
+    refusals = (LedgerError, ValueError)
 
     def __init__(self, package: Package) -> None:
         super().__init__(package.version)
@@ -136,18 +147,11 @@ class PublishedStandIn(Plugin):
         return empty_pb2.Empty()
 
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
-        lookup = self.package.lookups.get(request.tok)
-        if lookup is None:
-            accepted = ", ".join(sorted(self.package.lookups))
-            context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{request.tok}: not covered; what is: {accepted}")
-            raise AssertionError
+        lookup = covered(self.package.lookups, request.tok, context, "not covered; what is:")
         return answer(self.carried_out(context, lambda: lookup(plain(request.args), self.config)))
 
     def kind(self, token: str, context: grpc.ServicerContext) -> Kind:
-        if token not in self.package.kinds:
-            accepted = ", ".join(sorted(self.package.kinds))
-            context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: cannot be checked; what can be: {accepted}")
-        return self.package.kinds[token]
+        return covered(self.package.kinds, token, context, "cannot be checked; what can be:")
 
     def references(self, value: Any) -> Iterable[str]:
         """Identities that the texts of a value name."""
@@ -159,13 +163,6 @@ class PublishedStandIn(Plugin):
             case str() if named := self.package.refers_to(value):
                 return [named]
         return []
-
-    def carried_out(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
-        """The action's result; a refusal reaches the user as the resource's own."""
-        try:
-            return action()
-        except (LedgerError, ValueError) as error:
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
 
 
 def own(properties: Any) -> dict[str, Any]:

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent import futures
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import grpc
 from google.protobuf import empty_pb2, json_format, struct_pb2
@@ -23,6 +23,7 @@ UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """What the engine sends in a preview for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 
 Properties = Mapping[str, Any]
+Entry = TypeVar("Entry")
 
 
 @dataclass(frozen=True)
@@ -39,6 +40,9 @@ class Kind:
 
 class Plugin(provider_pb2_grpc.ResourceProviderServicer):
     """What stand-ins answer alike. `version` is that of the SDK, which warns when a plugin is older than itself."""
+
+    refusals: tuple[type[Exception], ...] = ()
+    """By which its cloud says no."""
 
     def __init__(self, version: str) -> None:
         self.version = version
@@ -64,6 +68,20 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
     def Cancel(self, request: Any, context: grpc.ServicerContext) -> Any:
         return empty_pb2.Empty()
 
+    def carried_out(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
+        """The action's result; a refusal reaches the user as the resource's own."""
+        try:
+            return action()
+        except self.refusals as error:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
+
+
+def covered(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, refusal: str) -> Entry:
+    """What a stand-in has for a type or a function; else the request ends with `refusal`, and all that it has."""
+    if token not in known:
+        context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: {refusal} {', '.join(sorted(known))}")
+    return known[token]
+
 
 def changed(request: Any) -> list[str]:
     """Names of the inputs that a request for a difference changes, without those to ignore and the SDK's own."""
@@ -79,14 +97,14 @@ def difference(names: Sequence[str], replaces: Sequence[str] = ()) -> provider_p
     return provider_pb2.DiffResponse(changes=changes, replaces=replaces, diffs=names)
 
 
-def uncovered(inputs: struct_pb2.Struct, covered: frozenset[str]) -> list[provider_pb2.CheckFailure]:
+def uncovered(inputs: struct_pb2.Struct, accepted: frozenset[str]) -> list[provider_pb2.CheckFailure]:
     """A refusal of each property that a stand-in knows nothing of."""
     return [
         provider_pb2.CheckFailure(
-            property=name, reason=f"not covered by the mock provider; accepted: {', '.join(sorted(covered))}"
+            property=name, reason=f"not covered by the mock provider; accepted: {', '.join(sorted(accepted))}"
         )
         for name in inputs.fields
-        if name not in covered and not name.startswith("__")
+        if name not in accepted and not name.startswith("__")
     ]
 
 
@@ -122,10 +140,7 @@ class StandIn(Plugin):
         self.kinds = kinds
 
     def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
-        kind = self.kinds.get(request.type)
-        if kind is None:
-            context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{request.type}: accepted: {', '.join(sorted(self.kinds))}")
-            raise AssertionError
+        kind = covered(self.kinds, request.type, context, "accepted:")
         return provider_pb2.CheckResponse(inputs=request.news, failures=uncovered(request.news, kind.inputs))
 
     def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -144,9 +159,7 @@ class StandIn(Plugin):
             context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{request.type}: {error}")
             raise AssertionError from error
         identity = str(outputs.pop("id"))
-        properties = struct_pb2.Struct()
-        properties.update({**inputs, **outputs})
-        return provider_pb2.CreateResponse(id=identity, properties=properties)
+        return provider_pb2.CreateResponse(id=identity, properties=struct({**inputs, **outputs}))
 
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
         return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)

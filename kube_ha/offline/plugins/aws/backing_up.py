@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Request, names, pascal, pick
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Request, by_id, names, pascal, pick
 
 SERVICE: Final = "backup"
 
@@ -75,22 +75,20 @@ KINDS: Final = {
         inputs=names("name kmsKeyArn forceDestroy tags"),
         named="name",
         create=make_vault,
-        find=lambda aws, identity, state: aws(SERVICE, "describe_backup_vault", BackupVaultName=identity),
-        delete=lambda aws, identity, state: aws(SERVICE, "delete_backup_vault", BackupVaultName=identity),
+        find=by_id(SERVICE, "describe_backup_vault", "BackupVaultName"),
+        delete=by_id(SERVICE, "delete_backup_vault", "BackupVaultName"),
     ),
     "aws:backup/vaultLockConfiguration:VaultLockConfiguration": Kind(
         inputs=names("backupVaultName minRetentionDays maxRetentionDays changeableForDays"),
         create=put_lock,
-        delete=lambda aws, identity, state: aws(
-            SERVICE, "delete_backup_vault_lock_configuration", BackupVaultName=identity
-        ),
+        delete=by_id(SERVICE, "delete_backup_vault_lock_configuration", "BackupVaultName"),
     ),
     "aws:backup/plan:Plan": Kind(
         inputs=names("name rules tags"),
         named="name",
         create=make_plan,
-        find=lambda aws, identity, state: aws(SERVICE, "get_backup_plan", BackupPlanId=identity),
-        delete=lambda aws, identity, state: aws(SERVICE, "delete_backup_plan", BackupPlanId=identity),
+        find=by_id(SERVICE, "get_backup_plan", "BackupPlanId"),
+        delete=by_id(SERVICE, "delete_backup_plan", "BackupPlanId"),
     ),
     "aws:backup/selection:Selection": Kind(
         inputs=names("name planId iamRoleArn resources"), named="name", create=check_selection, emulated=False

@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, names, pick, tag_list
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by_id, names, pick, tag_list
 
 LEAST_INTERVAL: Final = 5
 
@@ -124,10 +124,8 @@ KINDS: Final = {
         replaces=names("name loadBalancerType internal subnets securityGroups tags"),
         create=make_balancer,
         update=change_balancer,
-        find=lambda aws, identity, state: aws("elbv2", "describe_load_balancers", LoadBalancerArns=[identity])[
-            "LoadBalancers"
-        ],
-        delete=lambda aws, identity, state: aws("elbv2", "delete_load_balancer", LoadBalancerArn=identity),
+        find=by_id("elbv2", "describe_load_balancers", "LoadBalancerArns", "LoadBalancers"),
+        delete=by_id("elbv2", "delete_load_balancer", "LoadBalancerArn"),
     ),
     "aws:lb/targetGroup:TargetGroup": Kind(
         inputs=names(
@@ -138,15 +136,13 @@ KINDS: Final = {
         replaces=names("name protocol port vpcId targetType tags"),
         create=make_targets,
         update=change_targets,
-        find=lambda aws, identity, state: aws("elbv2", "describe_target_groups", TargetGroupArns=[identity])[
-            "TargetGroups"
-        ],
-        delete=lambda aws, identity, state: aws("elbv2", "delete_target_group", TargetGroupArn=identity),
+        find=by_id("elbv2", "describe_target_groups", "TargetGroupArns", "TargetGroups"),
+        delete=by_id("elbv2", "delete_target_group", "TargetGroupArn"),
     ),
     "aws:lb/listener:Listener": Kind(
         inputs=names("loadBalancerArn protocol port defaultActions sslPolicy certificateArn tags"),
         create=make_listener,
-        find=lambda aws, identity, state: aws("elbv2", "describe_listeners", ListenerArns=[identity])["Listeners"],
-        delete=lambda aws, identity, state: aws("elbv2", "delete_listener", ListenerArn=identity),
+        find=by_id("elbv2", "describe_listeners", "ListenerArns", "Listeners"),
+        delete=by_id("elbv2", "delete_listener", "ListenerArn"),
     ),
 }

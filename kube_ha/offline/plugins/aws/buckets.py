@@ -5,7 +5,18 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, again, names, pascal, tag_list
+from kube_ha.offline.plugins.aws.kind import (
+    Kind,
+    Made,
+    Properties,
+    Request,
+    again,
+    by_id,
+    names,
+    nothing,
+    pascal,
+    tag_list,
+)
 
 COPIED_BYTES: Final = 1024 * 1024
 """For larger files the emulator gets their paths alone, and serves them from where they are."""
@@ -22,7 +33,7 @@ def make_bucket(aws: Aws, request: Request) -> Made:
         CreateBucketConfiguration={"LocationConstraint": aws.region} if aws.region != "us-east-1" else None,
         ObjectLockEnabledForBucket=given.get("objectLockEnabled") or None,
     )
-    aws("s3", "put_bucket_tagging", Bucket=bucket, Tagging={"TagSet": tag_list(request.tags)})
+    change_bucket(aws, bucket, {}, request)
     return Made(bucket, {"arn": f"arn:aws:s3:::{bucket}"})
 
 
@@ -33,18 +44,14 @@ def configuration(put: str, inputs: str, parameters: Callable[[Properties], dict
         aws("s3", put, Bucket=request.inputs["bucket"], **parameters(request.inputs))
         return Made(request.inputs["bucket"])
 
-    def take_off(aws: Aws, identity: str, state: Properties) -> None:
-        # Versioning cannot be taken off, and goes with its bucket.
-        if remove:
-            aws("s3", remove, Bucket=identity)
-
     return Kind(
         inputs=names(f"bucket {inputs}"),
         replaces=names("bucket"),
         create=set_it,
         update=again(set_it),
-        find=lambda aws, identity, state: aws("s3", "head_bucket", Bucket=identity),
-        delete=take_off,
+        find=by_id("s3", "head_bucket", "Bucket"),
+        # Versioning cannot be taken off, and goes with its bucket.
+        delete=by_id("s3", remove, "Bucket") if remove else nothing,
     )
 
 
@@ -147,7 +154,7 @@ KINDS: Final = {
         replaces=names("bucket objectLockEnabled"),
         create=make_bucket,
         update=change_bucket,
-        find=lambda aws, identity, state: aws("s3", "head_bucket", Bucket=identity),
+        find=by_id("s3", "head_bucket", "Bucket"),
         delete=remove_bucket,
     ),
     "aws:s3/bucketVersioning:BucketVersioning": configuration(

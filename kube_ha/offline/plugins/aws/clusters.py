@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, names
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by_id, names
 
 AS_SPELT: Final = (
     "name version roleArn kubernetesNetworkConfig accessConfig bootstrapSelfManagedAddons controlPlaneScalingConfig"
@@ -179,8 +179,8 @@ KINDS: Final = {
         ),
         create=make_cluster,
         update=change_cluster,
-        find=lambda aws, identity, state: aws(SERVICE, "describe_cluster", name=identity),
-        delete=lambda aws, identity, state: aws(SERVICE, "delete_cluster", name=identity),
+        find=by_id(SERVICE, "describe_cluster", "name"),
+        delete=by_id(SERVICE, "delete_cluster", "name"),
     ),
     "aws:eks/nodeGroup:NodeGroup": Kind(
         inputs=names("nodeGroupName clusterName nodeRoleArn subnetIds scalingConfig instanceTypes amiType capacityType")

@@ -11,21 +11,11 @@ from typing import Final
 from moto import settings
 from moto.server import ThreadedMotoServer
 
-from kube_ha.offline.plugins.aws.corrections import (
-    addresses,
-    balancers,
-    files,
-    group_requests,
-    groups,
-    interfaces,
-    permissions,
-    topology,
-    volumes,
-)
+from kube_ha.offline.plugins.aws.corrections import belongings, files, group_requests, groups, permissions, targets
 
 HOST: Final = "127.0.0.1"
 
-CORRECTED: Final = (addresses, balancers, files, group_requests, groups, interfaces, permissions, topology, volumes)
+CORRECTED: Final = (belongings, files, group_requests, groups, permissions, targets)
 """Imported for what they do to moto."""
 
 

@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, again, names, pick, tag_list
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, again, by_id, names, pick, tag_list
 
 
 def make_role(aws: Aws, request: Request) -> Made:
@@ -101,8 +101,8 @@ KINDS: Final = {
         inputs=names("name assumeRolePolicy tags"),
         named="name",
         create=make_role,
-        find=lambda aws, identity, state: aws("iam", "get_role", RoleName=identity),
-        delete=lambda aws, identity, state: aws("iam", "delete_role", RoleName=identity),
+        find=by_id("iam", "get_role", "RoleName"),
+        delete=by_id("iam", "delete_role", "RoleName"),
     ),
     "aws:iam/rolePolicy:RolePolicy": Kind(
         inputs=names("name role policy"),
@@ -129,23 +129,21 @@ KINDS: Final = {
         inputs=names("name role tags"),
         named="name",
         create=make_profile,
-        find=lambda aws, identity, state: aws("iam", "get_instance_profile", InstanceProfileName=identity),
+        find=by_id("iam", "get_instance_profile", "InstanceProfileName"),
         delete=remove_profile,
     ),
     "aws:iam/openIdConnectProvider:OpenIdConnectProvider": Kind(
         inputs=names("url clientIdLists tags"),
         create=make_provider,
-        find=lambda aws, identity, state: aws("iam", "get_open_id_connect_provider", OpenIDConnectProviderArn=identity),
-        delete=lambda aws, identity, state: aws(
-            "iam", "delete_open_id_connect_provider", OpenIDConnectProviderArn=identity
-        ),
+        find=by_id("iam", "get_open_id_connect_provider", "OpenIDConnectProviderArn"),
+        delete=by_id("iam", "delete_open_id_connect_provider", "OpenIDConnectProviderArn"),
     ),
     "aws:kms/key:Key": Kind(
         inputs=names("description policy enableKeyRotation deletionWindowInDays tags"),
         replaces=names("description enableKeyRotation deletionWindowInDays tags"),
         create=make_key,
         update=change_key,
-        find=lambda aws, identity, state: aws("kms", "describe_key", KeyId=identity),
+        find=by_id("kms", "describe_key", "KeyId"),
         delete=lambda aws, identity, state: aws(
             "kms", "schedule_key_deletion", KeyId=identity, PendingWindowInDays=state["deletionWindowInDays"]
         ),
@@ -153,13 +151,13 @@ KINDS: Final = {
     "aws:kms/alias:Alias": Kind(
         inputs=names("name targetKeyId"),
         create=make_alias,
-        delete=lambda aws, identity, state: aws("kms", "delete_alias", AliasName=identity),
+        delete=by_id("kms", "delete_alias", "AliasName"),
     ),
     "aws:secretsmanager/secret:Secret": Kind(
         inputs=names("name kmsKeyId recoveryWindowInDays tags"),
         named="name",
         create=make_secret,
-        find=lambda aws, identity, state: aws("secretsmanager", "describe_secret", SecretId=identity),
+        find=by_id("secretsmanager", "describe_secret", "SecretId"),
         delete=remove_secret,
     ),
     "aws:secretsmanager/secretVersion:SecretVersion": Kind(

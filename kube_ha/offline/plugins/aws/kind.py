@@ -41,6 +41,20 @@ def nothing(aws: Aws, identity: str, state: Properties) -> Any:
     return True
 
 
+def by_id(service: str, operation: str, parameter: str, found_in: str = "") -> Find:
+    """A request for a resource by its identity alone; a parameter in the plural takes a list of them.
+
+    Args:
+        found_in: the list in the answer that is empty where the resource is gone.
+    """
+
+    def ask(aws: Aws, identity: str, state: Properties) -> Any:
+        answer = aws(service, operation, **{parameter: [identity] if parameter.endswith("s") else identity})
+        return answer[found_in] if found_in else answer
+
+    return ask
+
+
 def again(create: Create) -> Update:
     """The update of what AWS changes by the request that makes it."""
 

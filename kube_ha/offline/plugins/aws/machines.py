@@ -10,6 +10,7 @@ from kube_ha.offline.plugins.aws.kind import (
     Properties,
     Request,
     again,
+    by_id,
     names,
     pascal,
     pick,
@@ -135,8 +136,7 @@ def remove_group(aws: Aws, identity: str, state: Properties) -> None:
     aws("autoscaling", "delete_auto_scaling_group", AutoScalingGroupName=identity)
 
 
-def find_group(aws: Aws, identity: str, state: Properties) -> Any:
-    return aws("autoscaling", "describe_auto_scaling_groups", AutoScalingGroupNames=[identity])["AutoScalingGroups"]
+find_group = by_id("autoscaling", "describe_auto_scaling_groups", "AutoScalingGroupNames", "AutoScalingGroups")
 
 
 def make_hook(aws: Aws, request: Request) -> Made:
@@ -155,16 +155,14 @@ KINDS: Final = {
         changing=names("latestVersion defaultVersion"),
         create=make_template,
         update=change_template,
-        find=lambda aws, identity, state: aws("ec2", "describe_launch_templates", LaunchTemplateIds=[identity])[
-            "LaunchTemplates"
-        ],
-        delete=lambda aws, identity, state: aws("ec2", "delete_launch_template", LaunchTemplateId=identity),
+        find=by_id("ec2", "describe_launch_templates", "LaunchTemplateIds", "LaunchTemplates"),
+        delete=by_id("ec2", "delete_launch_template", "LaunchTemplateId"),
     ),
     "aws:ebs/volume:Volume": Kind(
         inputs=names("availabilityZone type size iops encrypted kmsKeyId tags"),
         create=make_volume,
-        find=lambda aws, identity, state: aws("ec2", "describe_volumes", VolumeIds=[identity])["Volumes"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_volume", VolumeId=identity),
+        find=by_id("ec2", "describe_volumes", "VolumeIds", "Volumes"),
+        delete=by_id("ec2", "delete_volume", "VolumeId"),
     ),
     "aws:autoscaling/group:Group": Kind(
         inputs=names(

@@ -4,7 +4,11 @@ import secrets
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, names, pick, tag_list
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by_id, names, pick, tag_list
+
+
+def tag(aws: Aws, kind: str, identity: str, request: Request) -> None:
+    aws("route53", "change_tags_for_resource", ResourceType=kind, ResourceId=identity, AddTags=tag_list(request.tags))
 
 
 def make_zone(aws: Aws, request: Request) -> Made:
@@ -19,13 +23,7 @@ def make_zone(aws: Aws, request: Request) -> Made:
         VPC={"VPCRegion": aws.region, "VPCId": vpc["vpcId"]},
     )
     identity = made["HostedZone"]["Id"].removeprefix("/hostedzone/")
-    aws(
-        "route53",
-        "change_tags_for_resource",
-        ResourceType="hostedzone",
-        ResourceId=identity,
-        AddTags=tag_list(request.tags),
-    )
+    tag(aws, "hostedzone", identity, request)
     return Made(identity, {"zoneId": identity, "arn": f"arn:aws:route53:::hostedzone/{identity}"})
 
 
@@ -80,13 +78,7 @@ def make_check(aws: Aws, request: Request) -> Made:
         CallerReference=secrets.token_hex(8),
         HealthCheckConfig={name: value for name, value in config.items() if value is not None},
     )["HealthCheck"]
-    aws(
-        "route53",
-        "change_tags_for_resource",
-        ResourceType="healthcheck",
-        ResourceId=made["Id"],
-        AddTags=tag_list(request.tags),
-    )
+    tag(aws, "healthcheck", made["Id"], request)
     return Made(made["Id"])
 
 
@@ -99,8 +91,8 @@ KINDS: Final = {
     "aws:route53/zone:Zone": Kind(
         inputs=names("name comment vpcs tags"),
         create=make_zone,
-        find=lambda aws, identity, state: aws("route53", "get_hosted_zone", Id=identity),
-        delete=lambda aws, identity, state: aws("route53", "delete_hosted_zone", Id=identity),
+        find=by_id("route53", "get_hosted_zone", "Id"),
+        delete=by_id("route53", "delete_hosted_zone", "Id"),
     ),
     "aws:route53/record:Record": Kind(
         inputs=names("zoneId name type ttl records aliases setIdentifier failoverRoutingPolicies healthCheckId"),
@@ -114,7 +106,7 @@ KINDS: Final = {
         inputs=names("type fqdn port resourcePath enableSni requestInterval failureThreshold tags")
         | names("cloudwatchAlarmName cloudwatchAlarmRegion insufficientDataHealthStatus"),
         create=make_check,
-        find=lambda aws, identity, state: aws("route53", "get_health_check", HealthCheckId=identity),
-        delete=lambda aws, identity, state: aws("route53", "delete_health_check", HealthCheckId=identity),
+        find=by_id("route53", "get_health_check", "HealthCheckId"),
+        delete=by_id("route53", "delete_health_check", "HealthCheckId"),
     ),
 }

@@ -4,7 +4,7 @@ import hashlib
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, names, pick, tag_specification
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by_id, names, pick, tag_specification
 
 
 def make_vpc(aws: Aws, request: Request) -> Made:
@@ -171,42 +171,38 @@ KINDS: Final = {
     "aws:ec2/vpc:Vpc": Kind(
         inputs=names("cidrBlock enableDnsSupport enableDnsHostnames tags"),
         create=make_vpc,
-        find=lambda aws, identity, state: aws("ec2", "describe_vpcs", VpcIds=[identity])["Vpcs"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_vpc", VpcId=identity),
+        find=by_id("ec2", "describe_vpcs", "VpcIds", "Vpcs"),
+        delete=by_id("ec2", "delete_vpc", "VpcId"),
     ),
     "aws:ec2/subnet:Subnet": Kind(
         inputs=names("vpcId cidrBlock availabilityZone mapPublicIpOnLaunch tags"),
         create=make_subnet,
-        find=lambda aws, identity, state: aws("ec2", "describe_subnets", SubnetIds=[identity])["Subnets"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_subnet", SubnetId=identity),
+        find=by_id("ec2", "describe_subnets", "SubnetIds", "Subnets"),
+        delete=by_id("ec2", "delete_subnet", "SubnetId"),
     ),
     "aws:ec2/subnetCidrReservation:SubnetCidrReservation": Kind(
         inputs=names("subnetId cidrBlock reservationType description"),
         create=make_reservation,
         find=find_reservation,
-        delete=lambda aws, identity, state: aws(
-            "ec2", "delete_subnet_cidr_reservation", SubnetCidrReservationId=identity
-        ),
+        delete=by_id("ec2", "delete_subnet_cidr_reservation", "SubnetCidrReservationId"),
     ),
     "aws:ec2/internetGateway:InternetGateway": Kind(
         inputs=names("vpcId tags"),
         create=make_gateway,
-        find=lambda aws, identity, state: aws("ec2", "describe_internet_gateways", InternetGatewayIds=[identity])[
-            "InternetGateways"
-        ],
+        find=by_id("ec2", "describe_internet_gateways", "InternetGatewayIds", "InternetGateways"),
         delete=remove_gateway,
     ),
     "aws:ec2/eip:Eip": Kind(
         inputs=names("domain tags"),
         create=make_address,
-        find=lambda aws, identity, state: aws("ec2", "describe_addresses", AllocationIds=[identity])["Addresses"],
-        delete=lambda aws, identity, state: aws("ec2", "release_address", AllocationId=identity),
+        find=by_id("ec2", "describe_addresses", "AllocationIds", "Addresses"),
+        delete=by_id("ec2", "release_address", "AllocationId"),
     ),
     "aws:ec2/natGateway:NatGateway": Kind(
         inputs=names("subnetId allocationId tags"),
         create=make_nat,
-        find=lambda aws, identity, state: aws("ec2", "describe_nat_gateways", NatGatewayIds=[identity])["NatGateways"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_nat_gateway", NatGatewayId=identity),
+        find=by_id("ec2", "describe_nat_gateways", "NatGatewayIds", "NatGateways"),
+        delete=by_id("ec2", "delete_nat_gateway", "NatGatewayId"),
     ),
     "aws:ec2/tag:Tag": Kind(
         inputs=names("resourceId key value"),
@@ -219,8 +215,8 @@ KINDS: Final = {
     "aws:ec2/routeTable:RouteTable": Kind(
         inputs=names("vpcId tags"),
         create=make_table,
-        find=lambda aws, identity, state: aws("ec2", "describe_route_tables", RouteTableIds=[identity])["RouteTables"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_route_table", RouteTableId=identity),
+        find=by_id("ec2", "describe_route_tables", "RouteTableIds", "RouteTables"),
+        delete=by_id("ec2", "delete_route_table", "RouteTableId"),
     ),
     "aws:ec2/route:Route": Kind(
         inputs=names("routeTableId destinationCidrBlock gatewayId natGatewayId"), create=make_route, delete=remove_route
@@ -228,22 +224,20 @@ KINDS: Final = {
     "aws:ec2/routeTableAssociation:RouteTableAssociation": Kind(
         inputs=names("routeTableId subnetId"),
         create=make_association,
-        delete=lambda aws, identity, state: aws("ec2", "disassociate_route_table", AssociationId=identity),
+        delete=by_id("ec2", "disassociate_route_table", "AssociationId"),
     ),
     "aws:ec2/vpcEndpoint:VpcEndpoint": Kind(
         inputs=names(
             "vpcId serviceName vpcEndpointType privateDnsEnabled routeTableIds subnetIds securityGroupIds tags"
         ),
         create=make_endpoint,
-        find=lambda aws, identity, state: aws("ec2", "describe_vpc_endpoints", VpcEndpointIds=[identity])[
-            "VpcEndpoints"
-        ],
-        delete=lambda aws, identity, state: aws("ec2", "delete_vpc_endpoints", VpcEndpointIds=[identity]),
+        find=by_id("ec2", "describe_vpc_endpoints", "VpcEndpointIds", "VpcEndpoints"),
+        delete=by_id("ec2", "delete_vpc_endpoints", "VpcEndpointIds"),
     ),
     "aws:ec2/flowLog:FlowLog": Kind(
         inputs=names("vpcId trafficType logDestinationType logDestination iamRoleArn maxAggregationInterval tags"),
         create=make_flow_log,
-        find=lambda aws, identity, state: aws("ec2", "describe_flow_logs", FlowLogIds=[identity])["FlowLogs"],
-        delete=lambda aws, identity, state: aws("ec2", "delete_flow_logs", FlowLogIds=[identity]),
+        find=by_id("ec2", "describe_flow_logs", "FlowLogIds", "FlowLogs"),
+        delete=by_id("ec2", "delete_flow_logs", "FlowLogIds"),
     ),
 }

@@ -20,6 +20,7 @@ from kube_ha.offline.plugins.stand_in import (
     answer,
     auto_name,
     changed,
+    covered,
     difference,
     uncovered,
     with_name,
@@ -28,6 +29,8 @@ from kube_ha.offline.plugins.stand_in import (
 
 class AwsStandIn(Plugin):
     """Refuses what AWS would refuse, and what it does not cover."""
+
+    refusals = (BotoCoreError, ClientError, ValueError, NoEmulatorError)
 
     def __init__(self, version: str) -> None:
         super().__init__(version)
@@ -47,12 +50,7 @@ class AwsStandIn(Plugin):
         return tags
 
     def kind(self, token: str, context: grpc.ServicerContext) -> Kind:
-        if token not in KINDS:
-            context.abort(
-                grpc.StatusCode.UNIMPLEMENTED,
-                f"{token}: not covered by the mock provider; it has {', '.join(sorted(KINDS))}",
-            )
-        return KINDS[token]
+        return covered(KINDS, token, context, "not covered by the mock provider; it has")
 
     def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)
@@ -67,7 +65,7 @@ class AwsStandIn(Plugin):
         kind, inputs = self.kind(request.type, context), plain(request.properties)
         if request.preview:
             return provider_pb2.CreateResponse(properties=request.properties)
-        made: Made = self.carried_out(request, context, lambda: kind.create(self.aws, self.request(kind, inputs)))
+        made: Made = self.carried_out(context, lambda: kind.create(self.aws, self.request(kind, inputs)))
         return provider_pb2.CreateResponse(id=made.id, properties=self.state(kind, inputs, made.outputs))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -78,7 +76,7 @@ class AwsStandIn(Plugin):
             unknown = dict.fromkeys(kind.changing, UNKNOWN)
             return provider_pb2.UpdateResponse(properties=self.state(kind, {**before, **inputs}, unknown))
         outputs: Properties = self.carried_out(
-            request, context, lambda: update(self.aws, request.id, before, self.request(kind, inputs))
+            context, lambda: update(self.aws, request.id, before, self.request(kind, inputs))
         )
         kept = {name: value for name, value in before.items() if name not in kind.inputs}
         return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, outputs))
@@ -95,13 +93,12 @@ class AwsStandIn(Plugin):
 
     def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)
-        self.carried_out(request, context, lambda: kind.delete(self.aws, request.id, plain(request.properties)))
+        self.carried_out(context, lambda: kind.delete(self.aws, request.id, plain(request.properties)))
         return empty_pb2.Empty()
 
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
-        if request.tok not in LOOKUPS:
-            context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{request.tok}: not covered; {', '.join(sorted(LOOKUPS))}")
-        return answer(self.carried_out(request, context, lambda: LOOKUPS[request.tok](self.aws, plain(request.args))))
+        lookup = covered(LOOKUPS, request.tok, context, "not covered;")
+        return answer(self.carried_out(context, lambda: lookup(self.aws, plain(request.args))))
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
         own = {name: value for name, value in inputs.items() if name[:2] != "__"}
@@ -110,10 +107,3 @@ class AwsStandIn(Plugin):
     def state(self, kind: Kind, inputs: Properties, outputs: Properties) -> struct_pb2.Struct:
         tags = {"tagsAll": {**self.default_tags, **inputs.get("tags", {})}} if kind.taggable else {}
         return struct({**inputs, **tags, **outputs})
-
-    def carried_out(self, request: Any, context: grpc.ServicerContext, action: Any) -> Any:
-        """The action's result; a refusal reaches the user as the resource's own."""
-        try:
-            return action()
-        except (BotoCoreError, ClientError, ValueError, NoEmulatorError) as error:
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))

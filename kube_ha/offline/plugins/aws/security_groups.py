@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, names, tag_specification
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by_id, names, tag_specification
 from kube_ha.offline.plugins.aws.network import arn
 
 ALL: Final = {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}
@@ -93,15 +93,12 @@ def rule(direction: str) -> Kind:
     return Kind(
         inputs=RULE | {"tags"},
         create=make,
-        find=lambda aws, identity, state: aws("ec2", "describe_security_group_rules", SecurityGroupRuleIds=[identity])[
-            "SecurityGroupRules"
-        ],
+        find=by_id("ec2", "describe_security_group_rules", "SecurityGroupRuleIds", "SecurityGroupRules"),
         delete=remove,
     )
 
 
-def find_group(aws: Aws, identity: str, state: Properties) -> Any:
-    return aws("ec2", "describe_security_groups", GroupIds=[identity])["SecurityGroups"]
+find_group = by_id("ec2", "describe_security_groups", "GroupIds", "SecurityGroups")
 
 
 KINDS: Final = {
@@ -110,7 +107,7 @@ KINDS: Final = {
         named="name",
         create=make_group,
         find=find_group,
-        delete=lambda aws, identity, state: aws("ec2", "delete_security_group", GroupId=identity),
+        delete=by_id("ec2", "delete_security_group", "GroupId"),
     ),
     "aws:ec2/defaultSecurityGroup:DefaultSecurityGroup": Kind(
         inputs=names("vpcId tags"), create=adopt_default, find=find_group

@@ -1,10 +1,10 @@
 """Alarms, dashboards, topics, log groups and what alarms guard, by the requests of CloudWatch, SNS, Logs and ARC."""
 
 import json
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, again, names, pick, tag_list
+from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, again, by_id, names, pick, tag_list
 
 ALARM: Final = (
     "alarmDescription alarmActions comparisonOperator evaluationPeriods metricName namespace period statistic threshold"
@@ -51,8 +51,7 @@ def put_alarm(aws: Aws, request: Request) -> Made:
     return Made(given["name"], {"arn": made["AlarmArn"]})
 
 
-def find_alarm(aws: Aws, identity: str, state: Properties) -> Any:
-    return aws("cloudwatch", "describe_alarms", AlarmNames=[identity])["MetricAlarms"]
+find_alarm = by_id("cloudwatch", "describe_alarms", "AlarmNames", "MetricAlarms")
 
 
 def put_dashboard(aws: Aws, request: Request) -> Made:
@@ -82,8 +81,7 @@ def make_log_group(aws: Aws, request: Request) -> Made:
     return Made(given["name"], {"arn": made["arn"].removesuffix(":*")})
 
 
-def find_log_group(aws: Aws, identity: str, state: Properties) -> Any:
-    return aws("logs", "describe_log_groups", logGroupNamePrefix=identity)["logGroups"]
+find_log_group = by_id("logs", "describe_log_groups", "logGroupNamePrefix", "logGroups")
 
 
 def check_autoshift(aws: Aws, request: Request) -> Made:
@@ -111,28 +109,28 @@ KINDS: Final = {
         create=put_alarm,
         update=again(put_alarm),
         find=find_alarm,
-        delete=lambda aws, identity, state: aws("cloudwatch", "delete_alarms", AlarmNames=[identity]),
+        delete=by_id("cloudwatch", "delete_alarms", "AlarmNames"),
     ),
     "aws:cloudwatch/dashboard:Dashboard": Kind(
         inputs=names("dashboardName dashboardBody"),
         replaces=names("dashboardName"),
         create=put_dashboard,
         update=again(put_dashboard),
-        find=lambda aws, identity, state: aws("cloudwatch", "get_dashboard", DashboardName=identity),
-        delete=lambda aws, identity, state: aws("cloudwatch", "delete_dashboards", DashboardNames=[identity]),
+        find=by_id("cloudwatch", "get_dashboard", "DashboardName"),
+        delete=by_id("cloudwatch", "delete_dashboards", "DashboardNames"),
     ),
     "aws:sns/topic:Topic": Kind(
         inputs=names("name kmsMasterKeyId tags"),
         named="name",
         create=make_topic,
-        find=lambda aws, identity, state: aws("sns", "get_topic_attributes", TopicArn=identity),
-        delete=lambda aws, identity, state: aws("sns", "delete_topic", TopicArn=identity),
+        find=by_id("sns", "get_topic_attributes", "TopicArn"),
+        delete=by_id("sns", "delete_topic", "TopicArn"),
     ),
     "aws:cloudwatch/logGroup:LogGroup": Kind(
         inputs=names("name kmsKeyId retentionInDays tags skipDestroy"),
         named="name",
         create=make_log_group,
         find=find_log_group,
-        delete=lambda aws, identity, state: aws("logs", "delete_log_group", logGroupName=identity),
+        delete=by_id("logs", "delete_log_group", "logGroupName"),
     ),
 }

@@ -23,21 +23,23 @@ class Api:
 
     module: str
     """`containerservice`, or with a version where the library has several."""
-    request: str
-    """The function that builds the request."""
+    group: str
+    """Its operations on the type: `agent_pools`."""
     body: str
     """The class of the request's body."""
-    operations: str = "_operations"
-    """The module of its operations that has the request."""
+    verb: str = "create_or_update"
+    """The one that makes it."""
     always: Mapping[str, str] = field(default_factory=dict)
     """Properties that have one value only, which is in the request's path already."""
 
     @cached_property
     def builder(self) -> Any:
-        """The function, with the checks of what is in its path switched on, where the library has them."""
-        operations = import_module(f"{ROOT}{self.module}.operations.{self.operations}")
+        """The function that builds the request, with the checks of its path switched on, where the library has them."""
+        # A library with several versions has a module for each group; the others have one for all.
+        apart = ".v20" in self.module
+        operations = import_module(f"{ROOT}{self.module}.operations.{f'_{self.group}' if apart else ''}_operations")
         operations._SERIALIZER.client_side_validation = True
-        return getattr(operations, self.request)
+        return getattr(operations, f"build_{'' if apart else f'{self.group}_'}{self.verb}_request")
 
     @cached_property
     def model(self) -> Any:

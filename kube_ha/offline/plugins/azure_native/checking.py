@@ -11,6 +11,14 @@ from kube_ha.offline.plugins.stand_in import UNKNOWN
 LISTED_IDENTITIES: Final = "userAssignedIdentities"
 """A mapping with nothing in its values, which pulumi-azure-native takes as a list."""
 
+TAKES: Final[Mapping[type, str]] = {
+    shapes.Object: "a group of properties",
+    shapes.Sequence: "a list",
+    shapes.Dictionary: "a mapping",
+    shapes.Number: "a number",
+    shapes.Flag: "true or false",
+}
+
 
 def check(given: Mapping[str, Any], model: Any, path: str = "") -> Iterator[Problem]:
     """Everything that is wrong with a group of properties."""
@@ -87,7 +95,7 @@ def values(value: Any, shape: shapes.Shape, path: str) -> Iterator[Problem]:
         case (shapes.Flag(), bool()) | (shapes.Anything(), _):
             return
         case _:
-            yield Problem(path, f"got {value!r}; it takes {words(shape)}")
+            yield Problem(path, f"got {value!r}; it takes {TAKES.get(type(shape), 'text')}")
 
 
 def text(value: str, shape: shapes.Text, path: str) -> Iterator[Problem]:
@@ -108,19 +116,3 @@ def number_within(value: float, shape: shapes.Number, path: str) -> Iterator[Pro
         yield Problem(path, f"got {value}; {shape.least} at least")
     if shape.most is not None and value > shape.most:
         yield Problem(path, f"got {value}; {shape.most} at most")
-
-
-def words(shape: shapes.Shape) -> str:
-    """What a shape takes."""
-    match shape:
-        case shapes.Object():
-            return "a group of properties"
-        case shapes.Sequence():
-            return "a list"
-        case shapes.Dictionary():
-            return "a mapping"
-        case shapes.Number():
-            return "a number"
-        case shapes.Flag():
-            return "true or false"
-    return "text"

@@ -24,11 +24,7 @@ IMPLIED: Final = "/blobServices/default"
 
 
 def package(version: str) -> Package:
-    """The package.
-
-    Args:
-        version: of the SDK.
-    """
+    """The package, at the version of its SDK."""
     return Package(
         name=NAME,
         version=version,

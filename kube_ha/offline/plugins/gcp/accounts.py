@@ -5,13 +5,11 @@ from typing import Final
 from kube_ha.offline.plugins.gcp.discovery import Method
 from kube_ha.offline.plugins.gcp.kind import kind, number
 from kube_ha.offline.plugins.gcp.request import Form, To
+from kube_ha.offline.plugins.published import Kind
 from kube_ha.offline.plugins.stand_in import Properties
 
 IN_LOCATION: Final = "projects/{project}/locations/{location}"
 SERVICE: Final = "projects/{project}/services/{service}"
-
-BINDING: Final = {"role": To("policy.bindings.0.role"), "member": To("policy.bindings.0.members.0")}
-"""A member of a role is one binding of a policy that the provider reads, adds to, and writes."""
 
 
 def account(identity: str, inputs: Properties) -> Properties:
@@ -24,8 +22,22 @@ def agent(identity: str, inputs: Properties) -> Properties:
     return {"email": email, "member": f"serviceAccount:{email}"}
 
 
-def etag(identity: str, inputs: Properties) -> Properties:
-    return {"etag": number(identity)}
+def member(method: Method, resource: str, of: str, needs: str = "") -> Kind:
+    """A member of a role is one binding of a policy that the provider reads, adds to, and writes.
+
+    Args:
+        resource: a template of the identity of what the policy is about.
+        of: names of the properties in it.
+    """
+    binding = {"role": To("policy.bindings.0.role"), "member": To("policy.bindings.0.members.0")}
+    return kind(
+        Form(method=method, parameters={"resource": resource}, mapping=binding),
+        f"{resource}/{{role}}/{{member}}",
+        outputs=lambda identity, inputs: {"etag": number(identity)},
+        fixed=f"{of} role member",
+        named=None,
+        needs=needs,
+    )
 
 
 KINDS: Final = {
@@ -46,16 +58,8 @@ KINDS: Final = {
         fixed="name keyRing purpose destroyScheduledDuration",
         labelled=True,
     ),
-    "gcp:kms/cryptoKeyIAMMember:CryptoKeyIAMMember": kind(
-        Form(
-            method=Method("cloudkms.v1", "projects.locations.keyRings.cryptoKeys.setIamPolicy"),
-            parameters={"resource": "{cryptoKeyId}"},
-            mapping=BINDING,
-        ),
-        "{cryptoKeyId}/{role}/{member}",
-        outputs=etag,
-        fixed="cryptoKeyId role member",
-        named=None,
+    "gcp:kms/cryptoKeyIAMMember:CryptoKeyIAMMember": member(
+        Method("cloudkms.v1", "projects.locations.keyRings.cryptoKeys.setIamPolicy"), "{cryptoKeyId}", "cryptoKeyId"
     ),
     "gcp:serviceaccount/account:Account": kind(
         Form(
@@ -68,16 +72,8 @@ KINDS: Final = {
         fixed="accountId project",
         named=None,
     ),
-    "gcp:projects/iAMMember:IAMMember": kind(
-        Form(
-            method=Method("cloudresourcemanager.v1", "projects.setIamPolicy"),
-            parameters={"resource": "{project}"},
-            mapping=BINDING,
-        ),
-        "{project}/{role}/{member}",
-        outputs=etag,
-        fixed="project role member",
-        named=None,
+    "gcp:projects/iAMMember:IAMMember": member(
+        Method("cloudresourcemanager.v1", "projects.setIamPolicy"), "{project}", "project"
     ),
     "gcp:projects/service:Service": kind(
         Form(

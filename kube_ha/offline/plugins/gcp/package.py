@@ -16,11 +16,7 @@ NUMBER: Final = "415104041262"
 
 
 def package(version: str) -> Package:
-    """The package.
-
-    Args:
-        version: of the SDK.
-    """
+    """The package, at the version of its SDK."""
     return Package(
         name="gcp",
         version=version,

@@ -2,39 +2,31 @@
 
 from typing import Final
 
-from kube_ha.offline.plugins.gcp.accounts import BINDING, etag
+from kube_ha.offline.plugins.gcp.accounts import member
 from kube_ha.offline.plugins.gcp.discovery import Method
 from kube_ha.offline.plugins.gcp.kind import kind
 from kube_ha.offline.plugins.gcp.request import Form, To
-from kube_ha.offline.plugins.stand_in import Properties
+from kube_ha.offline.plugins.published import Kind
 
 TOPIC: Final = "projects/{project}/topics/{name}"
+ITS_TOPIC: Final = "projects/{project}/topics/{topic}"
 
 
-def own_name(identity: str, inputs: Properties) -> Properties:
-    return {"name": identity}
+def numbered(collection: str, fixed: str) -> Kind:
+    """What Cloud Monitoring names itself."""
+    method = Method("monitoring.v3", f"projects.{collection}.create")
+    return kind(
+        Form(method=method, parameters={"name": "projects/{project}"}),
+        f"projects/{{project}}/{collection}/{{number}}",
+        outputs=lambda identity, inputs: {"name": identity},
+        fixed=fixed,
+        named=None,
+    )
 
 
 KINDS: Final = {
-    "gcp:monitoring/alertPolicy:AlertPolicy": kind(
-        Form(
-            method=Method("monitoring.v3", "projects.alertPolicies.create"), parameters={"name": "projects/{project}"}
-        ),
-        "projects/{project}/alertPolicies/{number}",
-        outputs=own_name,
-        fixed="project",
-        named=None,
-    ),
-    "gcp:monitoring/notificationChannel:NotificationChannel": kind(
-        Form(
-            method=Method("monitoring.v3", "projects.notificationChannels.create"),
-            parameters={"name": "projects/{project}"},
-        ),
-        "projects/{project}/notificationChannels/{number}",
-        outputs=own_name,
-        fixed="project type",
-        named=None,
-    ),
+    "gcp:monitoring/alertPolicy:AlertPolicy": numbered("alertPolicies", "project"),
+    "gcp:monitoring/notificationChannel:NotificationChannel": numbered("notificationChannels", "project type"),
     "gcp:pubsub/topic:Topic": kind(
         # The topic's name is in the address and in the body.
         Form(
@@ -46,16 +38,7 @@ KINDS: Final = {
         fixed="name project",
         labelled=True,
     ),
-    "gcp:pubsub/topicIAMMember:TopicIAMMember": kind(
-        Form(
-            method=Method("pubsub.v1", "projects.topics.setIamPolicy"),
-            parameters={"resource": "projects/{project}/topics/{topic}"},
-            mapping=BINDING,
-        ),
-        "projects/{project}/topics/{topic}/{role}/{member}",
-        outputs=etag,
-        fixed="project topic role member",
-        named=None,
-        needs="projects/{project}/topics/{topic}",
+    "gcp:pubsub/topicIAMMember:TopicIAMMember": member(
+        Method("pubsub.v1", "projects.topics.setIamPolicy"), ITS_TOPIC, "project topic", needs=ITS_TOPIC
     ),
 }

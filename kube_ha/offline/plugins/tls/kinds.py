@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from ipaddress import ip_address
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -13,6 +13,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID, ObjectIdentifier
 from kube_ha.offline.plugins.stand_in import Kind, Properties
 
 Key = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
+Builder = TypeVar("Builder", x509.CertificateBuilder, x509.CertificateSigningRequestBuilder)
 
 CURVES: Final[dict[str, ec.EllipticCurve]] = {"P256": ec.SECP256R1(), "P384": ec.SECP384R1(), "P521": ec.SECP521R1()}
 
@@ -86,17 +87,16 @@ def subject(inputs: Properties) -> x509.Name:
     return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in given.items()])
 
 
-def alternative_names(inputs: Properties) -> list[x509.GeneralName]:
+def with_names(builder: Builder, inputs: Properties) -> Builder:
+    """With the alternative names, if there are some."""
     names: list[x509.GeneralName] = [x509.DNSName(name) for name in inputs.get("dnsNames") or []]
-    return names + [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
+    names += [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
+    return builder.add_extension(x509.SubjectAlternativeName(names), critical=False) if names else builder
 
 
 def make_request(inputs: Properties) -> Properties:
     key = loaded(inputs["privateKeyPem"])
-    builder = x509.CertificateSigningRequestBuilder().subject_name(subject(inputs))
-    names = alternative_names(inputs)
-    if names:
-        builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
+    builder = with_names(x509.CertificateSigningRequestBuilder().subject_name(subject(inputs)), inputs)
     text = builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
     return {"id": sha256(text.encode()).hexdigest(), "certRequestPem": text, "keyAlgorithm": algorithm(key)}
 
@@ -141,10 +141,7 @@ def certificate_outputs(certificate: x509.Certificate) -> dict[str, Any]:
 def make_self_signed(inputs: Properties) -> Properties:
     key = loaded(inputs["privateKeyPem"])
     name = subject(inputs)
-    builder = builder_for(inputs, name, key.public_key(), name)
-    names = alternative_names(inputs)
-    if names:
-        builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
+    builder = with_names(builder_for(inputs, name, key.public_key(), name), inputs)
     return {**certificate_outputs(builder.sign(key, hashes.SHA256())), "keyAlgorithm": algorithm(key)}
 
 

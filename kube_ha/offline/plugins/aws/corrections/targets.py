@@ -1,13 +1,16 @@
-"""A group's instances are its load balancers' targets for as long as they are in service."""
+"""Load balancers: a group's instances are their targets for as long as they are in service; protected ones stay."""
 
 from typing import Any
 
-from moto.elbv2.models import FakeHealthStatus, FakeTargetGroup
+from moto.elbv2.exceptions import ELBClientError
+from moto.elbv2.models import ELBv2Backend, FakeHealthStatus, FakeTargetGroup
 
 from kube_ha.offline.plugins.aws.corrections.machines import Booted
 from kube_ha.offline.plugins.aws.corrections.replacing import correct
 
 recorded = FakeTargetGroup.health_for
+
+delete = ELBv2Backend.delete_load_balancer
 
 
 @correct(FakeTargetGroup)
@@ -45,3 +48,13 @@ def groups_of(group: Any) -> list[Any]:
     """Target groups that an Auto Scaling group fills; one may be gone before it."""
     found = group.autoscaling_backend.elbv2_backend.target_groups
     return [found[arn] for arn in group.target_group_arns if arn in found]
+
+
+@correct(ELBv2Backend)
+def delete_load_balancer(self: Any, arn: str) -> None:
+    """Moto keeps the attribute and does not heed it."""
+    found = self.load_balancers.get(arn)
+    if found and found.attrs["deletion_protection.enabled"] == "true":
+        message = f"Load balancer '{arn}' cannot be deleted because deletion protection is enabled"
+        raise ELBClientError("OperationNotPermitted", message)
+    delete(self, arn)

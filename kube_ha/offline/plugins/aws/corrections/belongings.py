@@ -1,17 +1,25 @@
-"""Private addresses: each is one network interface's at a time, and finds it whether it is the first one or not."""
+"""What instances have: a volume and a private address are one's at a time, and interfaces go with their owner."""
 
 from typing import Any, Final
 
+from moto.core.responses import ActionResult
 from moto.ec2.exceptions import EC2ClientError
 from moto.ec2.models import EC2Backend
+from moto.ec2.models.instances import Instance
+from moto.ec2.models.nat_gateways import NatGatewayBackend
 from moto.ec2.responses import EC2Response
 
-from kube_ha.offline.plugins.aws.corrections.replacing import correct
+from kube_ha.offline.plugins.aws.corrections.replacing import add, correct
 
 BY_ADDRESS: Final = ("addresses.private-ip-address", "private-ip-address")
 
 assign = EC2Response.assign_private_ip_addresses
 listed = EC2Backend.get_all_network_interfaces
+
+prepare = Instance.prep_nics
+delete_gateway = NatGatewayBackend.delete_nat_gateway
+
+attach = EC2Backend.attach_volume
 
 
 @correct(EC2Response)
@@ -42,3 +50,34 @@ def get_all_network_interfaces(self: Any, eni_ids: list[str] | None = None, filt
 def addresses(interface: Any) -> dict[str, Any]:
     """An interface's addresses, with what moto keeps of each."""
     return {entry["PrivateIpAddress"]: entry for entry in interface.private_ip_addresses}
+
+
+@correct(Instance)
+def prep_nics(self: Any, nic_spec: list[Any], *more: Any, **others: Any) -> None:
+    """Moto keeps those of an instance, unless the request says that they go; AWS keeps those that were there before."""
+    prepare(self, nic_spec, *more, **others)
+    staying = {given.get("NetworkInterfaceId") for given in nic_spec if given.get("DeleteOnTermination") is not True}
+    for interface in self.nics.values():
+        interface.delete_on_termination = interface.id not in staying
+
+
+@correct(NatGatewayBackend)
+def delete_nat_gateway(self: Any, nat_gateway_id: str) -> Any:
+    """Its network interface goes with it."""
+    gateway = delete_gateway(self, nat_gateway_id)
+    self.enis.pop(gateway._eni.id, None)
+    return gateway
+
+
+@correct(EC2Backend)
+def attach_volume(self: Any, volume_id: str, *where: Any, **how: Any) -> Any:
+    """Moto would take it from the instance that has it."""
+    if self.get_volume(volume_id).attachment:
+        raise EC2ClientError("VolumeInUse", f"{volume_id} is already attached to an instance")
+    return attach(self, volume_id, *where, **how)
+
+
+@add(EC2Response)
+def describe_instance_topology(self: Any) -> Any:
+    """The cloud controller manager asks. AWS lists large machine types alone, with their nodes of the network."""
+    return ActionResult({"Instances": []})
