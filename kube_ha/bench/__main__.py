@@ -6,11 +6,9 @@ import argparse
 import sys
 from collections.abc import Sequence
 
-from rich.console import Console
-from rich.table import Table
-
 from kube_ha.bench import cloud_program, program, replacement, spread, usage
 from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError, root
 from kube_ha.local.provider.faults import Faults
 from kube_ha.local.provider.ownership import StrangerError, own, refuse
@@ -19,11 +17,9 @@ from kube_ha.local.provider.view import MachineView
 from kube_ha.offline.rehearsal.project import rehearsable
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
-from kube_ha.toolchain.progress import complain, step
+from kube_ha.toolchain.progress import complain, print_table, step
 
-REASONS = (
-    EngineError, MissingToolError, replacement.NotReadyError, CloudRefusalError, UnreachableError, StrangerError,
-)  # fmt: skip
+REASONS = (EngineError, MissingToolError, RefusedError, CloudRefusalError, UnreachableError, StrangerError)
 """Why nothing is measured."""
 SAMPLES = 5
 SAMPLE_SECONDS = 6.0
@@ -45,10 +41,7 @@ def main(arguments: Sequence[str]) -> int:
     except REASONS as error:
         complain(error)
         return 1
-    table = Table("", "min", "median", "max", "runs", box=None, pad_edge=False)
-    for row in rows:
-        table.add_row(*row)
-    Console(highlight=False).print(table)
+    print_table(("", "min", "median", "max", "runs"), rows, log_width=None)
     return 0
 
 

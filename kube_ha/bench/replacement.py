@@ -5,6 +5,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import cycle, islice
 
+from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.faults import Faults
 from kube_ha.local.provider.view import MachineView
 
@@ -12,15 +13,11 @@ POLL_SECONDS = 0.1
 PATIENCE_SECONDS = 300.0
 
 
-class NotReadyError(Exception):
-    """The machines did not become ready in time; the message says what each said last."""
-
-
 def measure(faults: Faults, runs: int) -> list[float]:
     """Kill the stack's masters in turn; seconds until each was replaced and ready.
 
     Raises:
-        NotReadyError: the stack was not whole before, or not again in time.
+        RefusedError: the stack was not whole before, or not again in time.
     """
     views = wait(faults.machines, whole)
     masters = [view for view in views if view.role == "master"]
@@ -51,6 +48,6 @@ def wait(look: Callable[[], list[MachineView]], done: Callable[[list[MachineView
     while not done(views := look()):
         if time.monotonic() > deadline:
             said = "; ".join(f"{view.machine}: {view.phase} {view.message}".strip() for view in views if not view.ready)
-            raise NotReadyError(f"not ready after {PATIENCE_SECONDS:.0f} s: {said or 'no machines; run make up first'}")
+            raise RefusedError(f"not ready after {PATIENCE_SECONDS:.0f} s: {said or 'no machines; run make up first'}")
         time.sleep(POLL_SECONDS)
     return views

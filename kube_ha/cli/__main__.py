@@ -40,7 +40,7 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.settings.text_files import UnreadableError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import complain, say
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -124,7 +124,7 @@ def moment(text: str) -> str:
         found = moments.read(text, datetime.now().astimezone())
     except moments.UnclearError as error:
         raise RefusedError(f"AT={text}: {error}") from None
-    console.print(f"AT={text}: {found:%A} {found.isoformat(sep=' ')}", soft_wrap=True)
+    say(f"AT={text}: {found:%A} {found.isoformat(sep=' ')}")
     return found.isoformat()
 
 

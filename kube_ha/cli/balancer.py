@@ -16,7 +16,7 @@ from kube_ha.local.self_managed import addresses
 from kube_ha.node.boot.machine import Peer
 from kube_ha.settings.load_balancer import numeric
 from kube_ha.settings.stack import NAMESPACE, Settings
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "haproxy": haproxy.render,
@@ -41,10 +41,9 @@ def remind(engine: Engine) -> None:
     """Before the first `up` of a stack whose load balancer is a team's own: its nodes wait for it."""
     endpoint = configuration.settings(engine).load_balancer.endpoint
     if endpoint is not None and not engine.resources():
-        console.print(
+        say(
             f"the nodes of {engine.stack} become ready once {endpoint} leads to them:"
-            f" make balancer STACK={engine.stack} KIND=haproxy",
-            soft_wrap=True,
+            f" make balancer STACK={engine.stack} KIND=haproxy"
         )
 
 

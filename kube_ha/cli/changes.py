@@ -1,14 +1,10 @@
 """`make changes`: what was created, changed and deleted, and when; of one object, what each change was."""
 
-import sys
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
-
-from rich.console import Console
-from rich.table import Table
 
 from kube_ha.cli import audit_trail, moments
 from kube_ha.cli.audit_trail import AuditTrail
@@ -20,7 +16,7 @@ from kube_ha.node.agent.backup.change_store import BrokenSegmentError
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.node.kubernetes.stored import Name, is_kind, manager, named
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import console, print_table, step
 
 BY_THEMSELVES: Final = frozenset(
     {"leases", "masterleases", "peerserverleases", "events", "endpoints", "endpointslices", "ranges"}
@@ -60,6 +56,12 @@ class Row:
     by: dict[str, None] = field(default_factory=dict)
     """Whoever did it, the first one first."""
 
+    @property
+    def cells(self) -> tuple[str, ...]:
+        """As a line of the table."""
+        often = f"{self.times} times until {clock(self.last)}" if self.times > 1 else ""
+        return clock(self.first), self.what, str(self.name), ", ".join(self.by), often
+
 
 def show(known: Memory, wanted: Asked) -> int:
     """Print what changed, oldest first; the exit status.
@@ -79,12 +81,8 @@ def show(known: Memory, wanted: Asked) -> int:
         found = rows(history.since(begin), wanted, trail_since(known, begin))
     except BrokenSegmentError as error:
         raise RefusedError(f"{error}: a later SINCE shows what came after it") from None
-    table = Table(box=None, pad_edge=False, show_header=False)
-    for row in found:
-        often = f"{row.times} times until {clock(row.last)}" if row.times > 1 else ""
-        table.add_row(clock(row.first), row.what, str(row.name), ", ".join(row.by), often)
     if found:
-        Console(width=None if sys.stdout.isatty() else 240, highlight=False, markup=False).print(table)
+        print_table((), (row.cells for row in found))
     else:
         console.print("nothing of that was changed")
     return 0

@@ -10,7 +10,7 @@ from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import console, say, step
 
 
 def check(engine: Engine) -> int:
@@ -61,5 +61,5 @@ def tell(stack: str, found: list[Finding]) -> int:
     """Say it, a line each; 1 where there is a problem."""
     console.print(f"stack {stack}:")
     for one in found:
-        console.print(f"  {one}", soft_wrap=True)
+        say(f"  {one}")
     return int(any(one.kind is Kind.PROBLEM for one in found))

@@ -1,17 +1,14 @@
 """`make cis`: the CIS Kubernetes Benchmark, on what the machines of a stack run with."""
 
 import json
-import sys
 from collections.abc import Mapping
 from typing import Final
-
-from rich.console import Console
-from rich.table import Table
 
 from kube_ha.cli.cis_table import CHECKS, Check, Facts
 from kube_ha.cli.object_store import Memory
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.etcd.record import Keys
+from kube_ha.toolchain.progress import print_table
 
 GONE_SECONDS: Final = 7200.0
 """A machine that has written nothing for so long, while others have, is there no more."""
@@ -22,17 +19,15 @@ def show(memory: Memory) -> int:
     machines = found(memory)
     if not machines:
         raise RefusedError("no machine has said yet what it runs with: try again in a minute")
-    table = Table(box=None, pad_edge=False)
-    for column in ("", "check", "looked at", "result"):
-        table.add_column(column)
+    rows = []
     failures = 0
     for check in CHECKS:
         wrong = otherwise(check, machines)
         failures += bool(wrong and not check.reason)
         passes = "pass" if any(map(check.about, machines.values())) else "pass: no machine runs it"
         answer = f"exception: {check.reason}" if check.reason else f"FAIL: {wrong}" if wrong else passes
-        table.add_row(check.number, check.title, str(check.look or "no machine can tell"), answer)
-    Console(width=None if sys.stdout.isatty() else 240, highlight=False, markup=False).print(table)
+        rows.append((check.number, check.title, str(check.look or "no machine can tell"), answer))
+    print_table(("", "check", "looked at", "result"), rows)
     exceptions = sum(bool(check.reason) for check in CHECKS)
     passed = len(CHECKS) - exceptions - failures
     print(f"{', '.join(machines)}: {passed} pass, {exceptions} are exceptions, {failures} fail")

@@ -5,7 +5,7 @@ import threading
 from kube_ha.cli import kubeconfig
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.way_in import Way, forwarding, invoke, is_local, preferred_port
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, say
 
 
 def connect(engine: Engine) -> int:
@@ -18,20 +18,20 @@ def connect(engine: Engine) -> int:
     use = f"  export KUBECONFIG={path}\n  kubectl get nodes"
     if is_local(engine) or kubeconfig.answers(text):
         kubeconfig.write_private(path, text)
-        console.print(f"the API of {engine.stack} is reachable from here:\n{use}", soft_wrap=True)
+        say(f"the API of {engine.stack} is reachable from here:\n{use}")
         return 0
     if invoke(engine, text):
         return 0
 
-    def say(news: str) -> None:
-        console.print(f"{engine.stack}: {news}", soft_wrap=True)
+    def tell(news: str) -> None:
+        say(f"{engine.stack}: {news}")
 
-    way = Way(text, forwarding(engine, text), preferred_port(engine.stack), say)
+    way = Way(text, forwarding(engine, text), preferred_port(engine.stack), tell)
     console.print(f"connecting to the API of {engine.stack} …")
     try:
         with way:
             kubeconfig.write_private(path, way.kubeconfig)
-            console.print(f"In another terminal:\n{use}\nCtrl-C ends it.", soft_wrap=True)
+            say(f"In another terminal:\n{use}\nCtrl-C ends it.")
             threading.Event().wait()
     except KeyboardInterrupt:
         console.print(f"\nclosed; again: make connect STACK={engine.stack}")

@@ -11,7 +11,7 @@ from kube_ha.cli.kubeconfig import kubeconfig_path
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.client import root
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, say
 
 
 def down(engine: Engine) -> int:
@@ -31,7 +31,7 @@ def down(engine: Engine) -> int:
     pending.forget(engine)
     stays: list[str] = []
     if not resources:
-        console.print(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}", soft_wrap=True)
+        say(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")
     else:
         announce(engine.stack, resources)
         if not local:
@@ -69,17 +69,17 @@ def tell(stays: list[str]) -> None:
     if stays:
         console.print("still there, with the command that removes it:")
     for line in stays:
-        console.print(f"  {line}", soft_wrap=True)
+        say(f"  {line}")
 
 
 def announce(stack: str, resources: list[deletion.Resource]) -> None:
     """Say what is lost, and what is not."""
     gone, kept = deletion.data(resources), deletion.data(resources, kept=True)
     holds = " and permanently its data:" if gone else "; no data is lost"
-    console.print(f"stack {stack}: this deletes the cluster{holds}", soft_wrap=True)
+    say(f"stack {stack}: this deletes the cluster{holds}")
     for line in gone:
-        console.print(f"  {line}", soft_wrap=True)
+        say(f"  {line}")
     if kept:
         console.print("it keeps:")
     for line in kept:
-        console.print(f"  {line}", soft_wrap=True)
+        say(f"  {line}")

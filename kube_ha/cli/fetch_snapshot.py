@@ -7,7 +7,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.snapshots import existing, readable
 from kube_ha.node.agent.backup.snapshot_file import DamagedError, verified
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 
 def fetch(memory: Memory, name: str | None, file: Path) -> int:
@@ -34,5 +34,5 @@ def fetch(memory: Memory, name: str | None, file: Path) -> int:
         raise RefusedError(f"{snapshot.name}: {error}") from None
     finally:
         fresh.unlink(missing_ok=True)
-    console.print(f"{snapshot.name}, {readable(file.stat().st_size)}, verified, is {file}", soft_wrap=True)
+    say(f"{snapshot.name}, {readable(file.stat().st_size)}, verified, is {file}")
     return 0

@@ -15,7 +15,7 @@ from kube_ha.node.agent.base.common_objects import read_order
 from kube_ha.node.etcd.record import Encrypted, Keys
 from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import say, step
 
 WITHOUT: Final = "NOW=1 continues all the same, for a key that has leaked: old tokens are refused then"
 
@@ -57,7 +57,7 @@ restart pods whose programs read their token only once."""
             kept = tokens.in_secrets(kubectl) if retires else []
             pods = tokens.in_pods(kubectl, since) if retires else []
         if pods:
-            console.print(f"pods that run since before ({len(pods)}): {listed(pods)}", soft_wrap=True)
+            say(f"pods that run since before ({len(pods)}): {listed(pods)}")
         if kept:
             self.refuse(
                 f"{listed(kept)}: a Secret with a token of generation {now.trusted[0]}; delete it, create it again, and"
@@ -73,4 +73,4 @@ restart pods whose programs read their token only once."""
         """Raises `RefusedError` unless nothing is to be waited for."""
         if not self.at_once:
             raise RefusedError(f"{why}. {WITHOUT}")
-        console.print(f"not waited for: {why}", soft_wrap=True)
+        say(f"not waited for: {why}")

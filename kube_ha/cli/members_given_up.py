@@ -7,7 +7,7 @@ from typing import Final
 from kube_ha.cli import configuration
 from kube_ha.cli.deletion import Resource, name
 from kube_ha.cli.engine import Engine
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 VOLUMES: Final = ("aws:ebs/volume:Volume", "local:index:Volume")
 """Types of what members keep their data on, each named as its member."""
@@ -22,7 +22,7 @@ def released(engine: Engine) -> Iterator[None]:
     if found:
         names = ", ".join(name(one) for one in found)
         said = "no member of this stack any more. Its volume goes with its machine; the others have the same data"
-        console.print(f"{names}: {said}", soft_wrap=True)
+        say(f"{names}: {said}")
         change(engine, "unprotect", found)
     try:
         yield

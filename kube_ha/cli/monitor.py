@@ -38,7 +38,7 @@ from kube_ha.node.kubernetes.monitoring import NAMESPACE
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import binary
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, say
 
 PORT: Final = alerts.MONITOR_PORT
 ALERTS_PORT: Final = 8880
@@ -70,12 +70,11 @@ def monitor(engine: Engine) -> int:
     # Whoever ends it otherwise than by Ctrl-C does not want its programs to stay either.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with running(folder, engine.stack) as programs:
-        console.print(
+        say(
             f"dashboards: http://127.0.0.1:{PORT}/vmui/#/dashboards\n"
             f"alerts:     http://127.0.0.1:{PORT}/vmui/#/rules\n"
             f"Prometheus' API, for a Grafana of yours: http://127.0.0.1:{PORT}\n"
-            f"Data of {KEPT} stay in {folder}. Ctrl-C ends it.",
-            soft_wrap=True,
+            f"Data of {KEPT} stay in {folder}. Ctrl-C ends it."
         )
         try:
             while all(one.poll() is None for one in programs):

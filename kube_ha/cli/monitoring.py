@@ -12,7 +12,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.clouds import Cloud
 from kube_ha.monitoring import alerts, cloud_monitoring, grafana, objectives, objects, scraping
 from kube_ha.monitoring.dashboards import dashboards, of_cloud
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 
 def write(engine: Engine, folder: Path) -> int:
@@ -38,11 +38,10 @@ def write(engine: Engine, folder: Path) -> int:
             (folder / name).write_text(content)
     except OSError as error:
         raise RefusedError(f"FOLDER={folder}: {error.strerror}") from None
-    console.print(
+    say(
         f"wrote {', '.join(files)} to {folder}\n"
         f"with kube-prometheus-stack: kubectl apply --server-side --filename {folder}/operator.yaml\n"
-        "without: docs/monitoring.md",
-        soft_wrap=True,
+        "without: docs/monitoring.md"
     )
     return 0
 

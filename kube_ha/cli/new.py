@@ -10,7 +10,7 @@ from typing import Any, Final
 import yaml
 
 from kube_ha.places import FILE, installed, shipped
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import complain, console, say
 
 PROGRAM: Final = '''\
 """The program of every stack; what a stack is follows from its file in stacks/."""
@@ -49,7 +49,7 @@ def main(arguments: Sequence[str], folder: Path) -> int:
             (folder / name).parent.mkdir(exist_ok=True)
             (folder / name).write_text(content)
             console.print(f"made {name}")
-    console.print(f"Next: read stacks/{file}, then kube-ha check {stack} and kube-ha up {stack}", soft_wrap=True)
+    say(f"Next: read stacks/{file}, then kube-ha check {stack} and kube-ha up {stack}")
     return 0
 
 

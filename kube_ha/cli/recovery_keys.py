@@ -16,7 +16,7 @@ from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.node.kubernetes.encryption import KEY_BYTES
 from kube_ha.settings import text_files
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 
 def write(memory: Memory, file: Path) -> int:
@@ -32,7 +32,7 @@ def write(memory: Memory, file: Path) -> int:
         raise RefusedError("no recovery keys are stored yet: a control plane node stores them once the cluster is up")
     key, text = found
     write_private(file, text)
-    console.print(f"{key} decrypted to {file}: keep it safe, it gives full control of the cluster", soft_wrap=True)
+    say(f"{key} decrypted to {file}: keep it safe, it gives full control of the cluster")
     return 0
 
 
@@ -68,7 +68,7 @@ def adopt(engine: Engine, file: Path) -> int:
     engine.read("config", "set", "--secret", key, "--stack", engine.stack, typed=text)
     if (number := recovery.generation(found)) != FIRST:
         write_settings(engine, KEYS, AuthoritySettings(signing=number, trusted=(number,)))
-    console.print(f"stack {engine.stack} has the keys of {file}, encrypted, as {key}; next: make up", soft_wrap=True)
+    say(f"stack {engine.stack} has the keys of {file}, encrypted, as {key}; next: make up")
     return 0
 
 

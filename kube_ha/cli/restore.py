@@ -23,7 +23,7 @@ from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress, RestoreKeys, masters
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import complain, console, say
 
 POLL_SECONDS: Final = 0.5
 WAITING_SECONDS: Final = 20.0
@@ -70,12 +70,9 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
     if not wanted.supersede:
         plan.refuse_while_another_runs(progress_of(known, before) if before else None, time.time())
     machines = presences(known)
-    console.print(
-        f"stack {engine.stack}: this snapshot replaces the data of etcd, which each member sets aside",
-        soft_wrap=True,
-    )
+    say(f"stack {engine.stack}: this snapshot replaces the data of etcd, which each member sets aside")
     for line in (*source.told, f"lost      {source.lost(newest_revision(machines), before)}"):
-        console.print(f"  {line}", soft_wrap=True)
+        say(f"  {line}")
     if wanted.dry_run:
         console.print("dry run: nothing was changed")
         return 0
@@ -102,9 +99,7 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
         known.store.put(Keys(known.uid).restore, order.encode(), if_absent=etag is None, if_match=etag)
     except ConflictError:
         raise RefusedError("another restore was ordered at the same moment; see what it does, then try again") from None
-    console.print(
-        f"ordered: generation {generation}. The machines carry it out, even if you close this terminal.", soft_wrap=True
-    )
+    say(f"ordered: generation {generation}. The machines carry it out, even if you close this terminal.")
     return watch(engine, known, order, source, before, begun=begun)
 
 
@@ -130,18 +125,18 @@ def watch(
         while not (progress := progress_of(known, order)).finished:
             for line in [line for line in events(progress) if line not in said]:
                 said.add(line)
-                news = say(begun, line)
+                news = tell(begun, line)
             if progress.is_impossible:
                 complain(f"{progress.stage()}; nothing was stopped, nothing is lost", "not restored:")
                 return 1
             if time.monotonic() - news > WAITING_SECONDS:
-                news = say(begun, progress.stage())
+                news = tell(begun, progress.stage())
             time.sleep(POLL_SECONDS)
         for line in [line for line in events(progress) if line not in said]:
-            say(begun, line)
-        say(begun, f"generation {order.generation} serves")
+            tell(begun, line)
+        tell(begun, f"generation {order.generation} serves")
         if progress.ended_at is not None:
-            say(begun, f"lost {source.lost_in_the_end(progress.ended_at, before)}; kept aside on the members")
+            tell(begun, f"lost {source.lost_in_the_end(progress.ended_at, before)}; kept aside on the members")
         return await_ready(engine, begun)
     except KeyboardInterrupt:
         console.print("\nthe restore continues by itself: make machines shows how far it is")
@@ -161,9 +156,9 @@ def events(progress: Progress) -> list[str]:
     ]
 
 
-def say(begun: float, line: str) -> float:
+def tell(begun: float, line: str) -> float:
     """A line with the seconds since the command; when it was said."""
-    console.print(f"  {time.monotonic() - begun:5.1f} s  {line}", soft_wrap=True, highlight=False)
+    say(f"  {time.monotonic() - begun:5.1f} s  {line}")
     return time.monotonic()
 
 
@@ -176,7 +171,7 @@ def await_ready(engine: Engine, begun: float) -> int:
             while time.monotonic() < end:
                 with suppress(RefusedError):
                     kubectl.run("get", "--raw", "/readyz")
-                    say(begun, "the API is ready")
+                    tell(begun, "the API is ready")
                     return 0
                 time.sleep(POLL_SECONDS)
         time.sleep(POLL_SECONDS)

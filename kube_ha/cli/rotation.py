@@ -14,7 +14,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore import presences
 from kube_ha.cli.up import up
 from kube_ha.settings.authorities import AuthoritySettings
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, say
 
 ROLL_SECONDS: Final = 3600.0
 """How long a step may take to reach the last machine; each is away for one to five minutes in a cloud."""
@@ -65,7 +65,7 @@ generation {newest} signed: certificates of generation {oldest} are refused afte
 
     def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
         if now.signing != now.following.signing and (workers := pod_trust.workers_of_before(engine)):
-            console.print(f"workers to replace first ({len(workers)}): {', '.join(workers)}", soft_wrap=True)
+            say(f"workers to replace first ({len(workers)}): {', '.join(workers)}")
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
@@ -89,7 +89,7 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
     # The last step may have been left between its last machine and this.
     rotation.settle(engine, known, now)
     following = now.following
-    console.print(f"Next step: {rotation.explain(now)}", soft_wrap=True)
+    say(f"Next step: {rotation.explain(now)}")
     rotation.prepare(engine, now)
     if not yes:
         confirm(engine.stack, "take this step")

@@ -1,20 +1,18 @@
 """`make snapshot`, `make snapshots`, `make prove`: etcd's snapshots, asked for and looked at."""
 
 import secrets
-import sys
 import time
 from collections.abc import Callable
 from typing import Any
 
-from rich.console import Console
-from rich.table import Table
+from rich.table import Column
 
 from kube_ha.cli.object_store import Memory
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, print_table
 
 POLL_SECONDS = 0.5
 PATIENCE_SECONDS = {
@@ -53,14 +51,11 @@ def show(memory: Memory) -> int:
     if not found.snapshots:
         console.print("there is no snapshot yet: make snapshot takes one")
         return 0
-    table = Table(box=None, pad_edge=False)
-    for column in ("name", "age", "size", "revision", "reason", "locked", "restore-tested"):
-        table.add_column(column, justify="right" if column in {"age", "size", "revision"} else "left")
     now = time.time()
-    for one in found.snapshots:
-        proof = known.proof(one.name) if one.name in found.proofs else None
-        table.add_row(*row(known, one, found.sizes[one.name], proof, now))
-    Console(width=None if sys.stdout.isatty() else 240, highlight=False, markup=False).print(table)
+    numbers = (Column(name, justify="right") for name in ("age", "size", "revision"))
+    proofs = {one.name: known.proof(one.name) for one in found.snapshots if one.name in found.proofs}
+    rows = (row(known, one, found.sizes[one.name], proofs.get(one.name), now) for one in found.snapshots)
+    print_table(("name", *numbers, "reason", "locked", "restore-tested"), rows)
     return 0
 
 

@@ -16,7 +16,7 @@ from kube_ha.node.etcd.changes import LAG_SECONDS
 from kube_ha.node.etcd.snapshots import RequestKind, Response, Snapshot
 from kube_ha.node.kubernetes import revival
 from kube_ha.node.kubernetes.stored import is_kind
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import console, say, step
 
 
 @dataclass(frozen=True)
@@ -58,9 +58,9 @@ def undelete(engine: Engine, deleted: Deleted) -> int:
     age = span(time.time() - taken.time) if (taken := Snapshot.parse(str(found.snapshot))) else "?"
     # An agent of an earlier version knows snapshots only.
     which = state.words if found.revision else f"snapshot {found.snapshot}, {age} old,"
-    console.print(f"{which} {found.report[0]}", soft_wrap=True)
+    say(f"{which} {found.report[0]}")
     for line in found.report[1:]:
-        console.print(f"  {line}", soft_wrap=True)
+        say(f"  {line}")
     if found.report[0].endswith("nothing"):
         console.print("AT=time takes another state (make changes); OVERWRITE=1 also sets back what was changed")
         return 0
@@ -69,7 +69,7 @@ def undelete(engine: Engine, deleted: Deleted) -> int:
     state = State(found.snapshot, found.revision)
     done = ask(known, deleted, state, "bringing it back", carry_out=True)
     for line in done.report:
-        console.print(line, soft_wrap=True)
+        say(line)
     return int(any(line.startswith("not created") for line in done.report))
 
 

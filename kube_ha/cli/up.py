@@ -25,7 +25,7 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.way_in import invoke, opened, seen
 from kube_ha.toolchain.cache import binary
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import console, say, step
 
 LOCAL_NEXT = """\
 Try next:
@@ -67,7 +67,7 @@ def up(engine: Engine) -> int:
     outputs = engine.outputs()
     path = kubeconfig_path(engine.stack)
     write_private(path, str(outputs["kubeconfig"]))
-    console.print(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n", soft_wrap=True)
+    say(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
     node_identities.guard(engine, before)
     if invoked(engine, path):
         return 0
@@ -75,7 +75,7 @@ def up(engine: Engine) -> int:
     resources = engine.resources()
     own_plugin = (deletion.declared(resources) or {}).get("networkPlugin") == "none"
     steps = next_steps(engine.stack, path, local=deletion.is_local(resources), direct=direct, own_plugin=own_plugin)
-    console.print("\n" + steps, soft_wrap=True)
+    say("\n" + steps)
     return status
 
 
@@ -88,7 +88,7 @@ def judge(engine: Engine) -> None:
     with step("policies"):
         told = engine.told("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
     if told.returncode != 0:
-        console.print(told.stdout + told.stderr, soft_wrap=True)
+        say(told.stdout + told.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
 
 
@@ -97,7 +97,7 @@ def invoked(engine: Engine, path: Path) -> bool:
     try:
         return invoke(engine, path.read_text())
     except RefusedError as error:
-        console.print(f"the stack is up, but its API has private addresses: {error}", soft_wrap=True)
+        say(f"the stack is up, but its API has private addresses: {error}")
         return True
 
 
@@ -113,7 +113,7 @@ def look(engine: Engine, path: Path) -> tuple[bool, int]:
             return reached == text, nodes.returncode or add_ons.complete(engine, Kubectl(str(path)))
     except RefusedError as error:
         # The stack is up all the same: its cloud has found its masters.
-        console.print(f"{seen(engine)}this machine cannot reach its API yet: {error}", soft_wrap=True)
+        say(f"{seen(engine)}this machine cannot reach its API yet: {error}")
         return False, 0
 
 

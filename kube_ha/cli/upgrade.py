@@ -21,7 +21,7 @@ from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.releases import RELEASES
 from kube_ha.settings.kubernetes_version import UNCHECKED, VERSION, minor, out_of_reach
 from kube_ha.settings.stack import NAMESPACE, SettingsError, load
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import console, say
 
 
 class StaysError(RefusedError):
@@ -47,7 +47,7 @@ def upgrade(engine: Engine, to: str) -> int:
     if unfinished(told, now):
         if target not in {wanted(engine, told), *involved(told, now)}:
             raise RefusedError(f"TO={to}: {on_its_way(engine, told, now)}")
-        console.print("an upgrade is under way: it goes on without checks and another snapshot", soft_wrap=True)
+        say("an upgrade is under way: it goes on without checks and another snapshot")
     elif target == before:
         if wanted(engine, told) != target:
             choose(engine, target)
@@ -79,15 +79,13 @@ def look(engine: Engine, told: Told) -> Running:
 def show(engine: Engine, told: Told, now: Running) -> None:
     """Say what the stack runs, and where it may go."""
     if unfinished(told, now):
-        console.print(f"stack {engine.stack}: {on_its_way(engine, told, now)}", soft_wrap=True)
+        say(f"stack {engine.stack}: {on_its_way(engine, told, now)}")
         return
     machines = f"control plane nodes: {len(now.control_plane)}, workers: {len(now.grouped) + len(now.others)}"
-    console.print(
-        f"stack {engine.stack} runs Kubernetes {told.control_plane} ({machines}). It can go to", soft_wrap=True
-    )
+    say(f"stack {engine.stack} runs Kubernetes {told.control_plane} ({machines}). It can go to")
     for one in RELEASES:
         if one.kubernetes != told.control_plane and not out_of_reach(one.kubernetes, told.before, managed=False):
-            console.print(f"  {one.kubernetes}: make upgrade STACK={engine.stack} TO={one.kubernetes}", soft_wrap=True)
+            say(f"  {one.kubernetes}: make upgrade STACK={engine.stack} TO={one.kubernetes}")
 
 
 def wanted(engine: Engine, told: Told) -> str:
@@ -128,7 +126,7 @@ def judge(engine: Engine, told: Told, now: Running, target: str) -> None:
 def refuse(engine: Engine, found: Sequence[Finding], now: str, target: str) -> None:
     """Say what was found. Raises `StaysError` where it is a problem."""
     if not found:
-        console.print(f"stack {engine.stack}: nothing stands in the way of {target}", soft_wrap=True)
+        say(f"stack {engine.stack}: nothing stands in the way of {target}")
         return
     if check.tell(engine.stack, list(found)) != 0:
         raise StaysError(
@@ -156,7 +154,7 @@ def of_cloud(engine: Engine, to: str) -> int:
         with managed(engine) as (_, now):
             major, number = minor(now)
         following = f"make upgrade STACK={engine.stack} TO={major}.{number + 1}"
-        console.print(f"stack {engine.stack} runs Kubernetes {now}; the next one: {following}", soft_wrap=True)
+        say(f"stack {engine.stack} runs Kubernetes {now}; the next one: {following}")
         return 0
     target = accepted(engine, to)
     judge_managed(engine, target)

@@ -13,7 +13,7 @@ from kube_ha.cli.upgrade_state import Running, Told, running
 from kube_ha.cli.way_in import administrator
 from kube_ha.settings.kubernetes_version import CHECKS, VERSION
 from kube_ha.settings.stack import NAMESPACE
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 STEPS: Final = 2
 """Where control plane nodes and groups of workers change one after the other."""
@@ -48,13 +48,11 @@ def roll(engine: Engine, target: str, before: str) -> int:
             f"{error}\nThe other machines stay as they are. {ways(engine.stack, target, before)}"
         ) from None
     except KeyboardInterrupt:
-        console.print(f"\nA machine that has begun goes on. {ways(engine.stack, target, before)}", soft_wrap=True)
+        say(f"\nA machine that has begun goes on. {ways(engine.stack, target, before)}")
         raise
-    console.print(
-        f"every machine has {target}; stacks/Pulumi.{engine.stack}.yaml has changed: commit it", soft_wrap=True
-    )
+    say(f"every machine has {target}; stacks/Pulumi.{engine.stack}.yaml has changed: commit it")
     if others := [f"{name} ({version})" for name, version in now.others.items() if version != target]:
-        console.print(f"workers in no group are yours to replace (make worker): {', '.join(others)}", soft_wrap=True)
+        say(f"workers in no group are yours to replace (make worker): {', '.join(others)}")
     return 0
 
 
@@ -107,7 +105,7 @@ def await_machines(engine: Engine, told: Told, done: Callable[[Running, Told], b
                 if not ready <= through or behind < fewest:
                     through, fewest, since = through | ready, min(behind, fewest), time.monotonic()
             if words != said:
-                console.print(f"  {words}", soft_wrap=True, highlight=False)
+                say(f"  {words}")
                 said = words
             if now and done(now, told):
                 return now

@@ -6,9 +6,6 @@ import signal
 import sys
 from collections.abc import Sequence
 
-from rich.console import Console
-from rich.table import Table
-
 from kube_ha.offline.plugins import python_host
 from kube_ha.toolchain import desk, environment, plugins, store
 from kube_ha.toolchain.cache import MissingToolError
@@ -16,7 +13,7 @@ from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import __main__ as image
 from kube_ha.toolchain.image import build
 from kube_ha.toolchain.install import Installer, NoWayError
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import complain, console, print_table
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
 from kube_ha.toolchain.way_error import WayError
@@ -109,7 +106,7 @@ def install(installer: Installer, tools: Sequence[Tool], *, quiet: bool) -> int:
         rows += more
         errors += failed
     if new or not quiet:
-        show(rows)
+        print_table(("tool", "version", "from"), rows, LOG_WIDTH)
     for message in errors:
         complain(message)
     return 1 if errors else 0
@@ -125,15 +122,6 @@ def engine_parts(fetcher: Fetcher) -> tuple[list[Row], list[str]]:
     except WayError as error:
         return rows, [str(error)]
     return rows, []
-
-
-def show(rows: Sequence[Row]) -> None:
-    """Print a listing."""
-    table = Table("tool", "version", "from", box=None, pad_edge=False)
-    for row in rows:
-        table.add_row(*row)
-    # A log has no width to keep to.
-    Console(highlight=False, markup=False, width=None if sys.stdout.isatty() else LOG_WIDTH).print(table)
 
 
 if __name__ == "__main__":

@@ -10,16 +10,13 @@ import sys
 import tempfile
 import tomllib
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from rich.console import Console
-from rich.table import Table
-
 from kube_ha.toolchain import debian_lock
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import complain, step
+from kube_ha.toolchain.progress import complain, print_table, step
 from kube_ha.toolchain.tool import GoModules, Tool
 from kube_ha.toolchain.versions import TOOLS
 from kube_ha.toolchain.way_error import WayError, run
@@ -144,12 +141,9 @@ def main() -> int:
         except WayError as error:
             complain(f"{what}: {error}")
             status = 1
-    table = Table("", "pinned", "newest fix", "newest", box=None, pad_edge=False)
-    for one in found:
-        table.add_row(one.name, one.pinned, one.fix, one.newest)
-    Console(highlight=False).print(table if found else "nothing is outdated")
     if found:
-        print(f"\n{HOW}")
+        print_table(("", "pinned", "newest fix", "newest"), map(astuple, found), log_width=None)
+    print(f"\n{HOW}" if found else "nothing is outdated")
     return status
 
 

@@ -2,13 +2,15 @@
 program has."""
 
 import contextvars
+import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
 from rich.console import Console
+from rich.table import Column, Table
 from rich.text import Text
 
 from kube_ha.places import typed
@@ -57,6 +59,14 @@ def say(message: str) -> None:
         running.display(message)
     else:
         console.print(message, soft_wrap=True)
+
+
+def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], log_width: int | None = 240) -> None:
+    """Print a table to standard output. A log has no width to keep to, and gets `log_width`."""
+    table = Table(*columns, box=None, pad_edge=False, show_header=bool(columns))
+    for row in rows:
+        table.add_row(*row)
+    Console(width=None if sys.stdout.isatty() else log_width, highlight=False, markup=False).print(table)
 
 
 def far(how: str) -> None:

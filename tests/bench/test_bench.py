@@ -8,6 +8,7 @@ import pytest
 
 from kube_ha.bench import replacement, spread, usage
 from kube_ha.bench.__main__ import count
+from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.view import MachineView
 
 
@@ -82,7 +83,7 @@ def test_a_stack_without_machines_is_not_whole() -> None:
 
 def test_what_never_becomes_ready_is_named_with_what_it_said(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replacement, "PATIENCE_SECONDS", 0.0)
-    with pytest.raises(replacement.NotReadyError, match="master-1: phase waits for etcd"):
+    with pytest.raises(RefusedError, match="master-1: phase waits for etcd"):
         replacement.wait(lambda: [view("master-1", 1, ready=False)], replacement.whole)
 
 

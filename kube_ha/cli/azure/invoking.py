@@ -16,7 +16,7 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import AKS
-from kube_ha.toolchain.progress import console, step
+from kube_ha.toolchain.progress import say, step
 
 HOW_TO_GET: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
 FEW_METRICS: Final = "grep -e process_start_time_seconds -e apiserver_requested_deprecated_apis"
@@ -111,10 +111,9 @@ def show(engine: Engine) -> None:
     cluster = of(engine)
     with step("kubectl get nodes, run by Azure"):
         nodes = cluster.run("kubectl get nodes")
-    console.print(nodes.rstrip(), soft_wrap=True, markup=False, highlight=False)
+    say(nodes.rstrip())
     typed = shlex.join(cluster.command("kubectl get pods --all-namespaces"))
-    console.print(
+    say(
         f"\nThe API of {engine.stack} has private addresses: Azure runs kubectl and helm beside it.\n  {typed}\n"
-        "Files go along with --file. The kubeconfig is for machines that reach the stack's network.",
-        soft_wrap=True,
+        "Files go along with --file. The kubeconfig is for machines that reach the stack's network."
     )

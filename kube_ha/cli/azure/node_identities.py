@@ -12,7 +12,7 @@ from kube_ha.cli.deletion import Resource
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import AKS
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 STACK: Final = "pulumi:pulumi:Stack"
 OF_AZURE: Final = ("kube-system", "dataprotection-microsoft")
@@ -42,8 +42,7 @@ def guard(engine: Engine, before: Sequence[Resource]) -> None:
         with administrator(engine) as kubectl:
             kubectl.run("apply", "--filename=-", typed=json.dumps(POLICY))
     except RefusedError as error:
-        console.print(
+        say(
             f"pods can use their nodes' identities until you apply the policy in docs/managed.md, Identity for pods:"
-            f" {error}",
-            soft_wrap=True,
+            f" {error}"
         )

@@ -8,7 +8,7 @@ from azure.core.exceptions import HttpResponseError
 from kube_ha.cli.azure.session import Azure, explained, refusal
 from kube_ha.cli.deletion import Resource
 from kube_ha.cli.refused import RefusedError
-from kube_ha.toolchain.progress import console
+from kube_ha.toolchain.progress import say
 
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
@@ -42,7 +42,7 @@ def unlock(azure: Azure, lock: dict[str, Any]) -> None:
             f"a lock ({level}) keeps the stack, and you may not lift it ({refusal(error)}): have somebody who may run"
             f" `az lock delete --ids {identity}`"
         ) from None
-    console.print(f"lifted lock {identity} ({level})", soft_wrap=True)
+    say(f"lifted lock {identity} ({level})")
 
 
 def suspend(azure: Azure, instance: str) -> None:
@@ -50,7 +50,7 @@ def suspend(azure: Azure, instance: str) -> None:
     try:
         azure.send("POST", f"{instance}/suspendBackups", BACKUP_VERSION)
     except HttpResponseError as error:
-        console.print(f"backups go on, and will fail: {instance.rsplit('/', 1)[1]} ({refusal(error)})", soft_wrap=True)
+        say(f"backups go on, and will fail: {instance.rsplit('/', 1)[1]} ({refusal(error)})")
 
 
 INSTANCE_GONE: Final = (
