@@ -30,11 +30,10 @@ from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.key_rotation import ServiceKeys
 from kube_ha.cli.monitor import monitor
 from kube_ha.cli.object_store import memory
-from kube_ha.cli.preview import preview
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.restore import Wanted, restore
 from kube_ha.cli.undelete import Deleted, undelete
-from kube_ha.cli.up import up
+from kube_ha.cli.up import preview, up
 from kube_ha.cli.upgrade import upgrade
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.settings.text_files import UnreadableError

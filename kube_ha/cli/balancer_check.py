@@ -72,7 +72,7 @@ def findings(
     """What a stack's kubeconfig meets at its endpoint; `port` is that of the nodes."""
     host, own_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
-    authority = base64.b64decode(kubeconfig.cluster(document)["certificate-authority-data"]).decode()
+    authority = kubeconfig.authorities(text).decode()
     front = Front(host, own_port, ssl.create_default_context(cadata=authority))
     if (wrong := unreachable(front) or refused(front, authority, document["users"][0]["user"])) is not None:
         yield wrong

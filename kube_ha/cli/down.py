@@ -4,7 +4,7 @@ import subprocess
 import sys
 from importlib import import_module
 
-from kube_ha.cli import configuration, deletion, leftovers, pending, provider_guards, stale_lock
+from kube_ha.cli import configuration, deletion, interrupted, leftovers, provider_guards
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubeconfig import kubeconfig_path
@@ -27,8 +27,8 @@ def down(engine: Engine) -> int:
             ownership.refuse(root(), engine.stack, engine.env["PULUMI_BACKEND_URL"], known=bool(resources))
         except ownership.StrangerError as error:
             raise RefusedError(str(error)) from None
-    stale_lock.release(engine)
-    pending.forget(engine)
+    interrupted.release_lock(engine)
+    interrupted.forget_creates(engine)
     stays: list[str] = []
     if not resources:
         say(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")

@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TypeVar
 
+from kube_ha.control_plane.bill import Bill
+
 Refusal = TypeVar("Refusal", bound=Exception)
 
 
@@ -58,3 +60,17 @@ def note(text: str) -> Finding:
 
 def problem(text: str) -> Finding:
     return Finding(Kind.PROBLEM, text)
+
+
+def costs(bill: Bill, grown: Bill) -> Iterator[Finding]:
+    """What a month of a stack costs, the sum first.
+
+    Args:
+        grown: the same once autoscalers have made each group of workers as large as it may be.
+    """
+    yield fact(f"a month costs about US$ {bill.dollars:,.0f}, by {bill.source}")
+    if grown.dollars > bill.dollars:
+        yield fact(f"up to US$ {grown.dollars:,.0f} while all groups of workers are at their largest")
+    for item in bill.items:
+        yield fact(f"{item.dollars:9,.2f}  {item.what}" if item.dollars else f"{'?':>9}  {item.what}, without a price")
+    yield fact(f"{'+':>9}  traffic, logs, metrics, snapshots: by use")

@@ -42,6 +42,11 @@ def endpoint(kubeconfig: str) -> tuple[str, int]:
     return str(server.hostname), server.port or 443
 
 
+def authorities(kubeconfig: str) -> bytes:
+    """Certificates of those whom it trusts; none where the system's do."""
+    return base64.b64decode(cluster(yaml.safe_load(kubeconfig)).get("certificate-authority-data") or "")
+
+
 def through(kubeconfig: str, port: int) -> str:
     """The same cluster at a port of this machine that is forwarded to it; its certificate is checked as before."""
     document = yaml.safe_load(kubeconfig)
@@ -55,12 +60,11 @@ def answers(kubeconfig: str) -> bool:
     """Whether the cluster's own API answers this machine; somebody else at its address is none."""
     found = cluster(yaml.safe_load(kubeconfig))
     host, port = endpoint(kubeconfig)
-    own = found.get("certificate-authority-data")
-    authorities = base64.b64decode(own).decode() if own else None
+    own = authorities(kubeconfig).decode() or None
     try:
         with (
             socket.create_connection((host, port), PATIENCE_SECONDS) as plain,
-            ssl.create_default_context(cadata=authorities).wrap_socket(
+            ssl.create_default_context(cadata=own).wrap_socket(
                 plain, server_hostname=found.get("tls-server-name", host)
             ),
         ):

@@ -6,13 +6,10 @@ CoreDNS did on a master that was replaced too soon, and no check of its own ende
 all that runs there begins anew; workers are their owner's to replace.
 """
 
-import base64
 import time
-from collections.abc import Mapping
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Final
 
-import yaml
 from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 
@@ -20,6 +17,7 @@ from kube_ha.cli import kubeconfig
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.tokens import Object, created
 from kube_ha.cli.way_in import administrator
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.toolchain.progress import step
@@ -32,8 +30,6 @@ SECONDS: Final = 300.0
 out; on a single master it took 8 to 17 s (n = 5, `tests/machines/development/test_rotation.py`)."""
 POLL_SECONDS: Final = 2.0
 
-Object = Mapping[str, Any]
-
 
 def settle(engine: Engine) -> None:
     """Wait until pods are told to trust what the stack trusts.
@@ -41,9 +37,10 @@ def settle(engine: Engine) -> None:
     Raises:
         EngineError: it is not published in time.
     """
-    text = kubeconfig.of(engine)
+    # What an administrator trusts is what the stack trusts.
+    trusted = fingerprints(kubeconfig.authorities(kubeconfig.of(engine)))
     with administrator(engine) as kubectl, step("what pods trust"):
-        await_published(kubectl, authorities(text))
+        await_published(kubectl, trusted)
 
 
 def workers_of_before(engine: Engine) -> list[str]:
@@ -51,8 +48,7 @@ def workers_of_before(engine: Engine) -> list[str]:
     with administrator(engine) as kubectl:
         published = min(map(published_at, listed(kubectl)))
         workers = kubectl.get("nodes", f"--selector=!{CONTROL_PLANE}")["items"]
-    joined = {node["metadata"]["name"]: instant(node["metadata"]["creationTimestamp"]) for node in workers}
-    return sorted(name for name, when in joined.items() if when <= published)
+    return sorted(node["metadata"]["name"] for node in workers if created(node) <= published)
 
 
 def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
@@ -64,11 +60,11 @@ def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
     end = time.monotonic() + SECONDS
     while True:
         try:
-            found = listed(kubectl)
-            without = sorted(one["metadata"]["namespace"] for one in found if fingerprints(one) != wanted)
+            found = {one["metadata"]["namespace"]: one["data"]["ca.crt"].encode() for one in listed(kubectl)}
+            without = sorted(namespace for namespace, told in found.items() if fingerprints(told) != wanted)
         except RefusedError as error:
             # An API server of a master that is replaced at this moment.
-            found, without = [], [str(error)]
+            found, without = {}, [str(error)]
         if found and not without:
             return
         if time.monotonic() > end:
@@ -86,31 +82,15 @@ def listed(kubectl: Kubectl) -> list[Object]:
     return found
 
 
-def authorities(kubeconfig: str) -> frozenset[bytes]:
-    """What an administrator trusts is what the stack trusts."""
-    cluster = yaml.safe_load(kubeconfig)["clusters"][0]["cluster"]
-    return _fingerprints(base64.b64decode(cluster["certificate-authority-data"]))
-
-
-def fingerprints(config_map: Object) -> frozenset[bytes]:
-    """Of the certificates that a namespace's pods are told to trust."""
-    return _fingerprints(config_map["data"]["ca.crt"].encode())
-
-
-def _fingerprints(certificates: bytes) -> frozenset[bytes]:
+def fingerprints(certificates: bytes) -> frozenset[bytes]:
     return frozenset(one.fingerprint(SHA256()) for one in x509.load_pem_x509_certificates(certificates))
 
 
 def published_at(config_map: Object) -> datetime:
     """When it was written last, to a second; now if that is not known, so that everybody joined before."""
     writes = [
-        instant(field["time"])
+        datetime.fromisoformat(field["time"])
         for field in config_map["metadata"].get("managedFields", [])
         if field["manager"] == PUBLISHER and "time" in field
     ]
     return max(writes, default=datetime.now(UTC))
-
-
-def instant(text: str) -> datetime:
-    """A time as Kubernetes writes it."""
-    return datetime.fromisoformat(text)

@@ -6,11 +6,11 @@ end at any point and begin again. Names alone are listed, and nothing of a Secre
 """
 
 import json
-import time
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Final, TypeVar
 
+from kube_ha import waiting
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
@@ -64,14 +64,10 @@ def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
 
 
 def _patiently(ask: Callable[[], Answer]) -> Answer:
-    end = time.monotonic() + SECONDS
-    while True:
-        try:
-            return ask()
-        except RefusedError as error:
-            if time.monotonic() > end:
-                raise EngineError(
-                    f"not every Secret is encrypted with the new key, after {SECONDS:.0f} s: {error}; the old key"
-                    " stays. Mend what refuses the write, and run the same command again"
-                ) from None
-        time.sleep(POLL_SECONDS)
+    try:
+        return waiting.retried(ask, RefusedError, lambda _: True, SECONDS, POLL_SECONDS)
+    except RefusedError as error:
+        raise EngineError(
+            f"not every Secret is encrypted with the new key, after {SECONDS:.0f} s: {error}; the old key"
+            " stays. Mend what refuses the write, and run the same command again"
+        ) from None

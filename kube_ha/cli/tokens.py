@@ -18,7 +18,6 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from kube_ha.cli.kubectl import Kubectl
-from kube_ha.cli.pod_trust import instant
 
 LIFE: Final = timedelta(seconds=3607)
 """Of a pod's token; what is published may be kept for 7 s less."""
@@ -67,13 +66,13 @@ def has_token(pod: Object) -> bool:
 def started(pod: Object) -> datetime:
     """When the one of its containers began that has run for the longest."""
     states = [container["state"] for container in pod["status"].get("containerStatuses", [])]
-    running = [instant(state["running"]["startedAt"]) for state in states if "running" in state]
+    running = [datetime.fromisoformat(state["running"]["startedAt"]) for state in states if "running" in state]
     return min(running, default=created(pod))
 
 
-def created(pod: Object) -> datetime:
+def created(found: Object) -> datetime:
     """When it was made."""
-    return instant(pod["metadata"]["creationTimestamp"])
+    return datetime.fromisoformat(found["metadata"]["creationTimestamp"])
 
 
 def named(found: Object) -> str:

@@ -1,4 +1,4 @@
-"""`make up`: the stack, then what the user needs to go on."""
+"""`make up`: the stack, then what the user needs to go on. `make preview`: what that would change."""
 
 import subprocess
 from pathlib import Path
@@ -7,23 +7,22 @@ from kube_ha.cli import (
     add_ons,
     authorities,
     balancer,
-    balancers_given_up,
     check,
     deletion,
-    known_passphrase,
+    given_up,
+    interrupted,
     leftovers,
     local_machines,
-    members_given_up,
-    pending,
-    stale_lock,
-    upgrade_order,
 )
 from kube_ha.cli.azure import node_identities
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path, write_private
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.upgrade_state import refuse_too_early
 from kube_ha.cli.way_in import invoke, opened, seen
+from kube_ha.settings import state_secrets
+from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain.cache import binary
 from kube_ha.toolchain.progress import console, say, step
 
@@ -48,19 +47,19 @@ CONNECT = "  make connect{stack}     in another terminal: forwards its private A
 
 def up(engine: Engine) -> int:
     """Bring the stack up and say how to use it; the exit status."""
-    known_passphrase.check(engine)
+    refuse_known_passphrase(engine)
     check.refuse(engine)
-    stale_lock.release(engine)
+    interrupted.release_lock(engine)
     engine.select()
     local_machines.refuse_lost(engine)
-    pending.forget(engine)
+    interrupted.forget_creates(engine)
     authorities.check(engine)
-    upgrade_order.refuse_too_early(engine)
+    refuse_too_early(engine)
     balancer.remind(engine)
     before = engine.resources()
-    with members_given_up.released(engine):
+    with given_up.volumes_released(engine):
         judge(engine)
-        balancers_given_up.unlock(engine)
+        given_up.unlock_balancers(engine)
         leftovers.sweep(engine)
         engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
     local_machines.await_ready(engine)
@@ -123,3 +122,32 @@ def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True
     connect = "" if direct else CONNECT.format(stack=suffix)
     steps = (LOCAL_NEXT if local else CLOUD_NEXT).format(kubeconfig=kubeconfig, stack=suffix, connect=connect)
     return OWN_PLUGIN + steps if own_plugin else steps
+
+
+def preview(engine: Engine) -> int:
+    """Show what an `up` would change, and which policies it would break; the exit status.
+
+    Raises:
+        RefusedError: its keys would be under a passphrase that everybody knows.
+        EngineError: the program fails, or a mandatory policy is broken; what was wrong is shown.
+    """
+    refuse_known_passphrase(engine)
+    engine.select()
+    with given_up.volumes_released(engine):
+        engine.run("preview", "--diff", "--policy-pack", "policy", "--stack", engine.stack)
+    return 0
+
+
+def refuse_known_passphrase(engine: Engine) -> None:
+    """What the program itself checks, asked first: a stack that is selected is made, under whatever passphrase.
+
+    Raises:
+        RefusedError: the keys would be readable by everybody who reads the state.
+    """
+    file = engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml"
+    config = state_secrets.read(file).get("config") or {}
+    service = engine.env.get("PULUMI_BACKEND_URL", "").startswith("http")
+    try:
+        state_secrets.check(engine.stack, config, file, engine.env, service=service)
+    except SettingsError as error:
+        raise RefusedError(f"stack {engine.stack}: {error}") from None

@@ -13,10 +13,10 @@ import pulumi
 from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha import waiting
-from kube_ha.cli import upgrade, upgrade_order
+from kube_ha.cli import upgrade
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.upgrade_state import Told, unfinished
+from kube_ha.cli.upgrade_state import Told, refuse_too_early, unfinished
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.places import typed
 from kube_ha.settings import memory
@@ -81,7 +81,7 @@ def prepare(engine: Engine, target: str, *, preview: bool) -> None:
         pulumi.warn(typed(f"nothing was checked for Kubernetes {target}: {error}"))
         begins = not told.managed and told.control_plane == told.workers != target
     else:
-        upgrade_order.refuse_too_early(engine)
+        refuse_too_early(engine)
     if begins and not preview:
         upgrade.save(engine)
 

@@ -4,14 +4,15 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Self
 
+from kube_ha.cli import configuration
 from kube_ha.cli.deletion import declared, remembered
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.way_in import administrator
-from kube_ha.control_plane.clouds import Management
+from kube_ha.control_plane.clouds import Cloud, Management
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
-from kube_ha.settings.kubernetes_version import VERSION, WORKERS
+from kube_ha.settings.kubernetes_version import VERSION, WORKERS, kept
 
 
 @dataclass(frozen=True)
@@ -119,3 +120,28 @@ def involved(told: Told, now: Running) -> tuple[str, ...]:
 def origin(told: Told, now: Running, target: str) -> str:
     """The version that a stack leaves for another; the same where it has no other."""
     return next((version for version in involved(told, now) if version != target), target)
+
+
+def refuse_too_early(engine: Engine) -> None:
+    """Keep a second `up` from overtaking the first: in a cloud, groups of control plane nodes and of workers do not
+    wait for each other. Nothing is said of a cluster whose API does not answer: an `up` may be what repairs it.
+
+    Raises:
+        RefusedError: this `up` would begin the second step of an upgrade while the first is under way.
+    """
+    if not remembered(engine.resources()):
+        return
+    told, settings = Told.of(engine), configuration.settings(engine)
+    if told.managed or settings.cloud is Cloud.LOCAL or not settings.workers or told.before[VERSION] == told.workers:
+        return
+    target = kept(settings, told.before).kubernetes_version
+    try:
+        now = running(engine)
+    except RefusedError:
+        return
+    first = {told.before[VERSION]: now.control_plane, told.workers: now.grouped}.get(target, {})
+    if late := [f"{name} ({version})" for name, version in first.items() if version != target]:
+        raise RefusedError(
+            f"stack {engine.stack} was not changed: {', '.join(late)} must have {target} first, as no kubelet may be"
+            f" newer than an API server. This waits, and goes on: make upgrade STACK={engine.stack} TO={target}"
+        )

@@ -1,6 +1,5 @@
 """`make worker`: the cloud-init of a machine that joins a stack's cluster as a worker."""
 
-import base64
 import sys
 from collections.abc import Sequence
 from typing import Any, Final
@@ -57,7 +56,6 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
         uploaded = kubectl.get("configmap", "kubeadm-config", "--namespace=kube-system")
         local = deletion.is_local(resources)
         token = token_for(zone, kubectl.kubeconfig) if local else ""
-    found = yaml.safe_load(administrators)["clusters"][0]["cluster"]
     cluster = yaml.safe_load(uploaded["data"]["ClusterConfiguration"])
     text = worker.render(
         worker.Worker(
@@ -65,7 +63,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             token=token,
             cloud=declared["cloud"],
             secret="" if local else made(resources, SECRET, "name"),
-            authority_hash=public_key_hash(base64.b64decode(found["certificate-authority-data"])),
+            authority_hash=public_key_hash(kubeconfig.authorities(administrators)),
             bucket="" if local else made(resources, BUCKET, "bucket"),
             files=() if local else uploaded_for_workers(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declared.get("networkPlugin") != "none" else None,

@@ -11,7 +11,7 @@ from typing import Any, cast
 import pytest
 
 from kube_ha import waiting
-from kube_ha.cli import pending, stale_lock
+from kube_ha.cli import interrupted
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import LOCAL, resource
@@ -27,8 +27,8 @@ def lock(backend: Path, stack: str, **content: object) -> None:
 def test_only_the_stacks_own_locks_are_read(tmp_path: Path) -> None:
     lock(tmp_path, "local", pid=1)
     lock(tmp_path, "local-critical", pid=2)
-    assert stale_lock.read_locks(tmp_path, "local") == [{"pid": 1}]
-    assert stale_lock.read_locks(tmp_path / "absent", "local") == []
+    assert interrupted.read_locks(tmp_path, "local") == [{"pid": 1}]
+    assert interrupted.read_locks(tmp_path / "absent", "local") == []
 
 
 def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
@@ -37,20 +37,20 @@ def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
     unburied = subprocess.Popen(["true"])
     os.waitid(os.P_PID, unburied.pid, os.WEXITED | os.WNOWAIT)
     here = socket.gethostname()
-    assert stale_lock.left_over({"pid": gone.pid, "hostname": here})
-    assert stale_lock.left_over({"pid": unburied.pid, "hostname": here})
-    assert not stale_lock.left_over({"pid": os.getpid(), "hostname": here})
-    assert not stale_lock.left_over({"pid": gone.pid, "hostname": "another"})
-    assert not stale_lock.left_over({"hostname": here})
+    assert interrupted.left_over({"pid": gone.pid, "hostname": here})
+    assert interrupted.left_over({"pid": unburied.pid, "hostname": here})
+    assert not interrupted.left_over({"pid": os.getpid(), "hostname": here})
+    assert not interrupted.left_over({"pid": gone.pid, "hostname": "another"})
+    assert not interrupted.left_over({"hostname": here})
 
 
 def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) -> None:
     engine = cast(Engine, SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"}))
     lock(tmp_path, "local", pid=os.getpid(), hostname="another")
-    stale_lock.release(engine)
+    interrupted.release_lock(engine)
     lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
     with pytest.raises(RefusedError, match=f"stack local is being changed by process {os.getpid()}: wait until"):
-        stale_lock.release(engine)
+        interrupted.release_lock(engine)
 
 
 class Interrupted:
@@ -82,7 +82,7 @@ def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them
     operations: list[tuple[str, dict[str, Any]]], told: list[str]
 ) -> None:
     engine = Interrupted(*operations)
-    pending.forget(cast(Engine, engine))
+    interrupted.forget_creates(cast(Engine, engine))
     assert engine.told == told
 
 
@@ -98,9 +98,9 @@ def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_
         try:
             assert waiting.comes_true(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
             with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
-                stale_lock.release(engine)
+                interrupted.release_lock(engine)
         finally:
             first.kill()
             busy.unlink()
-    stale_lock.release(engine)
-    assert not stale_lock.read_locks(state, "test")
+    interrupted.release_lock(engine)
+    assert not interrupted.read_locks(state, "test")

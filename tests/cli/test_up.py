@@ -2,6 +2,7 @@
 
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 from typing import cast
 
 import pytest
@@ -34,15 +35,15 @@ def test_without_a_network_plugin_it_says_why_nodes_are_not_ready() -> None:
 
 
 BEFORE = (
-    "known_passphrase.check",
+    "refuse_known_passphrase",
     "check.refuse",
-    "stale_lock.release",
+    "interrupted.release_lock",
     "local_machines.refuse_lost",
-    "pending.forget",
+    "interrupted.forget_creates",
     "authorities.check",
     "balancer.remind",
     "judge",
-    "balancers_given_up.unlock",
+    "given_up.unlock_balancers",
     "leftovers.sweep",
 )
 
@@ -77,7 +78,7 @@ def test_up_makes_nothing_before_everything_was_asked(said: list[str]) -> None:
 
 @pytest.mark.parametrize(
     "refusing",
-    ["known_passphrase.check", "check.refuse", "local_machines.refuse_lost", "authorities.check", "judge"],
+    ["refuse_known_passphrase", "check.refuse", "local_machines.refuse_lost", "authorities.check", "judge"],
 )
 def test_what_one_of_the_checks_refuses_does_not_go_up(
     refusing: str, said: list[str], monkeypatch: pytest.MonkeyPatch
@@ -110,3 +111,14 @@ def test_a_stack_that_breaks_a_policy_does_not_go_up_and_the_policy_is_shown(
     with pytest.raises(EngineError, match="stack prod-aws was not changed"):
         up.judge(cast(Engine, Judged(255)))
     assert "members-are-odd: 4 members" in capsys.readouterr().err
+
+
+def test_a_known_passphrase_is_refused_by_the_stacks_own_file_and_the_engines_own_environment(tmp_path: Path) -> None:
+    (tmp_path / "stacks").mkdir()
+    (tmp_path / "stacks/Pulumi.s.yaml").write_text("config:\n  kube-ha:cloud: aws\n")
+    env = {"PULUMI_CONFIG_PASSPHRASE": "local", "PULUMI_BACKEND_URL": "s3://state"}
+    engine = SimpleNamespace(stack="s", repository=tmp_path, env=env)
+    with pytest.raises(RefusedError, match=r"^stack s: secrets: .*\n  pulumi stack init s --secrets-provider"):
+        up.refuse_known_passphrase(cast(Engine, engine))
+    env["PULUMI_BACKEND_URL"] = "https://api.pulumi.com"
+    up.refuse_known_passphrase(cast(Engine, engine))

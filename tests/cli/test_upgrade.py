@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli import upgrade, upgrade_order, upgrade_roll
+from kube_ha.cli import upgrade, upgrade_roll, upgrade_state
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
@@ -85,17 +85,17 @@ def test_a_second_make_up_is_refused_until_the_first_ones_machines_are_through(
 ) -> None:
     stack: Any = Stack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
-    upgrade_order.refuse_too_early(stack)
+    upgrade_state.refuse_too_early(stack)
     stack.up()
     with pytest.raises(RefusedError, match=f"{late}.* make upgrade STACK=s TO={target}"):
-        upgrade_order.refuse_too_early(stack)
+        upgrade_state.refuse_too_early(stack)
     stack.config["kubernetesVersion"] = start
     stack.nodes = {name: node(name, start) for name in stack.nodes}
-    upgrade_order.refuse_too_early(stack)  # the way back is open
+    upgrade_state.refuse_too_early(stack)  # the way back is open
     stack.config["kubernetesVersion"] = target
     for _ in stack.nodes:
         stack.get("nodes")
-    upgrade_order.refuse_too_early(stack)
+    upgrade_state.refuse_too_early(stack)
 
 
 def test_a_control_plane_node_whose_node_is_gone_is_not_through(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,18 +2,21 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from typing import Final
 
 from botocore.exceptions import ClientError
 
 from kube_ha.aws import needs
 from kube_ha.aws.sizes import ROOT_DEVICE, best, lacking, missing
-from kube_ha.cli.aws import eks, existing_network, free_plan, plugin, public_buckets, quotas
+from kube_ha.cli.aws import eks, existing_network, free_plan, plugin, quotas
 from kube_ha.cli.aws.session import Aws, explained
-from kube_ha.cli.costs import costs
-from kube_ha.cli.finding import Finding, fact, note, problem, room
+from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, room
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.clouds import Management
+from kube_ha.settings.lasting import POD_IDENTITY
 from kube_ha.settings.stack import NAMESPACE, Settings
+
+NO_BLOCK: Final = "NoSuchPublicAccessBlockConfiguration"
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
@@ -25,11 +28,14 @@ def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterato
         who = aws.identity()
         yield fact(f"account {who.account} in {settings.region}, as {who.arn}")
         with explained(aws.profile):
-            yield from machines(aws, settings, chosen)
-            yield from free_plan.findings(aws, chosen)
-            yield from image(aws, settings)
-            yield from certificate(aws, settings)
-            yield from public_buckets.findings(aws, who.account, settings)
+            looks = {
+                "types of machines": machines(aws, settings, chosen),
+                "types of machines on AWS's free plan": free_plan.findings(aws, chosen),
+                settings.machines.image or "image": image(aws, settings),
+                settings.load_balancer.certificate or "certificate": certificate(aws, settings),
+            }
+            yield from all_of(looks, ClientError, quotas.refusal)
+            yield from public_buckets(aws, who.account, settings)
             now, grown = needs.needs(settings, chosen), needs.needs(settings, chosen, grown=True)
             larger = quotas.findings(aws, stack, grown) if grown != now else ()
             yield from room(quotas.findings(aws, stack, now), larger)
@@ -55,11 +61,7 @@ def machines(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[F
     own = ((setting, names, settings.topology.zones) for setting, names in needs.types(settings).items())
     types, workers = [*own, *needs.pool_types(settings)], needs.types_of_workers(settings)
     asked = [*(names for _, names, _ in types), *(names for names, _ in workers.values())]
-    try:
-        offers = offered(aws, sorted({name for names in asked for name in names}))
-    except ClientError as error:
-        yield note(f"types of machines: not checked ({quotas.refusal(error)})")
-        return
+    offers = offered(aws, sorted({name for names in asked for name in names}))
     for setting, names, zones in types:
         if found := best(names, zones, offers):
             if chosen[setting] in names:  # else another one that a group names
@@ -83,11 +85,7 @@ def image(aws: Aws, settings: Settings) -> Iterator[Finding]:
     named = settings.machines.image
     if named is None:
         return
-    try:
-        found = aws.client("ec2").describe_images(ImageIds=[named])["Images"]
-    except ClientError as error:
-        yield note(f"{named}: not checked ({quotas.refusal(error)})")
-        return
+    found = aws.client("ec2").describe_images(ImageIds=[named])["Images"]
     for root in {one.get("RootDeviceName") for one in found} - {ROOT_DEVICE}:
         yield problem(
             f"{named} has its root disk at {root}, which the stack would neither size nor encrypt; set"
@@ -104,8 +102,7 @@ def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
         status = aws.client("acm").describe_certificate(CertificateArn=arn)["Certificate"]["Status"]
     except ClientError as error:
         if error.response["Error"]["Code"] != "ResourceNotFoundException":
-            yield note(f"{arn}: not checked ({quotas.refusal(error)})")
-            return
+            raise
         status = "not in this account"
     if status != "ISSUED":
         yield problem(f"{arn} is {status}; set {NAMESPACE}:loadBalancer.certificate to one that ACM has as ISSUED")
@@ -114,10 +111,9 @@ def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
 def offered(aws: Aws, names: list[str]) -> Mapping[str, set[str]]:
     """Type of machine → the zones that have it."""
     found = defaultdict(set)
-    pages = aws.client("ec2").get_paginator("describe_instance_type_offerings")
-    for page in pages.paginate(LocationType="availability-zone", Filters=[{"Name": "instance-type", "Values": names}]):
-        for one in page["InstanceTypeOfferings"]:
-            found[one["InstanceType"]].add(one["Location"])
+    asked = {"LocationType": "availability-zone", "Filters": [{"Name": "instance-type", "Values": names}]}
+    for one in aws.listed("ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", **asked):
+        found[one["InstanceType"]].add(one["Location"])
     return found
 
 
@@ -133,3 +129,21 @@ def reached(stack: str, settings: Settings) -> Finding:
     if plugin.find() is None:
         return note(f"{way}, and takes {plugin.NAME}: {plugin.how_to_get()}")
     return fact(way)
+
+
+def public_buckets(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
+    """Whether the account lets everybody read a bucket, where the stack has one as the issuer of pods' tokens."""
+    if not settings.add_ons.pod_identity:
+        return
+    try:
+        found = aws.client("s3control").get_public_access_block(AccountId=account)["PublicAccessBlockConfiguration"]
+    except ClientError as error:
+        if (code := error.response["Error"]["Code"]) != NO_BLOCK:
+            yield note(f"whether buckets may be public: not checked ({code})")
+        return
+    if blocking := [name for name in ("BlockPublicPolicy", "RestrictPublicBuckets") if found.get(name)]:
+        yield problem(
+            f"{NAMESPACE}:{POD_IDENTITY} takes a bucket that everybody may read, and account {account} has"
+            f" {' and '.join(blocking)} for all buckets; switch that off in the account's Block Public Access settings"
+            f" of S3, or remove {NAMESPACE}:{POD_IDENTITY}"
+        )

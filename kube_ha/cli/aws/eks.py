@@ -12,7 +12,7 @@ from kube_ha.aws.managed.levers import LEVERS
 from kube_ha.aws.needs import Needs
 from kube_ha.cli.aws import quotas
 from kube_ha.cli.aws.session import Aws
-from kube_ha.cli.finding import Finding, Kind, fact, note, problem
+from kube_ha.cli.finding import Finding, Kind, all_of, fact, note, problem
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 WITHOUT_EKS: Final = frozenset({"use1-az3", "usw1-az2", "cac1-az3"})
@@ -27,17 +27,13 @@ def findings(aws: Aws, stack: str, settings: Settings, needs: Needs) -> Iterator
     """In the order in which they are said."""
     if shutil.which("aws") is None:
         yield problem(f"kubectl gets its token for EKS from the `aws` command, which is not installed: {CLI}")
-    yield from zones(aws, settings)
+    yield from all_of({"zones without EKS": zones(aws, settings)}, ClientError, quotas.refusal)
     yield from surge(aws, stack, needs)
 
 
 def zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
     """Those of the stack that EKS does not use."""
-    try:
-        found = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
-    except ClientError as error:
-        yield note(f"zones without EKS: not checked ({quotas.refusal(error)})")
-        return
+    found = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
     having = [one["ZoneName"] for one in found if one["ZoneId"] not in WITHOUT_EKS]
     if lacking := [zone for zone in settings.topology.zones if zone not in having]:
         yield problem(

@@ -77,8 +77,8 @@ class SessionManager:
             {"Name": f"tag:{CLUSTER_TAG}", "Values": [self.stack]},
             {"Name": "instance-state-name", "Values": ["running"]},
         ]
-        pages = self.aws.client("ec2").get_paginator("describe_instances").paginate(Filters=filters)
-        found = [one for page in pages for reservation in page["Reservations"] for one in reservation["Instances"]]
+        reservations = self.aws.listed("ec2", "describe_instances", "Reservations", Filters=filters)
+        found = [one for reservation in reservations for one in reservation["Instances"]]
         master = {"Key": ROLE_TAG, "Value": str(Role.MASTER)}
         running = [one["InstanceId"] for one in sorted(found, key=lambda one: master not in one["Tags"])]
         if not running:
@@ -86,8 +86,8 @@ class SessionManager:
         # Workers have no session, and may be a thousand.
         running = running[:ASKED_AT_ONCE]
         wanted = [{"Key": "InstanceIds", "Values": running}]
-        pages = self.aws.client("ssm").get_paginator("describe_instance_information").paginate(Filters=wanted)
-        known = {one["InstanceId"]: one["PingStatus"] for page in pages for one in page["InstanceInformationList"]}
+        told = self.aws.listed("ssm", "describe_instance_information", "InstanceInformationList", Filters=wanted)
+        known = {one["InstanceId"]: one["PingStatus"] for one in told}
         online = [machine for machine in running if known.get(machine) == "Online"]
         if not online:
             raise RefusedError(

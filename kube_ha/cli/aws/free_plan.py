@@ -5,21 +5,18 @@ from collections.abc import Iterator, Mapping
 from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.aws.sizes import LEAST_NODE_MIB
-from kube_ha.cli.aws.quotas import refusal
 from kube_ha.cli.aws.session import Aws
-from kube_ha.cli.finding import Finding, note, problem
+from kube_ha.cli.finding import Finding, problem
 from kube_ha.settings.stack import NAMESPACE
 
 
 def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
-    """Where the plan lacks a type of the stack; `chosen` is setting → type."""
+    """Where the plan lacks a type of the stack; `chosen` is setting → type. Raises `ClientError`."""
     if not is_free(aws):
         return
-    try:
-        memory = eligible(aws)
-    except ClientError as error:
-        yield note(f"types of machines on AWS's free plan: not checked ({refusal(error)})")
-        return
+    wanted = [{"Name": "free-tier-eligible", "Values": ["true"]}]
+    eligible = aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=wanted)
+    memory = {one["InstanceType"]: one["MemoryInfo"]["SizeInMiB"] for one in eligible}
     if refused := {setting: name for setting, name in chosen.items() if name not in memory}:
         settings = " and ".join(f"{NAMESPACE}:{setting}" for setting in refused)
         large = ", ".join(sorted(name for name, mib in memory.items() if mib >= LEAST_NODE_MIB))
@@ -36,10 +33,3 @@ def is_free(aws: Aws) -> bool:
         return bool(aws.client("freetier").get_account_plan_state()["accountPlanType"] == "FREE")
     except (BotoCoreError, ClientError):
         return False
-
-
-def eligible(aws: Aws) -> Mapping[str, int]:
-    """Type that the plan launches → its MiB of memory."""
-    wanted = [{"Name": "free-tier-eligible", "Values": ["true"]}]
-    pages = aws.client("ec2").get_paginator("describe_instance_types").paginate(Filters=wanted)
-    return {one["InstanceType"]: one["MemoryInfo"]["SizeInMiB"] for page in pages for one in page["InstanceTypes"]}

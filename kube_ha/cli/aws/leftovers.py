@@ -49,8 +49,7 @@ def remove_logs(client: Callable[[str], Any], stack: str) -> None:
 def volumes(aws: Aws, stack: str) -> Iterator[str]:
     """Those of pods, which their cluster's end does not remove."""
     filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
-    pages = aws.client("ec2").get_paginator("describe_volumes").paginate(Filters=filters)
-    for volume in (one for page in pages for one in page["Volumes"]):
+    for volume in aws.listed("ec2", "describe_volumes", "Volumes", Filters=filters):
         tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
         claim = "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
         name = volume["VolumeId"]

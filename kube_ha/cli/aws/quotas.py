@@ -39,8 +39,8 @@ class Account:
             return {}
         # Asked for by its name, a type that is not there would be an error.
         wanted = [{"Name": "instance-type", "Values": counted}]
-        pages = self.aws.client("ec2").get_paginator("describe_instance_types").paginate(Filters=wanted)
-        return {one["InstanceType"]: one["VCpuInfo"]["DefaultVCpus"] for page in pages for one in page["InstanceTypes"]}
+        found = self.aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=wanted)
+        return {one["InstanceType"]: one["VCpuInfo"]["DefaultVCpus"] for one in found}
 
 
 Amount = tuple[int, int]

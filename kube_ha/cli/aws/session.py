@@ -69,6 +69,11 @@ class Aws:
         """Of the region."""
         return self.session.client(service, config=PATIENCE)
 
+    def listed(self, service: str, operation: str, found_in: str, **asked: Any) -> list[Any]:
+        """What all pages of an answer have in their list `found_in`."""
+        pages = self.client(service).get_paginator(operation).paginate(**asked)
+        return [one for page in pages for one in page[found_in]]
+
     def identity(self) -> Identity:
         """Who this is.
 

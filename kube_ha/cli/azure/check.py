@@ -9,10 +9,8 @@ from azure.core.exceptions import HttpResponseError
 from kube_ha.azure import needs
 from kube_ha.azure.managed.levers import LEVERS
 from kube_ha.cli.azure import existing_network, offers
-from kube_ha.cli.azure.rights import may
 from kube_ha.cli.azure.session import Azure, explained, refusal
-from kube_ha.cli.costs import costs
-from kube_ha.cli.finding import Finding, all_of, fact, note, problem
+from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem
 from kube_ha.cli.refused import RefusedError
 from kube_ha.settings.stack import NAMESPACE, Settings
 
@@ -47,7 +45,7 @@ def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterato
 
 def granting(azure: Azure) -> Iterator[Finding]:
     """Whether whoever deploys may hand out roles, as the stack does to its identities."""
-    if may(azure, GRANTING):
+    if azure.may(GRANTING):
         return
     yield problem(
         f"{azure.who} may not hand out roles in the subscription: have its owner run `az role assignment create --role"

@@ -8,7 +8,6 @@ from typing import Final
 from azure.core.exceptions import HttpResponseError
 
 from kube_ha.azure.virtual_network import KEY, Outbound, Properties, flat, lacking, outbound, route_table, subnet
-from kube_ha.cli.azure.rights import may
 from kube_ha.cli.azure.session import Azure
 from kube_ha.cli.finding import Finding, fact, problem
 from kube_ha.settings.existing_network import NODES
@@ -74,7 +73,7 @@ def balanced(settings: Settings, look_up: LookUp) -> bool:
 def rights(azure: Azure, subnet: str) -> Iterator[Finding]:
     """Roles that whoever deploys lacks there."""
     for action, role in TAKES.items():
-        if not may(azure, action, subnet):
+        if not azure.may(action, subnet):
             yield problem(
                 f"{azure.who} lacks {action} on a subnet of the network: have its owner run `az role assignment create"
                 f" --role '{role}' --scope {subnet} --assignee …`"

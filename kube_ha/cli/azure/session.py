@@ -7,6 +7,7 @@ import subprocess
 from base64 import urlsafe_b64decode
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from fnmatch import fnmatch
 from typing import Any, Final
 
 from azure.core import PipelineClient
@@ -76,6 +77,16 @@ class Azure:
         while following := page.get("nextLink"):
             page = self._send(HttpRequest("GET", following)).json()
             yield from page["value"]
+
+    def may(self, action: str, scope: str = "") -> bool:
+        """Whether a role of this desk's has an action on the resource with the ID `scope`, else in the subscription."""
+
+        def covers(patterns: list[str]) -> bool:
+            """Azure's patterns know one wildcard, and no case."""
+            return any(fnmatch(action.lower(), pattern.lower()) for pattern in patterns)
+
+        roles = self.listed(f"{scope}/providers/Microsoft.Authorization/permissions", "2022-04-01")
+        return any(covers(role["actions"]) and not covers(role.get("notActions", [])) for role in roles)
 
 
 def of(engine: Engine) -> Azure:

@@ -4,10 +4,8 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kube_ha.cli.costs import costs
-from kube_ha.cli.finding import Finding, all_of, fact, note, problem, room
+from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, room
 from kube_ha.cli.gcp import existing_network, quotas
-from kube_ha.cli.gcp.clusters import clusters
 from kube_ha.cli.gcp.session import AnswerError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.gcp import needs
@@ -110,7 +108,7 @@ def versions(google: Google, stack: str, settings: Settings) -> Iterator[Finding
     wanted, channel = settings.managed_version, LEVERS[settings.scenario].release_channel
     offer = next(one for one in found["channels"] if one["channel"] == channel)
     minors = sorted({".".join(one.split(".")[:2]) for one in offer["validVersions"]}, key=lambda one: int(one[2:]))
-    if wanted and wanted not in minors and not clusters(google, stack):
+    if wanted and wanted not in minors and not google.clusters(stack):
         yield problem(
             f"GKE has no Kubernetes {wanted} in its channel {channel} in {google.region}; set"
             f" {NAMESPACE}:kubernetesVersion to one of {', '.join(minors)}, or leave it out"
@@ -125,10 +123,9 @@ def machines(google: Google, stack: str, settings: Settings, wanted: Needs, grow
     asked = {"filter": " OR ".join(f'(name = "{kind}")' for kind in kinds)}
     offers: dict[str, set[str]] = {kind: set() for kind in kinds}
     processors = {}
-    for place, there in google.pages("compute", f"{google.home}/aggregated/machineTypes", **asked):
-        for one in there.get("machineTypes", []):
-            offers[one["name"]].add(place.removeprefix("zones/"))
-            processors[one["name"]] = one["guestCpus"]
+    for place, one in google.everywhere("machineTypes", **asked):
+        offers[one["name"]].add(place.removeprefix("zones/"))
+        processors[one["name"]] = one["guestCpus"]
     for pool in pools(settings):
         if lacking := [zone for zone in pool.zones if zone not in offers[pool.machine_type]]:
             yield problem(

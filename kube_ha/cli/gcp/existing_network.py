@@ -1,7 +1,7 @@
 """Whether a stack can live in the network that it names, and GKE and whoever deploys may use it."""
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
 from kube_ha.cli.gcp.session import AnswerError, Google
@@ -59,8 +59,10 @@ def usable(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterat
     """Whether GKE would make a cluster there, by its own list of where it does."""
     project = host(named.vpc)
     shared = project != google.project
+    path = f"{google.home}/aggregated/usableSubnetworks"
+    pages = google.pages("container", path, filter=f"networkProjectId={project}")
     try:
-        found = next((one for one in places(google, project) if one["subnetwork"] == nodes), None)
+        found = next((one for page in pages for one in page.get("subnetworks", []) if one["subnetwork"] == nodes), None)
     except AnswerError as error:
         if not (error.off and shared):
             raise
@@ -82,17 +84,6 @@ def usable(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterat
     for key, name in {"podRange": named.pod_range, "serviceRange": named.service_range}.items():
         if states.get(name) in TAKEN[key]:
             yield problem(f"{KEY}.{key}: {name} is taken by another cluster ({states[name]}); name another range")
-
-
-def places(google: Google, project: str) -> Iterator[dict[str, Any]]:
-    """Subnetworks of a project in which GKE makes clusters for this one."""
-    asked = {"filter": f"networkProjectId={project}"}
-    while True:
-        page = google.ask("container", f"{google.home}/aggregated/usableSubnetworks", params=asked)
-        yield from page.get("subnetworks", [])
-        if not (following := page.get("nextPageToken")):
-            return
-        asked["pageToken"] = following
 
 
 def way_out(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterator[Finding]:

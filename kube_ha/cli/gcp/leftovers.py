@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 
 from kube_ha.cli.deletion import Resource
-from kube_ha.cli.gcp.clusters import clusters
 from kube_ha.cli.gcp.session import AnswerError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.gcp.marks import CLUSTER_LABEL
@@ -16,7 +15,7 @@ def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator
         return
     try:
         # Another state's cluster may have the same label.
-        if clusters(google, stack):
+        if google.clusters(stack):
             return
         end_plans(google, stack)
         yield from disks(google, stack)
@@ -37,9 +36,7 @@ def end_plans(google: Google, stack: str) -> None:
 
 def disks(google: Google, stack: str) -> Iterator[str]:
     """Those of pods' volumes, which GKE does not always remove."""
-    ours = {"filter": f'labels.{CLUSTER_LABEL} = "{stack}"'}
-    for place, there in google.pages("compute", f"{google.home}/aggregated/disks", **ours):
-        for disk in there.get("disks", []):
-            where = place.replace("zones/", "--zone=").replace("regions/", "--region=")
-            name = disk["name"]
-            yield f"disk {name}: `gcloud compute disks delete {name} {where} --project={google.project}`"
+    for place, disk in google.everywhere("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
+        where = place.replace("zones/", "--zone=").replace("regions/", "--region=")
+        name = disk["name"]
+        yield f"disk {name}: `gcloud compute disks delete {name} {where} --project={google.project}`"

@@ -9,7 +9,6 @@ from typing import Any, Final
 
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.gcp import session
-from kube_ha.cli.gcp.clusters import clusters
 from kube_ha.cli.gcp.session import AnswerError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.settings.kubernetes_version import minor
@@ -28,7 +27,7 @@ def follow(engine: Engine, target: str) -> None:
     """
     google = session.of(engine)
     try:
-        for cluster in clusters(google, engine.stack):
+        for cluster in google.clusters(engine.stack):
             behind = [pool["name"] for pool in cluster.get("nodePools", ()) if minor(pool["version"]) < minor(target)]
             for number, pool in enumerate(behind, 1):
                 with step(f"node pool {pool} to {target} ({number} of {len(behind)})"):

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
-from kube_ha.cli.gcp.clusters import clusters
 from kube_ha.cli.gcp.session import Google
 from kube_ha.gcp.marks import description
 from kube_ha.gcp.needs import Machine, Needs
@@ -94,7 +93,7 @@ def there(google: Google, stack: str) -> tuple[Counter[Machine], int]:
     """Machines and GB of disk that the stack has already: they are not counted twice."""
     machines: Counter[Machine] = Counter()
     disk = 0
-    for pool in (pool for cluster in clusters(google, stack) for pool in cluster.get("nodePools", [])):
+    for pool in (pool for cluster in google.clusters(stack) for pool in cluster.get("nodePools", [])):
         count = pool.get("initialNodeCount", 0) * len(pool["locations"])
         config = pool["config"]
         machines[Machine(config["machineType"], config.get("spot", False))] += count

@@ -23,6 +23,7 @@ from requests.exceptions import RequestException
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
+from kube_ha.gcp.marks import CLUSTER_LABEL
 
 SCOPES: Final = (
     "https://www.googleapis.com/auth/cloud-platform",
@@ -88,14 +89,28 @@ class Google:
             raise AnswerError(f"{method} {service} {path}", answer.status_code, found)
         return found
 
-    def pages(self, service: str, path: str, **parameters: str) -> Iterator[tuple[str, Any]]:
-        """Place and what is there, of a list over all places. Raises as `ask`."""
+    def pages(self, service: str, path: str, **parameters: str) -> Iterator[dict[str, Any]]:
+        """All of a list. Raises as `ask`."""
         while True:
-            page = self.ask(service, path, params=parameters)
-            yield from page.get("items", {}).items()
+            yield (page := self.ask(service, path, params=parameters))
             if not (following := page.get("nextPageToken")):
                 return
             parameters["pageToken"] = following
+
+    def everywhere(self, kind: str, **parameters: str) -> Iterator[tuple[str, dict[str, Any]]]:
+        """What Compute Engine has of a kind, such as `disks`, each with its place. Raises as `ask`."""
+        for page in self.pages("compute", f"{self.home}/aggregated/{kind}", **parameters):
+            yield from ((place, one) for place, there in page.get("items", {}).items() for one in there.get(kind, []))
+
+    def clusters(self, stack: str) -> list[dict[str, Any]]:
+        """Those of GKE for a stack, whichever state knows of them. Raises as `ask`."""
+        try:
+            found = self.ask("container", f"{self.home}/locations/-/clusters").get("clusters", [])
+        except AnswerError as error:
+            if error.off:
+                return []
+            raise
+        return [one for one in found if one.get("resourceLabels", {}).get(CLUSTER_LABEL) == stack]
 
     @cached_property
     def who(self) -> str:

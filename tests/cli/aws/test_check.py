@@ -9,7 +9,7 @@ from botocore.exceptions import ClientError
 from botocore.stub import Stubber
 
 from kube_ha.aws.needs import needs
-from kube_ha.cli.aws import check, plugin, public_buckets, quotas
+from kube_ha.cli.aws import check, plugin, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, Kind
 from kube_ha.node.kubernetes.certificates import authority
@@ -194,14 +194,14 @@ def test_an_account_without_public_buckets_is_named_where_pods_are_to_have_roles
     # The emulator has no name for each account, by which S3 is asked for this.
     def get_public_access_block(**_: str) -> dict[str, Any]:
         if blocked is None:
-            raise ClientError({"Error": {"Code": public_buckets.NONE}}, "GetPublicAccessBlock")
+            raise ClientError({"Error": {"Code": check.NO_BLOCK}}, "GetPublicAccessBlock")
         return {"PublicAccessBlockConfiguration": blocked}
 
     aws: Any = SimpleNamespace(client=lambda _: SimpleNamespace(get_public_access_block=get_public_access_block))
-    found = list(public_buckets.findings(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True})))
+    found = list(check.public_buckets(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True})))
     assert [one.kind for one in found] == ([Kind.PROBLEM] if says else [])
     assert all(says in one.text for one in found if says)
-    assert not list(public_buckets.findings(aws, "123456789012", settings_of("small-aws")))
+    assert not list(check.public_buckets(aws, "123456789012", settings_of("small-aws")))
 
 
 def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:

@@ -48,7 +48,7 @@ class Running(Up):
 
 @pytest.fixture
 def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Engine:
-    for name in ("known_passphrase.check", "check.refuse", "stale_lock.release", "authorities.check", "judge"):
+    for name in ("refuse_known_passphrase", "check.refuse", "interrupted.release_lock", "authorities.check", "judge"):
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
     monkeypatch.setattr(kubeconfig, "answers", lambda text: False)

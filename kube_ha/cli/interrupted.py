@@ -1,18 +1,19 @@
-"""Releases a stack that an engine of this machine has locked and can no longer release: it was killed."""
+"""What a run that was killed leaves of itself in a stack: its lock, and creates that nobody saw the end of."""
 
 import json
 import os
 import socket
 from pathlib import Path
 
+from kube_ha.cli import deletion
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import processes
 from kube_ha.toolchain.progress import console
 
 
-def release(engine: Engine) -> None:
-    """Have the CLI release the stack's locks where all of them are left over.
+def release_lock(engine: Engine) -> None:
+    """Have the CLI release the stack's locks where all of them are left over by engines of this machine.
 
     Raises:
         RefusedError: a run on this machine holds one. The CLI would advise to delete it.
@@ -48,3 +49,15 @@ def left_over(lock: dict[str, object]) -> bool:
     # Killed, and not yet buried by whoever adopted it.
     fields = processes.stat(pid)
     return fields is not None and fields[0] in "ZX"
+
+
+def forget_creates(engine: Engine) -> None:
+    """Clear pending creates if all of them are on this machine.
+
+    The local cloud removes by itself what a provider did not live to confirm. Of a real cloud only its owner can say
+    whether something was made, so there the engine's own warning stands.
+    """
+    begun = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
+    if begun and deletion.is_local(begun):
+        console.print(f"clearing pending operations of an interrupted run on stack {engine.stack}")
+        engine.read("refresh", "--clear-pending-creates", "--yes", "--skip-preview", "--stack", engine.stack)
