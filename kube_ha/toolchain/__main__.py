@@ -12,7 +12,7 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import __main__ as image
 from kube_ha.toolchain.image import build
-from kube_ha.toolchain.install import Installer, NoWayError
+from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.progress import complain, console, print_table
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
@@ -96,7 +96,7 @@ def install(installer: Installer, tools: Sequence[Tool], *, quiet: bool) -> int:
     for each in tools:
         try:
             done = installer.install(each)
-        except NoWayError as error:
+        except WayError as error:
             errors.append(str(error))
             continue
         rows.append((each.name, done.version, done.source))

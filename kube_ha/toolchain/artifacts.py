@@ -68,10 +68,6 @@ class Artifacts:
             raise KeyError(f"{name}: no such artifact; there are {names}")
         return found
 
-    def of_role(self, role: str) -> tuple[Artifact, ...]:
-        """What machines of `role` need."""
-        return tuple(artifact for artifact in self.artifacts if role in artifact.roles)
-
 
 def file() -> Path:
     """Where the description is, of the chosen versions of Kubernetes and etcd."""
@@ -102,15 +98,15 @@ def load() -> Artifacts:
 
 
 def save(artifacts: Artifacts) -> None:
-    """Write the description in one step: a reader sees the old one or the new one."""
-    content = {
-        "format": FORMAT,
-        "image": str(artifacts.image),
-        "artifacts": [{**asdict(artifact), "source": str(artifact.source)} for artifact in artifacts.artifacts],
-    }
-    fresh = file().with_name(f".{file().name}.new")
-    fresh.write_text(json.dumps(content, indent=2) + "\n")
-    fresh.replace(file())
+    """Write the description."""
+    write(file(), artifacts.artifacts, format=FORMAT, image=str(artifacts.image))
+
+
+def write(path: Path, found: Iterable[Artifact], **beside: object) -> None:
+    """Write a description of artifacts, in one step."""
+    listed = [{**asdict(artifact), "source": str(artifact.source)} for artifact in found]
+    with cache.writing(path) as fresh:
+        fresh.write_text(json.dumps({**beside, "artifacts": listed}, indent=2) + "\n")
 
 
 def forget() -> None:

@@ -8,6 +8,8 @@
 """
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from kube_ha.toolchain import versions
@@ -38,6 +40,15 @@ def folder(tool: Tool) -> Path:
     # Machines like this one run what the desk has.
     other = "" if tool.target == here() else f"-{tool.target}"
     return root() / "tools" / f"{tool.name}-{tool.version}{revision}{other}"
+
+
+@contextmanager
+def writing(path: Path) -> Iterator[Path]:
+    """Where to write a file that takes its place in one step: a reader sees the old one or the new one."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fresh = path.with_suffix(".new")
+    yield fresh
+    fresh.replace(path)
 
 
 def binary(name: str) -> Path:

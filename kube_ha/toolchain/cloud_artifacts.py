@@ -8,7 +8,6 @@ import hashlib
 import json
 import sys
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
@@ -80,19 +79,9 @@ def described(cloud: str, architecture: str) -> tuple[Artifact, ...] | None:
     return found if same else None
 
 
-def describe(cloud: str, architecture: str, found: Iterable[Artifact]) -> None:
-    """Remember what was got, in one step."""
-    found = tuple(found)
-    content = {
-        "inputs": inputs(cloud, architecture),
-        "files": identities(found),
-        "artifacts": [{**asdict(artifact), "source": str(artifact.source)} for artifact in found],
-    }
-    file = place(cloud, architecture)
-    file.parent.mkdir(parents=True, exist_ok=True)
-    fresh = file.with_suffix(".new")
-    fresh.write_text(json.dumps(content, indent=2) + "\n")
-    fresh.replace(file)
+def describe(cloud: str, architecture: str, found: Sequence[Artifact]) -> None:
+    """Remember what was got."""
+    artifacts.write(place(cloud, architecture), found, inputs=inputs(cloud, architecture), files=identities(found))
 
 
 def identities(found: Iterable[Artifact]) -> list[list[str | int]]:

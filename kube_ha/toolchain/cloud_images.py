@@ -11,7 +11,7 @@ from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import container_images, plain_images
 from kube_ha.offline.images.plain_images import Binary, folder, name_of, version_of
 from kube_ha.releases import Release
-from kube_ha.toolchain import versions
+from kube_ha.toolchain import cache, versions
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import catalogue
@@ -103,12 +103,9 @@ def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
     digest = None if host == ebs.REGISTRY else DIGESTS[reference]
     archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
     if not archive.exists():
-        archive.parent.mkdir(parents=True, exist_ok=True)
-        with step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"):
-            fresh = archive.with_suffix(".new")
+        with step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"), cache.writing(archive) as fresh:
             wanted = f"sha256:{digest}" if digest else tag
             Registry(f"https://{host}", fetcher).pull(reference, wanted, architecture, fresh)
-            fresh.replace(archive)
     return archive
 
 

@@ -34,11 +34,8 @@ def build(cloud: str, architecture: str = "") -> Artifact:
     architecture = architecture or here().architecture
     archive = place(cloud, architecture)
     if not archive.exists():
-        archive.parent.mkdir(parents=True, exist_ok=True)
-        fresh = archive.with_suffix(".new")
-        with step(f"Python libraries of the agent for {architecture}"):
+        with step(f"Python libraries of the agent for {architecture}"), cache.writing(archive) as fresh:
             libraries.write(requirements(cloud), fresh, wheels_for(architecture))
-        fresh.replace(archive)
     digest = libraries.fingerprint(archive)
     return Artifact(
         name=f"agent-libraries-{cloud}",

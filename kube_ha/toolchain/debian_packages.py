@@ -52,11 +52,8 @@ def build(architecture: str = "", fetcher: Fetcher | None = None) -> Artifact:
     architecture = architecture or here().architecture
     archive = place(architecture)
     if not archive.exists():
-        archive.parent.mkdir(parents=True, exist_ok=True)
-        fresh = archive.with_suffix(".new")
-        with tempfile.TemporaryDirectory() as folder:
+        with cache.writing(archive) as fresh, tempfile.TemporaryDirectory() as folder:
             write(fetch(architecture, "machines", Path(folder), fetcher or Fetcher()), fresh)
-        fresh.replace(archive)
     digest = fingerprint(archive)
     return Artifact(
         name=NAME, version=digest[:12], source=archive, sha256=digest, path=PATH, executable=False, roles=ROLES

@@ -1,7 +1,7 @@
 """Gets a tool of the table: from PATH, else from the cache, else by the first way that works."""
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -12,14 +12,6 @@ from kube_ha.toolchain.progress import say, step
 from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, PythonPackage, Tool, Way
 from kube_ha.toolchain.versions import tool as tool_named
 from kube_ha.toolchain.way_error import WayError
-
-
-class NoWayError(WayError):
-    """A tool could not be had; the message names it and every way tried with its reason."""
-
-    def __init__(self, tool: Tool, tried: Iterable[tuple[str, str]]) -> None:
-        ways = "\n".join(f"  {way}: {reason}" for way, reason in tried)
-        super().__init__(f"{tool.name} {tool.version}: no way to get it worked\n{ways}")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,7 +43,7 @@ class Installer:
         """Get one tool and link it.
 
         Raises:
-            NoWayError: nothing worked.
+            WayError: nothing worked; names the tool, and every way tried with its reason.
         """
         tried: list[tuple[str, str]] = []
         if there := self.present(tool, tried):
@@ -62,7 +54,8 @@ class Installer:
             except (WayError, on_path.NotGoodEnoughError) as error:
                 tried.append((way.label, str(error)))
                 say(f"{tool.name} {tool.version}: no {way.label}: {error}")
-        raise NoWayError(tool, tried)
+        ways = "\n".join(f"  {way}: {reason}" for way, reason in tried)
+        raise WayError(f"{tool.name} {tool.version}: no way to get it worked\n{ways}")
 
     def present(self, tool: Tool, tried: list[tuple[str, str]] | None = None) -> Installed | None:
         """The tool as PATH or the cache has it; `tried` learns why PATH's will not do. It needs no lock."""
@@ -122,7 +115,7 @@ class Installer:
         """The Go compiler, got when the first build needs it."""
         try:
             return self.install(tool_named("go")).binaries["go"]
-        except NoWayError as error:
+        except WayError as error:
             raise WayError(f"needs Go; {error}") from error
 
 

@@ -6,16 +6,13 @@ from typing import Final
 
 from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, Release
 from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, cloud_tools, flat
+from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, built, cloud_tools, flat
 
 KUBERNETES_BINARIES: Final = (
     "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
 )  # fmt: skip
-
-
-def kubernetes_download() -> Download:
-    """One file per binary."""
-    return Download(url="https://dl.k8s.io/release/v{version}/bin/{os}/{arch}/{name}")
+KUBERNETES_DOWNLOAD: Final = Download(url="https://dl.k8s.io/release/v{version}/bin/{os}/{arch}/{name}")
+"""One file per binary."""
 
 
 def kubernetes(name: str, release: Release) -> Tool:
@@ -31,7 +28,7 @@ def kubernetes(name: str, release: Release) -> Tool:
         match=Match.EXACT,
         asks=("version", "-o", "short") if name == "kubeadm" else ("--version",),
         ways=(
-            kubernetes_download(),
+            KUBERNETES_DOWNLOAD,
             GoModules(
                 module=f"kubernetes{release.modules}",
                 packages={name: f"k8s.io/kubernetes/cmd/{name}"},
@@ -62,22 +59,9 @@ def coredns(release: Release) -> Tool:
 def aws_cloud_controller_manager(release: Release) -> Tool:
     """AWS's controllers for Nodes."""
     name = "aws-cloud-controller-manager"
-    return Tool(
-        name=name,
-        version=release.aws_cloud_controller_manager,
-        binaries=flat(name),
-        match=Match.EXACT,
-        ways=(
-            # Its project publishes images only.
-            GoModules(
-                module=f"{name}{release.modules}",
-                packages={name: f"k8s.io/cloud-provider-aws/cmd/{name}"},
-                ldflags=f"-s -w -X k8s.io/component-base/version.gitVersion=v{release.aws_cloud_controller_manager}",
-            ),
-        ),
-        on_demand=True,
-        command=cloud_tools("aws"),
-    )
+    package, stamp = f"k8s.io/cloud-provider-aws/cmd/{name}", "k8s.io/component-base/version.gitVersion"
+    tool = built(name, release.aws_cloud_controller_manager, package, stamp=stamp, module=f"{name}{release.modules}")
+    return replace(tool, on_demand=True, command=cloud_tools("aws"))
 
 
 def etcd(release: Release) -> Tool:

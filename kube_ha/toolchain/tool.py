@@ -116,6 +116,15 @@ class Tool:
         return self.machines or here()
 
 
+def built(name: str, version: str, package: str, *, stamp: str = "", module: str = "", patched: str = "") -> Tool:
+    """A program whose project publishes images only; `stamp` is the variable of Go's in which it keeps its version."""
+    ldflags = f"-s -w -X {stamp}=v{version}" if stamp else GoModules.ldflags
+    way = GoModules(module=module or name, packages={name: package}, ldflags=ldflags, patched=patched)
+    # Without a stamp it says no version.
+    match = Match.EXACT if stamp else Match.NEVER
+    return Tool(name=name, version=version, binaries=flat(name), match=match, ways=(way,))
+
+
 def cloud_tools(cloud: str) -> str:
     """The command that makes what the machines of a cloud fetch beside what local ones have."""
     return f"make cloud-tools CLOUD={cloud}"

@@ -54,11 +54,6 @@ def test_a_file_that_is_gone_is_named(built: Artifacts) -> None:
         artifacts.load()
 
 
-def test_a_role_gets_what_it_needs(built: Artifacts) -> None:
-    assert [artifact.name for artifact in built.of_role("member")] == ["etcd"]
-    assert built.of_role("balancer") == ()
-
-
 def test_an_unknown_artifact_is_told_what_there_is(built: Artifacts) -> None:
     with pytest.raises(KeyError, match="there are etcd"):
         built.named("etcdctl")

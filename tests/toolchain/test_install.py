@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.toolchain import cache, on_path, store
-from kube_ha.toolchain.install import Installer, NoWayError
+from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, Match, PythonPackage, Tool, Way
 from kube_ha.toolchain.way_error import WayError
 
@@ -75,7 +75,7 @@ def test_the_error_names_the_tool_and_every_way_with_its_reason() -> None:
         ways=(DOWNLOAD, BUILD, PythonPackage(requirement="t==1", sha256=(), files={"t": "t"})),
     )
     reasons = {DOWNLOAD.label: "host down", BUILD.label: "does not compile", "Python package": "no such wheel"}
-    with pytest.raises(NoWayError) as error:
+    with pytest.raises(WayError) as error:
         Fake({label: WayError(reason) for label, reason in reasons.items()}).install(tool)
     message = str(error.value)
     assert message.startswith("t 1.0.0: no way to get it worked")
@@ -137,5 +137,5 @@ def test_without_go_a_build_says_how_go_was_looked_for(monkeypatch: pytest.Monke
         raise WayError("example.org is unreachable")
 
     monkeypatch.setattr(installer, "obtain", no_way)
-    with pytest.raises(NoWayError, match=r"build from Go modules: needs Go; go .*(?s:.)*Python package: example.org"):
+    with pytest.raises(WayError, match=r"build from Go modules: needs Go; go .*(?s:.)*Python package: example.org"):
         installer.install(TOOL)
