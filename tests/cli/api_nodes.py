@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.boot.machine import Peer
@@ -49,6 +49,16 @@ class Node(ThreadingHTTPServer):
 
     def handle_error(self, *about: Any) -> None:
         """Checks hang up as they like."""
+
+    @contextmanager
+    def serving(self) -> Iterator[Self]:
+        """It ends with the context."""
+        with self:
+            threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+            try:
+                yield self
+            finally:
+                self.shutdown()
 
 
 @dataclass
@@ -98,9 +108,5 @@ def answering(folder: Path, count: int = 3) -> Iterator[Nodes]:
         for number in range(1, count + 1):
             name, address = f"master-{number}", f"127.0.77.{number}"
             request = Request("kube-apiserver", addresses=(address, "127.0.0.1"), server=True)
-            node = Node((address, port), found.tls(name, request))
-            stack.callback(node.server_close)
-            threading.Thread(target=node.serve_forever, args=(0.05,), daemon=True).start()
-            stack.callback(node.shutdown)
-            found.running[name] = node
+            found.running[name] = stack.enter_context(Node((address, port), found.tls(name, request)).serving())
         yield found

@@ -2,7 +2,7 @@
 has no credentials.
 """
 
-from typing import Any
+from unittest.mock import Mock
 
 import google.auth
 import pytest
@@ -24,8 +24,4 @@ def no_account(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null")
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "emulated")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "emulated")
-
-    def default(**_: Any) -> Any:
-        raise DefaultCredentialsError("a test has none")
-
-    monkeypatch.setattr(google.auth, "default", default)
+    monkeypatch.setattr(google.auth, "default", Mock(side_effect=DefaultCredentialsError("a test has none")))

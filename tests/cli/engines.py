@@ -1,11 +1,20 @@
-"""Engines whose stack is up, without any; and what is in a stack."""
+"""Engines whose stack is up, without any; what is in a stack, and what a check finds."""
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, ClassVar
 
+from kube_ha.cli.finding import Finding, Kind
 
-def resource(kind: str, name: str, *, protect: bool = False) -> dict[str, Any]:
-    return {"type": kind, "urn": f"urn:pulumi:local::kube-ha::{kind}::{name}", "protect": protect}
+
+def resource(kind: str, name: str, /, *, protect: bool = False, kept: bool = False, **outputs: Any) -> dict[str, Any]:
+    named = {"type": kind, "urn": f"urn:pulumi:local::kube-ha::{kind}::{name}", "id": f"{name}-id"}
+    return {**named, "protect": protect, "retainOnDelete": kept, "outputs": outputs}
+
+
+def said(found: Iterable[Finding], kind: Kind) -> list[str]:
+    """The findings of a kind."""
+    return [one.text for one in found if one.kind is kind]
 
 
 LOCAL = [

@@ -1,13 +1,12 @@
 """A cluster of EKS gets the default StorageClass that EKS does not make, and keeps its own."""
 
 import json
-from typing import Any, cast
+from typing import Any
 
 import pytest
 import yaml
 
 from kube_ha.cli import add_ons
-from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import Up, resource
@@ -38,7 +37,7 @@ class Api(Kubectl):
 
 
 def complete(api: Api, *resources: dict[str, Any]) -> int:
-    return add_ons.complete(cast(Engine, Up(*resources)), api)
+    return add_ons.complete(Up(*resources), api)
 
 
 def test_volumes_are_encrypted_under_the_stacks_key_unless_a_claim_says_otherwise() -> None:
@@ -76,6 +75,6 @@ def test_an_api_that_refuses_is_said_with_what_to_do(capsys: pytest.CaptureFixtu
 
 
 def test_it_is_printed_for_whoever_types_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
-    assert add_ons.show(cast(Engine, Up(PLANE, CLUSTER, KEY))) == 0
+    assert add_ons.show(Up(PLANE, CLUSTER, KEY)) == 0
     (made,) = yaml.safe_load_all(capsys.readouterr().out)
     assert made["kind"] == "StorageClass"

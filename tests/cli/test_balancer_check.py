@@ -6,7 +6,6 @@ import socket
 import ssl
 import subprocess
 import sys
-import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -141,11 +140,7 @@ def test_one_that_has_the_apis_certificate_and_loses_the_clients_is_found_out(no
 
 def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
     """The port of one that answers itself."""
-    server = Node(("127.0.0.1", 0), tls)
-    stack.callback(server.server_close)
-    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-    stack.callback(server.shutdown)
-    return int(server.server_address[1])
+    return stack.enter_context(Node(("127.0.0.1", 0), tls).serving()).server_port
 
 
 def test_one_that_does_not_run_or_ends_silent_connections_is_found_out(nodes: Nodes, stack: ExitStack) -> None:

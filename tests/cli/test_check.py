@@ -1,19 +1,18 @@
 """`make check`, and what `make up` makes of it."""
 
 from types import SimpleNamespace
-from typing import cast
+from typing import Any
 
 import pytest
 
 from kube_ha.cli import check
-from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding, fact, problem
 from kube_ha.cli.refused import RefusedError
 from tests.program.stacks import ROOT
 
 
-def engine(stack: str) -> Engine:
-    return cast(Engine, SimpleNamespace(stack=stack, repository=ROOT))
+def engine(stack: str) -> Any:
+    return SimpleNamespace(stack=stack, repository=ROOT)
 
 
 def find(monkeypatch: pytest.MonkeyPatch, *found: Finding) -> None:

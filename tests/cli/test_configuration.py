@@ -2,12 +2,12 @@
 
 from pathlib import Path
 from types import SimpleNamespace
-from typing import cast
+from typing import Any
 
 import pytest
 
 from kube_ha.cli import configuration
-from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.engine import EngineError
 
 FILE = """\
 config:
@@ -24,10 +24,10 @@ config:
 """
 
 
-def engine(tmp_path: Path, text: str) -> Engine:
+def engine(tmp_path: Path, text: str) -> Any:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.s.yaml").write_text(text)
-    return cast(Engine, SimpleNamespace(stack="s", repository=tmp_path, read=lambda *_: '[{"externalId":"clear"}]\n'))
+    return SimpleNamespace(stack="s", repository=tmp_path, read=lambda *_: '[{"externalId":"clear"}]\n')
 
 
 def test_settings_are_those_of_the_program(tmp_path: Path) -> None:

@@ -4,14 +4,14 @@ import json
 import sys
 from contextlib import nullcontext
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from kube_ha.cli import deletion, down
 from kube_ha.cli.aws import leftovers as aws_leftovers
 from kube_ha.cli.aws import session as aws_session
-from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import LOCAL, Up, resource
 
@@ -44,7 +44,7 @@ def test_what_stays_is_named_also_when_the_destroy_fails(
             raise EngineError("pulumi destroy --stack prod-aws ended with 255")
 
     with pytest.raises(EngineError):
-        down.down(cast(Engine, Failing(resource("aws:ec2/vpc:Vpc", "network"))))
+        down.down(Failing(resource("aws:ec2/vpc:Vpc", "network")))
     assert "still there, with the command that removes it:\n  key k-1" in capsys.readouterr().err
     assert (tmp_path / "prod-aws").exists(), "the cluster may still be there"
 
@@ -60,7 +60,7 @@ def test_a_stack_that_another_clone_made_is_not_touched(tmp_path: Path, monkeypa
     engine = Up()
     engine.stack = "local"
     with pytest.raises(RefusedError, match=f"stack local on this machine is that of {tmp_path}/theirs"):
-        down.down(cast(Engine, engine))
+        down.down(engine)
     assert engine.told == []
 
 
@@ -85,7 +85,7 @@ def test_down_of_a_cloud_stack_begins_when_its_name_was_typed(
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
     engine = Up(resource("aws:ec2/vpc:Vpc", "network"))
     with pytest.raises(RefusedError, match=refused) if refused else nullcontext():
-        down.down(cast(Engine, engine))
+        down.down(engine)
     assert engine.told == ([] if refused else ["state unprotect", "destroy"])
 
 
@@ -103,7 +103,7 @@ def test_volumes_of_pods_are_named_when_all_else_of_a_stack_is_gone(
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
     monkeypatch.setattr(aws_session, "of", lambda engine: engine.stack)
     monkeypatch.setattr(aws_leftovers, "of_pods", lambda session, stack: [f"volume vol-1 of {stack}"])
-    down.down(cast(Engine, Gone(resource("aws:ec2/vpc:Vpc", "network"))))
+    down.down(Gone(resource("aws:ec2/vpc:Vpc", "network")))
     said = capsys.readouterr()
     assert "volume vol-1 of prod-aws" in said.out + said.err
 

@@ -1,12 +1,12 @@
 """Volumes of members and load balancers that a stack has no more can be deleted by an `up`, and by nothing else."""
 
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from kube_ha.cli import given_up
 from kube_ha.cli.deletion import name
-from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.engine import EngineError
 from tests.aws.published.variants import CERTIFICATE
 from tests.cli.engines import Up, resource
 from tests.program.stacks import settings_of
@@ -31,14 +31,14 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> Telling:
 
 
 def test_only_volumes_of_members_that_are_no_more_can_be_deleted(engine: Telling) -> None:
-    with given_up.volumes_released(cast(Engine, engine)):
+    with given_up.volumes_released(engine):
         assert engine.told == ["unprotect master-4 master-5"]
         engine.found = engine.found[:3]
     assert engine.told == ["unprotect master-4 master-5"]
 
 
 def test_what_is_still_there_afterwards_is_protected_again(engine: Telling) -> None:
-    with pytest.raises(EngineError), given_up.volumes_released(cast(Engine, engine)):
+    with pytest.raises(EngineError), given_up.volumes_released(engine):
         del engine.found[3]
         raise EngineError("up")
     assert engine.told == ["unprotect master-4 master-5", "protect master-5"]
@@ -46,7 +46,7 @@ def test_what_is_still_there_afterwards_is_protected_again(engine: Telling) -> N
 
 def test_a_stack_that_keeps_its_members_is_left_alone(engine: Telling) -> None:
     engine.found = engine.found[:3]
-    with given_up.volumes_released(cast(Engine, engine)):
+    with given_up.volumes_released(engine):
         pass
     assert engine.told == []
 

@@ -6,13 +6,12 @@ import socket
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from kube_ha import waiting
 from kube_ha.cli import interrupted
-from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import LOCAL, resource
 from tests.toolchain.test_language_host import PULUMI, Project
@@ -45,7 +44,7 @@ def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
 
 
 def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) -> None:
-    engine = cast(Engine, SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"}))
+    engine = SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"})
     lock(tmp_path, "local", pid=os.getpid(), hostname="another")
     interrupted.release_lock(engine)
     lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
@@ -82,7 +81,7 @@ def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them
     operations: list[tuple[str, dict[str, Any]]], told: list[str]
 ) -> None:
     engine = Interrupted(*operations)
-    interrupted.forget_creates(cast(Engine, engine))
+    interrupted.forget_creates(engine)
     assert engine.told == told
 
 
@@ -93,7 +92,7 @@ def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_
     project.program("import os, time\nwhile os.path.exists('busy'):\n    time.sleep(0.1)\n")
     busy, state, locks = tmp_path / "busy", tmp_path / "state", ".pulumi/locks/**/*.json"
     busy.touch()
-    engine = cast(Engine, SimpleNamespace(stack="test", env=project.env, read=project.run))
+    engine = SimpleNamespace(stack="test", env=project.env, read=project.run)
     with project.start("up", "--yes", "--skip-preview") as first:
         try:
             assert waiting.comes_true(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)

@@ -2,10 +2,11 @@
 
 import base64
 import json
-from contextlib import contextmanager
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -49,12 +50,7 @@ class Cluster:
         self.pods: list[Any] = []
         self.secrets: list[Any] = []
         self.rewritten = 0
-
-        @contextmanager
-        def administrator(_: Any) -> Any:
-            yield Kubectl("none")
-
-        monkeypatch.setattr(key_rotation, "administrator", administrator)
+        monkeypatch.setattr(key_rotation, "administrator", lambda _: nullcontext(Kubectl("none")))
         monkeypatch.setattr(Kubectl, "get", lambda _, kind, *more: {"items": self.found(kind, *more)})
         monkeypatch.setattr(Kubectl, "run", lambda *_: token("new"))
         monkeypatch.setattr(rewriting, "encrypt_anew", self.rewrite)
@@ -135,10 +131,7 @@ def test_secrets_are_encrypted_anew_before_a_key_goes_and_after_a_restore(
 
 
 def test_an_interrupted_rewriting_leaves_nobody_sure(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupted(_: Kubectl) -> None:
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(rewriting, "encrypt_anew", interrupted)
+    monkeypatch.setattr(rewriting, "encrypt_anew", Mock(side_effect=KeyboardInterrupt))
     store: Any = MemoryCloud(ENGINE, {}, {})
     with pytest.raises(KeyboardInterrupt):
         ServiceKeys().settle(ENGINE, Memory("u", store), step(2))

@@ -3,6 +3,7 @@
 from base64 import b64encode
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import yaml
@@ -72,15 +73,8 @@ def test_a_namespace_that_is_not_told_yet_is_waited_for(cluster: Cluster, monkey
 
 
 def test_an_api_server_that_does_not_answer_is_asked_again(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = iter((RefusedError("kubectl: connection refused"), {"items": cluster.config_maps}))
-
-    def get(_: Any, *__: str) -> Any:
-        found = next(answers)
-        if isinstance(found, Exception):
-            raise found
-        return found
-
-    monkeypatch.setattr(Kubectl, "get", get)
+    answers = [RefusedError("kubectl: connection refused"), {"items": cluster.config_maps}]
+    monkeypatch.setattr(Kubectl, "get", Mock(side_effect=answers))
     pod_trust.settle(cluster.engine)
     assert cluster.slept == pod_trust.POLL_SECONDS
 

@@ -3,12 +3,12 @@
 import subprocess
 from pathlib import Path
 from types import SimpleNamespace
-from typing import cast
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.cli import kubeconfig, up
-from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.engine import EngineError
 from kube_ha.cli.refused import RefusedError
 from tests.cli.engines import Up
 
@@ -71,7 +71,7 @@ def test_up_makes_nothing_before_everything_was_asked(said: list[str]) -> None:
     engine = Refusing()
     engine.told = said
     with pytest.raises(EngineError, match="up"):
-        up.up(cast(Engine, engine))
+        up.up(engine)
     # A stack that is selected is made, under whatever passphrase there is.
     assert said == [*BEFORE[:3], "select", *BEFORE[3:]]
 
@@ -83,12 +83,9 @@ def test_up_makes_nothing_before_everything_was_asked(said: list[str]) -> None:
 def test_what_one_of_the_checks_refuses_does_not_go_up(
     refusing: str, said: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(engine: Engine) -> None:
-        raise RefusedError(refusing)
-
-    monkeypatch.setattr(f"kube_ha.cli.up.{refusing}", refuse)
+    monkeypatch.setattr(f"kube_ha.cli.up.{refusing}", Mock(side_effect=RefusedError(refusing)))
     with pytest.raises(RefusedError, match=refusing):
-        up.up(cast(Engine, Refusing()))
+        up.up(Refusing())
 
 
 class Judged:
@@ -107,9 +104,9 @@ class Judged:
 def test_a_stack_that_breaks_a_policy_does_not_go_up_and_the_policy_is_shown(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    up.judge(cast(Engine, Judged(0)))
+    up.judge(Judged(0))
     with pytest.raises(EngineError, match="stack prod-aws was not changed"):
-        up.judge(cast(Engine, Judged(255)))
+        up.judge(Judged(255))
     assert "members-are-odd: 4 members" in capsys.readouterr().err
 
 
@@ -119,6 +116,6 @@ def test_a_known_passphrase_is_refused_by_the_stacks_own_file_and_the_engines_ow
     env = {"PULUMI_CONFIG_PASSPHRASE": "local", "PULUMI_BACKEND_URL": "s3://state"}
     engine = SimpleNamespace(stack="s", repository=tmp_path, env=env)
     with pytest.raises(RefusedError, match=r"^stack s: secrets: .*\n  pulumi stack init s --secrets-provider"):
-        up.refuse_known_passphrase(cast(Engine, engine))
+        up.refuse_known_passphrase(engine)
     env["PULUMI_BACKEND_URL"] = "https://api.pulumi.com"
-    up.refuse_known_passphrase(cast(Engine, engine))
+    up.refuse_known_passphrase(engine)

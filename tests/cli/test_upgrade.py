@@ -3,6 +3,7 @@
 import time
 from contextlib import contextmanager
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -149,11 +150,8 @@ def test_workers_that_come_and_never_serve_are_no_progress(monkeypatch: pytest.M
 def test_the_way_back_from_one_that_never_began_restores_the_file(
     failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(_: Stack) -> int:
-        raise failure("stack s was not changed")
-
     stack = Stack(OLDER)
-    monkeypatch.setattr(upgrade_roll, "up", refuse)
+    monkeypatch.setattr(upgrade_roll, "up", Mock(side_effect=failure("stack s was not changed")))
     with pytest.raises(EngineError, match=f"to go back: make upgrade STACK=s TO={OLDER}"):
         run(stack, NEWEST)
     assert run(stack, OLDER) == 0
@@ -176,10 +174,7 @@ def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: p
     stack = Stack(OLDER, cloud="local")
     stack.config["kubernetesVersion"] = stack.declared = NEWEST
     answer = stack.get
-
-    def refuse(*_: str) -> Any:
-        raise RefusedError("connection refused")
-
+    refuse = Mock(side_effect=RefusedError("connection refused"))
     monkeypatch.setattr(stack, "get", refuse)
     up = stack.up
 

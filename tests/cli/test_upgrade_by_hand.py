@@ -1,6 +1,7 @@
 """A plain `pulumi up` with another version of Kubernetes checks and saves as `make upgrade` does."""
 
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -41,11 +42,8 @@ def test_a_plain_up_checks_and_saves_once_and_keeps_the_order_of_its_two_steps(d
 def test_a_plain_up_without_a_way_to_the_api_warns_and_still_saves(
     done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(*_: str) -> Any:
-        raise RefusedError("no way in")
-
     stack: Any = Stack(OLDER)
-    monkeypatch.setattr(stack, "get", refuse)
+    monkeypatch.setattr(stack, "get", Mock(side_effect=RefusedError("no way in")))
     upgrade_by_hand.prepare(stack, NEWEST, preview=False)
     assert done == [f"nothing was checked for Kubernetes {NEWEST}: no way in", "snapshot"]
 

@@ -18,6 +18,7 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL
 from tests.agent.authorities import generation
+from tests.cli.engines import resource
 
 KUBECONFIG = {
     "clusters": [
@@ -77,11 +78,6 @@ class Engine:
             resource("aws:iam/instanceProfile:InstanceProfile", "prod-aws-master", name="prod-aws-master-1a2b3c4"),
         ]
         return [{**one, "inputs": self.declared} for one in (*others, *(made if self.with_workers else ()))]
-
-
-def resource(kind: str, called: str, **outputs: str) -> dict[str, Any]:
-    urn = f"urn:pulumi:prod-aws::kube-ha::{kind}::{called}"
-    return {"type": kind, "urn": urn, "id": f"{called}-id", "outputs": outputs}
 
 
 @pytest.fixture(autouse=True)

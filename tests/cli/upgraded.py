@@ -1,7 +1,7 @@
 """Stacks whose machines follow the version of Kubernetes that they are told, without any machine."""
 
 import json
-from contextlib import contextmanager
+from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import Any, Final
 
@@ -82,13 +82,8 @@ class Stack:
 @pytest.fixture
 def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     """The stack is its own API and its own `up`; only sleeping moves the clock."""
-
-    @contextmanager
-    def administrator(engine: Stack) -> Any:
-        yield engine
-
     for module in (upgrade, upgrade_roll, upgrade_state):
-        monkeypatch.setattr(module, "administrator", administrator)
+        monkeypatch.setattr(module, "administrator", nullcontext)
     monkeypatch.setattr(upgrade, "judge", lambda *_: None)
     monkeypatch.setattr(upgrade, "save", lambda engine: engine.seen.clear())
     monkeypatch.setattr(upgrade_roll, "up", lambda engine: engine.up())

@@ -1,8 +1,9 @@
 """What is said of an account before anything is made in it."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from botocore.exceptions import ClientError
@@ -11,11 +12,12 @@ from botocore.stub import Stubber
 from kube_ha.aws.needs import needs
 from kube_ha.cli.aws import check, plugin, quotas
 from kube_ha.cli.aws.session import Aws
-from kube_ha.cli.finding import Finding, Kind
+from kube_ha.cli.finding import Kind
 from kube_ha.node.kubernetes.certificates import authority
 from tests.agent.authorities import authority_secret
 from tests.aws.published.variants import CERTIFICATE
-from tests.cli.aws.conftest import REGION
+from tests.cli.aws.conftest import REGION, launch, pretend
+from tests.cli.engines import said
 from tests.program.stacks import settings_of
 
 PROD = settings_of("prod-aws")
@@ -46,34 +48,17 @@ class Quotas:
 
 
 @pytest.fixture
-def account(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any]:
+def account(aws: Aws) -> Iterator[Any]:
     """An account with these quotas; what a test makes in it goes with the test."""
-    real = aws.client
 
     def with_quotas(machines: int = 64, *, readable: bool = True) -> Aws:
-        fake = Quotas(machines, readable=readable)
-        monkeypatch.setattr(aws, "client", lambda service: fake if service == "service-quotas" else real(service))
+        pretend(aws, "service-quotas", Quotas(machines, readable=readable))
         return aws
 
     yield with_quotas
-    found = real("ec2").describe_instances()["Reservations"]
+    found = aws.client("ec2").describe_instances()["Reservations"]
     if machines := [one["InstanceId"] for reservation in found for one in reservation["Instances"]]:
-        real("ec2").terminate_instances(InstanceIds=machines)
-
-
-def run(aws: Aws, kind: str, count: int, cluster: str = "") -> None:
-    tags = [{"Key": "kube-ha:cluster", "Value": cluster}] if cluster else [{"Key": "team", "Value": "shop"}]
-    aws.client("ec2").run_instances(
-        ImageId="ami-12c6146b",
-        InstanceType=kind,
-        MinCount=count,
-        MaxCount=count,
-        TagSpecifications=[{"ResourceType": "instance", "Tags": tags}],
-    )
-
-
-def said(found: Iterable[Finding], kind: Kind) -> list[str]:
-    return [one.text for one in found if one.kind is kind]
+        aws.client("ec2").terminate_instances(InstanceIds=machines)
 
 
 def test_a_new_account_has_too_few_processors_for_the_flagship(account: Any) -> None:
@@ -86,10 +71,10 @@ def test_a_new_account_has_too_few_processors_for_the_flagship(account: Any) -> 
 
 def test_the_stacks_own_machines_are_not_counted_twice(account: Any) -> None:
     aws = account(11)
-    run(aws, "m7a.large", 3, "prod-aws")
+    launch(aws, 3, {"kube-ha:cluster": "prod-aws"}, "m7a.large")
     assert not said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
-    run(aws, "m5.large", 1)
-    run(aws, "p3.2xlarge", 1)  # another quota's
+    launch(aws, 1, {"team": "shop"}, "m5.large")
+    launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # another quota's
     (line,) = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     assert "the stack takes 11, others have 2, and the quota is 11; ask for 13 or more" in line
 
@@ -123,19 +108,14 @@ def test_a_right_that_is_missing_is_a_note(account: Any, monkeypatch: pytest.Mon
     assert not said(found, Kind.PROBLEM)
     (line,) = said(found, Kind.NOTE)
     assert "a new account may have 5; this one's quota cannot be read (GetServiceQuota: AccessDenied)" in line
-
-    def deny(*_: Any, **__: Any) -> Any:
-        raise denied("DescribeInstances")
-
-    monkeypatch.setattr(quotas.Account, "others", deny)
+    monkeypatch.setattr(quotas.Account, "others", Mock(side_effect=denied("DescribeInstances")))
     found = list(quotas.findings(account(), "prod-aws", NEEDS))
     assert {one.kind for one in found} == {Kind.NOTE}
     assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in found[0].text
 
 
 def test_everything_is_said_at_once(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    aws = account(5)
-    monkeypatch.setattr(check, "Aws", lambda *_: aws)
+    account(5)
     monkeypatch.setattr(plugin, "find", lambda: None)
     settings = settings_of("prod-aws", machines={"memberType": "m0.tiny"})
     found = list(check.findings("prod-aws", settings, {}))
@@ -150,9 +130,8 @@ def test_everything_is_said_at_once(account: Any, monkeypatch: pytest.MonkeyPatc
     assert "        ?  m0.tiny: 5, without a price" in facts
 
 
-def test_workers_are_checked_and_counted_too(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    aws = account(11)
-    monkeypatch.setattr(check, "Aws", lambda *_: aws)
+def test_workers_are_checked_and_counted_too(account: Any) -> None:
+    account(11)
     batch = {"name": "batch", "types": ["m0.tiny", "m5.xlarge"], "min": 2, "max": 10, "spot": True}
     settings = settings_of("prod-aws", workers=[{"name": "general"}, batch, {"name": "odd", "types": ["m0.tiny"]}])
     found = list(check.findings("prod-aws", settings, {}))
@@ -218,11 +197,9 @@ def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:
 
 
 @pytest.mark.parametrize(("root", "problems"), [("/dev/xvda", 0), ("/dev/sda1", 1)])
-def test_an_image_whose_root_disk_would_stay_unencrypted_is_a_problem(
-    aws: Aws, monkeypatch: pytest.MonkeyPatch, root: str, problems: int
-) -> None:
+def test_an_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, root: str, problems: int) -> None:
     ec2, named = aws.client("ec2"), "ami-0123456789abcdef0"
-    monkeypatch.setattr(aws, "client", lambda _: ec2)
+    pretend(aws, "ec2", ec2)
     with Stubber(ec2) as stub:
         stub.add_response("describe_images", {"Images": [{"RootDeviceName": root}]}, {"ImageIds": [named]})
         found = check.image(aws, settings_of("dev-aws", machines={"image": named}))

@@ -1,7 +1,9 @@
 """What is said of an EKS stack before anything is made: versions, zones, room for updates, and the token's command."""
 
 import shutil
+from collections.abc import Iterable
 from datetime import UTC, datetime
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -9,7 +11,9 @@ import pytest
 from kube_ha.aws import needs
 from kube_ha.cli.aws import check, eks, quotas
 from kube_ha.cli.aws.session import Aws
-from kube_ha.cli.finding import Kind
+from kube_ha.cli.finding import Finding, Kind
+from tests.cli.aws.conftest import pretend
+from tests.cli.engines import said
 from tests.program.stacks import settings_of, workers
 
 ZONES = {"eu-west-1a", "eu-west-1b", "eu-west-1c"}
@@ -29,14 +33,8 @@ def offered(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = F
 @pytest.fixture
 def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
     """One with these versions, which moto's EKS does not say, in an account with room for 12 vCPUs."""
-    real = aws.client
-
-    class Eks:
-        def describe_cluster_versions(self) -> dict[str, Any]:
-            versions = [offered("1.32", eks.EXTENDED), offered("1.35", default=True), offered("1.36")]
-            return {"clusterVersions": versions}
-
-    monkeypatch.setattr(aws, "client", lambda service: Eks() if service == "eks" else real(service))
+    versions = [offered("1.32", eks.EXTENDED), offered("1.35", default=True), offered("1.36")]
+    pretend(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
     monkeypatch.setattr(quotas, "limit_of", lambda *_: (12, ""))
     monkeypatch.setattr(shutil, "which", lambda _: None)
     return aws
@@ -61,10 +59,9 @@ def test_a_version_is_one_that_the_region_has(
 
 
 def test_all_of_it_is_said_with_the_rest(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(check, "Aws", lambda *_: region)
     monkeypatch.setattr(eks, "WITHOUT_EKS", {"euw1-az1", "euw1-az2", "euw1-az3"} - {zone_id(region, "eu-west-1a")})
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
-    problems = [one.text for one in found if one.kind is Kind.PROBLEM]
+    problems = said(found, Kind.PROBLEM)
     assert problems[0].startswith("kubectl gets its token for EKS from the `aws` command, which is not installed: http")
     assert problems[1].startswith("EKS uses no eu-west-1b, eu-west-1c of this account; set kube-ha:zones to some of")
     assert len(problems) == 2
@@ -88,19 +85,17 @@ def test_nothing_is_said_where_an_update_has_room(region: Aws) -> None:
 def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(
     region: Aws, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(check, "Aws", lambda *_: region)
     monkeypatch.setattr(shutil, "which", lambda name: name)
     monkeypatch.setattr(check, "offered", lambda _, names: {name: OFFERS.get(name, ZONES) for name in names})
 
-    def said(kind: Kind, **given: Any) -> list[str]:
-        found = check.findings("dev-eks", settings_of("dev-eks", **given), {})
-        return [one.text for one in found if one.kind is kind]
+    def found(*group: str) -> Iterable[Finding]:
+        return check.findings("dev-eks", settings_of("dev-eks", **workers(*group)), {})
 
     spot = "vCPUs of running spot machines: the stack takes"
-    assert not said(Kind.PROBLEM, **workers("eu-west-1b", "m5.large", "m4.large"))
-    notes = said(Kind.NOTE, **workers("eu-west-1b", "m5.large", "m4.large"))
+    assert not said(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
+    notes = said(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
     assert f"while all groups of workers are at their largest: {spot} 20, others have 0" in "".join(notes)
-    (line,) = said(Kind.PROBLEM, **workers("eu-west-1a", "m5.large", "m4.large"))
+    (line,) = said(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
     assert line.startswith("eu-west-1a has no m4.large; set kube-ha:workers[1].types to a type")
-    (line,) = said(Kind.PROBLEM, **workers("eu-west-1b", "m5.4xlarge"))
+    (line,) = said(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)
     assert line.startswith(f"{spot} 16")

@@ -8,6 +8,7 @@ from kube_ha.cli.aws import check, existing_network, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
 from kube_ha.settings.stack import Settings
+from tests.cli.aws.conftest import new_subnet, tagged
 from tests.program.stacks import settings_of
 
 STACK, ZONE, ADDRESS = "dev-aws", "eu-west-1a", "172.20.0.16"
@@ -18,24 +19,16 @@ def within(subnet: dict[str, Any]) -> Settings:
     return settings_of(STACK, network={"existing": existing})
 
 
-def made(aws: Aws, cidr: str = "172.20.0.0/24") -> dict[str, Any]:
-    ec2 = aws.client("ec2")
-    vpc = ec2.create_vpc(CidrBlock="172.20.0.0/16")["Vpc"]["VpcId"]
-    return dict(ec2.create_subnet(VpcId=vpc, CidrBlock=cidr, AvailabilityZone=ZONE)["Subnet"])
-
-
 def occupy(aws: Aws, subnet: dict[str, Any], address: str, cluster: str) -> str:
-    tags = [{"ResourceType": "network-interface", "Tags": [{"Key": "kube-ha:cluster", "Value": cluster}]}]
-    answer = aws.client("ec2").create_network_interface(
-        SubnetId=subnet["SubnetId"], PrivateIpAddress=address, TagSpecifications=tags
-    )
+    tags = tagged("network-interface", {"kube-ha:cluster": cluster})
+    answer = aws.client("ec2").create_network_interface(SubnetId=subnet["SubnetId"], PrivateIpAddress=address, **tags)
     return str(answer["NetworkInterface"]["NetworkInterfaceId"])
 
 
 def test_an_address_in_use_is_named_with_its_interface(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(quotas, "findings", lambda *_: ())
     monkeypatch.setattr(check, "machines", lambda *_: ())
-    interface = occupy(aws, subnet := made(aws), ADDRESS, "another")
+    interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
     assert [one.text for one in check.findings(STACK, within(subnet), {}) if one.kind is Kind.PROBLEM] == [
         f"{ADDRESS}, the fixed address of master-1, is in use by {interface}; free it, or name another subnet in"
         f" kube-ha:network.existing.privateSubnets.{ZONE}"
@@ -43,9 +36,9 @@ def test_an_address_in_use_is_named_with_its_interface(aws: Aws, monkeypatch: py
 
 
 def test_its_own_machines_neighbours_and_other_networks_are_not_in_the_way(aws: Aws) -> None:
-    occupy(aws, subnet := made(aws), ADDRESS, STACK)
+    occupy(aws, subnet := new_subnet(aws), ADDRESS, STACK)
     occupy(aws, subnet, "172.20.0.17", "another")
-    occupy(aws, made(aws), ADDRESS, "another")
+    occupy(aws, new_subnet(aws), ADDRESS, "another")
     assert list(existing_network.findings(aws, STACK, within(subnet))) == []
 
 
@@ -56,7 +49,7 @@ def test_an_address_within_a_delegated_prefix_is_in_use() -> None:
 
 
 def test_a_subnet_that_is_too_small_or_missing_is_a_problem(aws: Aws) -> None:
-    small = made(aws, "172.20.0.0/28")
+    small = new_subnet(aws, "172.20.0.0/28")
     for subnet, words in ((small, "has no room"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
         (found,) = existing_network.findings(aws, STACK, within(subnet))
         assert found.kind is Kind.PROBLEM

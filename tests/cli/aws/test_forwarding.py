@@ -4,11 +4,8 @@ import base64
 import json
 import os
 import signal
-import socket
 import ssl
 import sys
-import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -24,7 +21,10 @@ from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import kubeconfig as written
 from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.waiting import comes_true
 from tests.agent.authorities import authority_secret
+from tests.cli.api_nodes import Node
+from tests.cli.aws.conftest import launch, pretend
 
 HOST = "prod-aws.elb.eu-west-1.amazonaws.com"
 
@@ -62,24 +62,9 @@ def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
     (tmp_path / "api.pem").write_bytes(leaf.certificate + leaf.key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(tmp_path / "api.pem")
-    server = socket.create_server(("127.0.0.1", 0))
-
-    def serve() -> None:
-        while True:
-            try:
-                connection, _ = server.accept()
-            except OSError:
-                return
-            with connection:
-                try:
-                    context.wrap_socket(connection, server_side=True).close()
-                except OSError:
-                    continue
-
-    threading.Thread(target=serve, daemon=True).start()
     trusted = base64.b64encode(issuer.certificate).decode()
-    yield server.getsockname()[1], written.render("prod-aws", f"https://{HOST}:6443", trusted, {})
-    server.close()
+    with Node(("127.0.0.1", 0), context).serving() as server:
+        yield server.server_port, written.render("prod-aws", f"https://{HOST}:6443", trusted, {})
 
 
 class Ssm:
@@ -105,23 +90,14 @@ class Ssm:
 
 
 @pytest.fixture
-def ssm(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Iterator[Ssm]:
+def ssm(aws: Aws) -> Iterator[Ssm]:
     """Two masters that are online, and a member."""
-    fake, real = Ssm(), aws.client
-    monkeypatch.setattr(aws, "client", lambda service: fake if service == "ssm" else real(service))
-    ec2 = real("ec2")
+    pretend(aws, "ssm", fake := Ssm())
     for role in ("member", "master", "master"):
-        tags = [{"Key": "kube-ha:cluster", "Value": "prod-aws"}, {"Key": "kube-ha:role", "Value": role}]
-        made = ec2.run_instances(
-            ImageId="ami-12c6146b",
-            MinCount=1,
-            MaxCount=1,
-            TagSpecifications=[{"ResourceType": "instance", "Tags": tags}],
-        )
-        fake.online.append(made["Instances"][0]["InstanceId"])
+        fake.online += launch(aws, 1, {"kube-ha:cluster": "prod-aws", "kube-ha:role": role})
     machines = list(fake.online)
     yield fake
-    ec2.terminate_instances(InstanceIds=machines)
+    aws.client("ec2").terminate_instances(InstanceIds=machines)
 
 
 @pytest.fixture
@@ -171,9 +147,7 @@ def test_another_machine_carries_it_when_one_goes_away(
     news: list[str] = []
     with way_in.Way(api[1], sessions(), way_in.preferred_port("prod-aws"), news.append) as way:
         os.kill(started(tmp_path)[0]["pid"], signal.SIGKILL)
-        end = time.monotonic() + 120
-        while len(news) < 3 and time.monotonic() < end:
-            time.sleep(0.1)
+        comes_true(lambda: len(news) >= 3, 120, 0.1)
         assert kubeconfig.answers(way.kubeconfig)
     first, second = ssm.online[1:]
     assert news == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
@@ -193,21 +167,14 @@ def test_a_first_machine_that_carries_none_is_passed_over(
 
 
 def test_nodes_of_eks_lead_to_its_private_endpoint(aws: Aws, ssm: Ssm, tmp_path: Path) -> None:
-    ec2, tags = aws.client("ec2"), [{"Key": "kube-ha:cluster", "Value": "dev-eks"}]
-    made = ec2.run_instances(
-        ImageId="ami-12c6146b",
-        MinCount=2,
-        MaxCount=2,
-        TagSpecifications=[{"ResourceType": "instance", "Tags": tags}],
-    )
-    nodes = [one["InstanceId"] for one in made["Instances"]]
+    nodes = launch(aws, 2, {"kube-ha:cluster": "dev-eks"})
     ssm.online.append(nodes[1])
     text = written.render("dev-eks", "https://0A1B.gr7.eu-west-1.eks.amazonaws.com", "Q0E=", {})
     manager = SessionManager(aws, "dev-eks", tmp_path, kubeconfig.endpoint(text))
     try:
         assert manager.machines() == [nodes[1]]
     finally:
-        ec2.terminate_instances(InstanceIds=nodes)
+        aws.client("ec2").terminate_instances(InstanceIds=nodes)
     assert manager.target == ("0a1b.gr7.eu-west-1.eks.amazonaws.com", 443)
     cluster = yaml.safe_load(kubeconfig.through(text, 16443))["clusters"][0]["cluster"]
     assert (cluster["server"], cluster["tls-server-name"]) == ("https://127.0.0.1:16443", manager.target[0])

@@ -2,6 +2,7 @@
 
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 from botocore.exceptions import ClientError, EndpointConnectionError
@@ -9,37 +10,30 @@ from botocore.exceptions import ClientError, EndpointConnectionError
 from kube_ha.cli.aws import check, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
+from tests.cli.aws.conftest import pretend
+from tests.cli.engines import said
 from tests.program.stacks import settings_of
 
 FREE = {"accountPlanType": "FREE", "accountPlanStatus": "ACTIVE"}
 
 
-def problems(aws: Aws, monkeypatch: pytest.MonkeyPatch, plan: dict[str, str] | Exception, **said: Any) -> list[str]:
+def problems(aws: Aws, plan: dict[str, str] | Exception, **changes: Any) -> list[str]:
     """Of `dev-aws` in an account whose plan is answered so; the emulator has no plans."""
-
-    def get_account_plan_state() -> dict[str, str]:
-        if isinstance(plan, Exception):
-            raise plan
-        return plan
-
-    real, plans = aws.client, SimpleNamespace(get_account_plan_state=get_account_plan_state)
-    monkeypatch.setattr(aws, "client", lambda service: plans if service == "freetier" else real(service))
-    monkeypatch.setattr(check, "Aws", lambda *_: aws)
-    monkeypatch.setattr(quotas, "findings", lambda *_: ())
-    found = check.findings("dev-aws", settings_of("dev-aws", **said), {})
-    return [one.text for one in found if one.kind is Kind.PROBLEM]
+    pretend(aws, "freetier", SimpleNamespace(get_account_plan_state=Mock(side_effect=[plan])))
+    with patch.object(quotas, "findings", lambda *_: ()):
+        return said(check.findings("dev-aws", settings_of("dev-aws", **changes), {}), Kind.PROBLEM)
 
 
-def test_a_type_that_the_plan_lacks_is_named_with_both_remedies(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
-    (line,) = problems(aws, monkeypatch, FREE)
+def test_a_type_that_the_plan_lacks_is_named_with_both_remedies(aws: Aws) -> None:
+    (line,) = problems(aws, FREE)
     assert line.startswith("the account is on AWS's free plan, which launches no t3a.medium; ")
     assert "`aws freetier upgrade-account-plan --account-plan-type PAID`" in line
     assert "set kube-ha:machines.masterType to one of c7i-flex.large, m7i-flex.large" in line
     assert "t3.micro" not in line, "too small for any node"
 
 
-def test_a_type_of_the_plan_is_accepted(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert not problems(aws, monkeypatch, FREE, machines={"masterType": "m7i-flex.large"})
+def test_a_type_of_the_plan_is_accepted(aws: Aws) -> None:
+    assert not problems(aws, FREE, machines={"masterType": "m7i-flex.large"})
 
 
 @pytest.mark.parametrize(
@@ -52,7 +46,5 @@ def test_a_type_of_the_plan_is_accepted(aws: Aws, monkeypatch: pytest.MonkeyPatc
     ],
     ids=["paid", "none", "denied", "unreachable"],
 )
-def test_other_accounts_are_not_held_up(
-    aws: Aws, monkeypatch: pytest.MonkeyPatch, plan: dict[str, str] | Exception
-) -> None:
-    assert not problems(aws, monkeypatch, plan)
+def test_other_accounts_are_not_held_up(aws: Aws, plan: dict[str, str] | Exception) -> None:
+    assert not problems(aws, plan)

@@ -10,14 +10,11 @@ from kube_ha.cli.aws import leftovers
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import EKS
+from tests.cli.aws.conftest import new_balancer, tagged
 from tests.cli.engines import resource
 
 STACK = "small-eks"
 GROUP = f"/aws/eks/{STACK}/cluster"
-
-
-def in_state(kind: str, **outputs: Any) -> dict[str, Any]:
-    return {**resource(kind, STACK), "outputs": outputs}
 
 
 @pytest.fixture
@@ -43,7 +40,7 @@ def test_the_next_cluster_finds_no_logs_of_the_last_one(aws: Aws, logs: Any) -> 
 
 
 @pytest.mark.parametrize(
-    "kept", [in_state(EKS, name=STACK), in_state(leftovers.LOGS, name=GROUP)], ids=["cluster", "logs"]
+    "kept", [resource(EKS, STACK, name=STACK), resource(leftovers.LOGS, STACK, name=GROUP)], ids=["cluster", "logs"]
 )
 def test_logs_that_are_the_stacks_own_stay(aws: Aws, logs: Any, kept: dict[str, Any]) -> None:
     assert not list(leftovers.sweep(aws, STACK, [kept]))
@@ -68,13 +65,7 @@ def test_volumes_of_pods_are_named_with_what_removes_them(aws: Aws) -> None:
         "kubernetes.io/created-for/pvc/namespace": "shop",
         "kubernetes.io/created-for/pvc/name": "data-0",
     }
-    made = ec2.create_volume(
-        AvailabilityZone="eu-west-1a",
-        Size=1,
-        TagSpecifications=[
-            {"ResourceType": "volume", "Tags": [{"Key": key, "Value": value} for key, value in tags.items()]}
-        ],
-    )["VolumeId"]
+    made = ec2.create_volume(AvailabilityZone="eu-west-1a", Size=1, **tagged("volume", tags))["VolumeId"]
     try:
         (line,) = leftovers.sweep(aws, STACK, [])
         assert list(leftovers.of_pods(aws, STACK)) == [line]
@@ -87,13 +78,8 @@ def test_volumes_of_pods_are_named_with_what_removes_them(aws: Aws) -> None:
 
 @pytest.mark.parametrize("tag", [(f"kubernetes.io/cluster/{STACK}", "owned"), ("elbv2.k8s.aws/cluster", STACK)])
 def test_a_network_with_load_balancers_of_services_is_not_begun_with(aws: Aws, tag: tuple[str, str]) -> None:
-    ec2, elb = aws.client("ec2"), aws.client("elbv2")
-    vpc = ec2.create_vpc(CidrBlock="10.9.0.0/16")["Vpc"]["VpcId"]
-    subnet = ec2.create_subnet(VpcId=vpc, CidrBlock="10.9.0.0/24")["Subnet"]["SubnetId"]
-    tags = [{"Key": tag[0], "Value": tag[1]}]
-    made = elb.create_load_balancer(Name="shop", Type="network", Subnets=[subnet], Tags=tags)["LoadBalancers"][0]
-    arn = made["LoadBalancerArn"]
+    arn = new_balancer(aws, "shop", dict([tag]))
     with pytest.raises(RefusedError, match=r"stand in its network \(arn:\S+shop\S+\); delete the Services"):
         leftovers.check_balancers(aws, STACK)
-    elb.delete_load_balancer(LoadBalancerArn=arn)
+    aws.client("elbv2").delete_load_balancer(LoadBalancerArn=arn)
     leftovers.check_balancers(aws, STACK)

@@ -1,6 +1,7 @@
 """A subscription of Azure that a server on this machine pretends, and an `az` that is logged in there."""
 
 import json
+import os
 import threading
 from base64 import urlsafe_b64encode
 from collections.abc import Callable, Iterator
@@ -17,6 +18,9 @@ from kube_ha.cli.azure.session import Azure
 
 SUBSCRIPTION = "00000000-0000-4000-8000-000000000002"
 REGION = "westeurope"
+
+Az = Callable[..., Callable[[], list[str]]]
+"""Puts a pretended `az` first on the PATH; what it returns says what that was told."""
 
 AZ = """\
 #!/bin/sh
@@ -75,21 +79,11 @@ def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
     server.shutdown()
 
 
-@dataclass(frozen=True)
-class CommandLine:
-    """A pretended `az`, first on the PATH."""
-
-    log: Path
-
-    def told(self) -> list[str]:
-        return self.log.read_text().splitlines() if self.log.exists() else []
-
-
 @pytest.fixture
-def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., CommandLine]:
-    """Makes one; `invoked` is the shell's line for `az aks command invoke`."""
+def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Az:
+    """`invoked` is the shell's line for `az aks command invoke`."""
 
-    def make(invoked: str = "true") -> CommandLine:
+    def make(invoked: str = "true") -> Callable[[], list[str]]:
         claims = urlsafe_b64encode(json.dumps({"upn": "anna@example.com"}).encode()).decode().rstrip("=")
         token = {"accessToken": f"e30.{claims}.x", "expires_on": 4102444800, "expiresOn": "2100-01-01 00:00:00.000000"}
         (tmp_path / "token").write_text(json.dumps(token))
@@ -98,7 +92,7 @@ def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Command
         program.write_text(AZ.format(log=log, folder=tmp_path, subscription=SUBSCRIPTION, invoked=invoked))
         program.chmod(0o755)
         monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
-        return CommandLine(log)
+        return lambda: log.read_text().splitlines() if log.exists() else []
 
     return make
 
@@ -106,8 +100,6 @@ def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Command
 @pytest.fixture(autouse=True)
 def nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     """No credentials of somebody who runs the tests."""
-    import os
-
     for name in os.environ:
         if name.startswith(("ARM_", "AZURE_", "ACTIONS_ID_TOKEN")):
             monkeypatch.delenv(name)
@@ -115,6 +107,6 @@ def nobody(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def azure(subscription: Subscription, az: Callable[..., CommandLine]) -> Azure:
+def azure(subscription: Subscription, az: Az) -> Azure:
     az()
     return Azure(REGION, {})

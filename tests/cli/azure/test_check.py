@@ -7,6 +7,7 @@ import pytest
 from kube_ha.cli.azure import check
 from kube_ha.cli.finding import Finding, Kind
 from tests.cli.azure.conftest import REGION, SUBSCRIPTION, Subscription
+from tests.cli.engines import said
 from tests.program.stacks import settings_of, workers
 
 FAMILY = "standardDDSv5Family"
@@ -42,8 +43,9 @@ def version(name: str, *plans: str) -> dict[str, Any]:
 
 
 @pytest.fixture
-def roomy(subscription: Subscription) -> Subscription:
-    """One in which `prod-aks` comes up."""
+def roomy(subscription: Subscription, az: Any) -> Subscription:
+    """One in which `prod-aks` comes up, and an `az` that is logged in there."""
+    az()
     subscription.answers = {
         "": {"displayName": "Shop"},
         RIGHTS: {"value": [{"actions": ["*"], "notActions": []}]},
@@ -69,12 +71,7 @@ def look(**changes: Any) -> list[Finding]:
     return list(check.findings("prod-aks", settings_of("prod-aks", **changes), {}))
 
 
-def said(found: list[Finding], kind: Kind) -> list[str]:
-    return [one.text for one in found if one.kind is kind]
-
-
-def test_a_subscription_with_room_has_no_problem(roomy: Subscription, az: Any) -> None:
-    az()
+def test_a_subscription_with_room_has_no_problem(roomy: Subscription) -> None:
     found = look(kubernetesVersion="1.35")
     assert not said(found, Kind.PROBLEM)
     assert not said(found, Kind.NOTE)
@@ -84,8 +81,7 @@ def test_a_subscription_with_room_has_no_problem(roomy: Subscription, az: Any) -
     assert " 1,191.36  Standard_D4ds_v5: 6" in facts
 
 
-def test_a_new_subscription_has_too_few_processors_for_the_flagship(roomy: Subscription, az: Any) -> None:
-    az()
+def test_a_new_subscription_has_too_few_processors_for_the_flagship(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 4, 20), usage(FAMILY, "DDSv5", 4, 44)]
     (line,) = said(look(), Kind.PROBLEM)
     assert line.startswith(
@@ -94,16 +90,14 @@ def test_a_new_subscription_has_too_few_processors_for_the_flagship(roomy: Subsc
     )
 
 
-def test_too_few_processors_for_an_upgrade_alone_stop_no_up(roomy: Subscription, az: Any) -> None:
-    az()
+def test_too_few_processors_for_an_upgrade_alone_stop_no_up(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 0, 24)]
     found = look()
     assert not said(found, Kind.PROBLEM)
     assert "24 and 16 more while an upgrade rolls" in said(found, Kind.NOTE)[0]
 
 
-def test_the_stacks_own_machines_are_not_counted_twice(roomy: Subscription, az: Any) -> None:
-    az()
+def test_the_stacks_own_machines_are_not_counted_twice(roomy: Subscription) -> None:
     roomy.answers[QUOTAS]["value"] = [usage("cores", "Total Regional vCPUs", 24, 40)]
     assert "others have 24" in said(look(), Kind.PROBLEM)[0]
     nodes = {"location": REGION, "sku": {"name": "Standard_D4ds_v5", "capacity": 6}}
@@ -111,8 +105,7 @@ def test_the_stacks_own_machines_are_not_counted_twice(roomy: Subscription, az: 
     assert not said(look(), Kind.PROBLEM)
 
 
-def test_a_size_that_a_zone_lacks_is_named_with_one_that_all_have(roomy: Subscription, az: Any) -> None:
-    az()
+def test_a_size_that_a_zone_lacks_is_named_with_one_that_all_have(roomy: Subscription) -> None:
     roomy.answers[SKUS]["value"] = [
         sku("Standard_D4ds_v5", 4, "1", "2", "3", withheld=("2",)),
         sku("Standard_D4ads_v5", 4, "1", "2", "3"),
@@ -124,8 +117,7 @@ def test_a_size_that_a_zone_lacks_is_named_with_one_that_all_have(roomy: Subscri
     assert "have, such as Standard_D4ads_v5, or choose other kube-ha:zones" in line
 
 
-def test_groups_of_workers_are_looked_at_by_their_own_sizes_and_zones(roomy: Subscription, az: Any) -> None:
-    az()
+def test_groups_of_workers_are_looked_at_by_their_own_sizes_and_zones(roomy: Subscription) -> None:
     roomy.answers[SKUS]["value"].append(sku("Standard_D8ds_v5", 8, "1", "3"))
     said_so = workers("3", "Standard_D8ds_v5")
     assert not said(look(**said_so), Kind.PROBLEM)
@@ -136,8 +128,7 @@ def test_groups_of_workers_are_looked_at_by_their_own_sizes_and_zones(roomy: Sub
     assert line.startswith("Total Regional Spot vCPUs in westeurope: the stack takes 8 and 0 more")
 
 
-def test_what_groups_may_grow_to_stops_no_up_and_has_a_price(roomy: Subscription, az: Any) -> None:
-    az()
+def test_what_groups_may_grow_to_stops_no_up_and_has_a_price(roomy: Subscription) -> None:
     roomy.answers[SKUS]["value"].append(sku("Standard_D8ds_v5", 8, "1", "3"))
     roomy.answers[QUOTAS]["value"] = [usage("lowPriorityCores", "Total Regional Spot vCPUs", 0, 8)]
     found = look(**workers("3", "Standard_D8ds_v5"))
@@ -147,23 +138,20 @@ def test_what_groups_may_grow_to_stops_no_up_and_has_a_price(roomy: Subscription
     assert any("while all groups of workers are at their largest" in one for one in said(found, Kind.FACT))
 
 
-def test_a_version_with_long_term_support_alone_is_not_offered(roomy: Subscription, az: Any) -> None:
-    az()
+def test_a_version_with_long_term_support_alone_is_not_offered(roomy: Subscription) -> None:
     (line,) = said(look(kubernetesVersion="1.36"), Kind.PROBLEM)
     assert line == (
         "westeurope makes no cluster of Kubernetes 1.36: set kube-ha:kubernetesVersion to one of 1.35, or leave it out"
     )
 
 
-def test_whoever_may_not_hand_out_roles_is_told_before(roomy: Subscription, az: Any) -> None:
-    az()
+def test_whoever_may_not_hand_out_roles_is_told_before(roomy: Subscription) -> None:
     roomy.answers[RIGHTS]["value"] = [{"actions": ["*"], "notActions": ["Microsoft.Authorization/*/Write"]}]
     (line,) = said(look(), Kind.PROBLEM)
     assert line.startswith("anna@example.com may not hand out roles in the subscription: have its owner run `az role")
 
 
-def test_what_may_not_be_read_is_a_note_and_so_is_a_provider_that_up_registers(roomy: Subscription, az: Any) -> None:
-    az()
+def test_what_may_not_be_read_is_a_note_and_so_is_a_provider_that_up_registers(roomy: Subscription) -> None:
     roomy.answers[SKUS] = 403
     roomy.answers["/providers"]["value"].pop()
     found = look()
@@ -215,8 +203,7 @@ def hub(roomy: Subscription) -> Subscription:
     return roomy
 
 
-def test_an_existing_network_that_fits_is_no_problem(hub: Subscription, az: Any) -> None:
-    az()
+def test_an_existing_network_that_fits_is_no_problem(hub: Subscription) -> None:
     found = look(network=EXISTING)
     assert not said(found, Kind.PROBLEM)
     assert not said(found, Kind.NOTE)
@@ -231,8 +218,7 @@ def balancers(found: list[Finding]) -> list[str]:
     return [text for text in said(found, Kind.FACT) if "for what leaves the cluster" in text]
 
 
-def test_an_existing_network_is_looked_at(hub: Subscription, az: Any) -> None:
-    az()
+def test_an_existing_network_is_looked_at(hub: Subscription) -> None:
     hub.answers[BELOW]["properties"]["subnets"][1]["properties"]["delegations"] = []
     hub.answers[f"{BELOW}/subnets/aks{RIGHTS}"] = {"value": [{"actions": ["Microsoft.Network/*"]}]}
     delegated, granted = said(look(network=EXISTING), Kind.PROBLEM)
@@ -240,6 +226,5 @@ def test_an_existing_network_is_looked_at(hub: Subscription, az: Any) -> None:
     assert f"--role 'Role Based Access Control Administrator' --scope {HUB}/subnets/aks " in granted
 
 
-def test_an_existing_network_that_is_not_there_is_a_problem(roomy: Subscription, az: Any) -> None:
-    az()
+def test_an_existing_network_that_is_not_there_is_a_problem(roomy: Subscription) -> None:
     assert said(look(network=EXISTING), Kind.PROBLEM) == [f"kube-ha:network.existing.vpc: there is no {HUB}"]

@@ -1,7 +1,7 @@
 """What is said of a project on Google Cloud before anything is made in it."""
 
-from collections.abc import Iterable
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -9,6 +9,7 @@ from kube_ha.cli.finding import Finding, Kind
 from kube_ha.cli.gcp import check
 from kube_ha.cli.refused import RefusedError
 from kube_ha.gcp.permissions import ROLES
+from tests.cli.engines import said
 from tests.cli.gcp.conftest import NAME, REGION, Project, refused
 from tests.program.stacks import settings_of, workers
 
@@ -52,10 +53,6 @@ def ready(project: Project) -> Project:
 
 def found(**changes: Any) -> list[Finding]:
     return list(check.findings("prod-gke", settings_of("prod-gke", **changes), {"project": NAME}))
-
-
-def said(findings: Iterable[Finding], kind: Kind) -> list[str]:
-    return [one.text for one in findings if one.kind is kind]
 
 
 def test_a_project_that_lacks_nothing_is_told_what_it_will_cost(ready: Project) -> None:
@@ -161,10 +158,7 @@ def test_a_project_that_cannot_be_seen_is_named_with_how_to_name_another(ready: 
 
 
 def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    def nobody(*_: Any) -> Any:
-        raise RefusedError("no credentials for Google Cloud: log in")
-
-    monkeypatch.setattr(check, "Google", nobody)
+    monkeypatch.setattr(check, "Google", Mock(side_effect=RefusedError("no credentials for Google Cloud: log in")))
     findings = found()
     assert said(findings, Kind.PROBLEM) == ["no credentials for Google Cloud: log in"]
     assert any(one.text.startswith("a month costs about US$ ") for one in findings)

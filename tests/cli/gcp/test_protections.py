@@ -2,12 +2,11 @@
 
 import json
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from kube_ha.cli import provider_guards
-from kube_ha.cli.engine import Engine
 from kube_ha.cli.gcp import leftovers, protections
 from kube_ha.cli.gcp.session import Google
 from kube_ha.cli.refused import RefusedError
@@ -24,8 +23,8 @@ DISKS = f"GET compute/compute/v1/projects/{NAME}/aggregated/disks"
 OURS = {"kube-ha-cluster": "prod-gke"}
 
 
-def of(kind: str, *, kept: bool = False, **outputs: Any) -> dict[str, Any]:
-    return {**resource(f"gcp:{kind}", "prod-gke"), "outputs": outputs, "retainOnDelete": kept}
+def of(kind: str, **more: Any) -> dict[str, Any]:
+    return resource(f"gcp:{kind}", "prod-gke", **more)
 
 
 def test_backups_go_before_the_plan_that_made_them(
@@ -126,7 +125,7 @@ def test_the_provider_finds_no_protection_in_the_state() -> None:
         told.append((arguments[1], typed))
         return json.dumps({"version": 3, "deployment": {"resources": resources}})
 
-    engine = cast(Engine, SimpleNamespace(stack="prod-gke", read=read))
+    engine = SimpleNamespace(stack="prod-gke", read=read)
     provider_guards.lift(engine, resources)
     assert [what for what, _ in told] == ["export", "import"]
     written = json.loads(told[1][1])["deployment"]["resources"][1]

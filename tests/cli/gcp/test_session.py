@@ -2,7 +2,7 @@
 
 import json
 from pathlib import Path
-from typing import Any
+from unittest.mock import Mock
 
 import google.auth
 import pytest
@@ -57,10 +57,7 @@ def test_a_token_goes_before_a_key_and_a_role_is_taken_on_with_either(monkeypatc
 def test_who_is_nobody_is_told_what_to_do(
     said: dict[str, str], error: Exception | None, says: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def default(**_: Any) -> Any:
-        raise error or AssertionError
-
-    monkeypatch.setattr(google.auth, "default", default)
+    monkeypatch.setattr(google.auth, "default", Mock(side_effect=error or AssertionError))
     with pytest.raises(RefusedError, match=says):
         Google(REGION, said)
 

@@ -2,12 +2,11 @@
 
 import ssl
 from types import SimpleNamespace
-from typing import Any, cast
+from unittest.mock import ANY, MagicMock
 
 import pytest
 
 from kube_ha.cli import kubeconfig, way_in
-from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.gcp.managed.kubeconfig import PLUGIN, render
 
@@ -16,32 +15,15 @@ TEXT = render("prod-gke", f"https://{NAME}", None)
 
 
 def test_the_dns_endpoint_is_checked_by_the_authorities_that_everybody_trusts(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[Any] = []
-
-    class Context:
-        """Of TLS; remembers for whom."""
-
-        def wrap_socket(self, plain: Any, server_hostname: str) -> Any:
-            asked.append(server_hostname)
-            return plain
-
-    class Connection:
-        """That opens to nobody."""
-
-        def __enter__(self) -> Any:
-            return self
-
-        def __exit__(self, *_: object) -> None:
-            pass
-
-    monkeypatch.setattr(kubeconfig.socket, "create_connection", lambda *_: Connection())
-    monkeypatch.setattr(ssl, "create_default_context", lambda cadata: asked.append(cadata) or Context())
+    monkeypatch.setattr(kubeconfig.socket, "create_connection", MagicMock())
+    monkeypatch.setattr(ssl, "create_default_context", context := MagicMock())
     assert kubeconfig.answers(TEXT)
-    assert asked == [None, NAME]
+    context.assert_called_once_with(cadata=None)
+    context.return_value.wrap_socket.assert_called_once_with(ANY, server_hostname=NAME)
 
 
 def test_without_googles_plugin_the_way_to_get_it_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    engine = cast(Engine, SimpleNamespace(stack="prod-gke"))
+    engine = SimpleNamespace(stack="prod-gke")
     monkeypatch.setattr(kubeconfig, "of", lambda _: TEXT)
     monkeypatch.setattr(way_in, "is_local", lambda _: False)
     monkeypatch.setattr(kubeconfig.shutil, "which", lambda _: None)
