@@ -6,7 +6,6 @@ import re
 import tarfile
 from collections.abc import Mapping
 from pathlib import Path
-from typing import BinaryIO
 
 import pytest
 from hypothesis import example, given
@@ -14,24 +13,11 @@ from hypothesis import strategies as st
 
 from kube_ha.toolchain import deb, debian_lock, debian_packages
 from kube_ha.toolchain.debian_lock import Package
-from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.way_error import WayError
+from tests.toolchain.test_download import Site
 
 HERE, OFFICIAL, EVER = "http://own.example/{archive}", "https://now.example/{archive}", "https://ever.example/{date}"
 MIRRORS = (HERE, OFFICIAL, EVER)
-
-
-class Mirrors(Fetcher):
-    """Mirrors in memory."""
-
-    def __init__(self, files: dict[str, bytes]) -> None:
-        super().__init__()
-        self.files = files
-
-    def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
-        if url not in self.files:
-            raise WayError(f"{url} answered 404 Not Found")
-        return io.BytesIO(self.files[url])
 
 
 def tar(files: Mapping[str, bytes]) -> bytes:
@@ -67,7 +53,7 @@ def entry(content: bytes, path: str = "pool/main/t/t_1_all.deb") -> Package:
 
 def test_the_desks_own_mirror_is_asked_first_and_one_with_another_content_is_passed_over(tmp_path: Path) -> None:
     right = package("t")
-    mirrors = Mirrors({"http://own.example/debian/pool/main/t/t_1_all.deb": b"changed"})
+    mirrors = Site({"http://own.example/debian/pool/main/t/t_1_all.deb": b"changed"})
     with pytest.raises(
         WayError, match=r"t_1_all\.deb: http://own.*sha256 is .*; https://now.*404.*; https://ever.*404"
     ):
@@ -79,7 +65,7 @@ def test_the_desks_own_mirror_is_asked_first_and_one_with_another_content_is_pas
 
 def test_security_fixes_come_from_their_own_archive(tmp_path: Path) -> None:
     path = "pool/updates/main/t/t_1_all.deb"
-    mirrors = Mirrors({f"http://own.example/debian-security/{path}": package("t")})
+    mirrors = Site({f"http://own.example/debian-security/{path}": package("t")})
     assert debian_packages.download([entry(package("t"), path)], tmp_path, MIRRORS, "2026", mirrors)
 
 

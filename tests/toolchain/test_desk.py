@@ -59,15 +59,6 @@ def test_who_has_all_of_a_cloud_stacks_tools_waits_for_nobody_and_needs_no_image
     assert set(all_there) == {"pulumi", "kubectl"}
 
 
-def test_who_cannot_make_local_machines_is_told_before_anything_is_built(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr("os.geteuid", lambda: 1000)
-    monkeypatch.setattr(command_line, "get", lambda *_, **__: pytest.fail("builds for half an hour"))
-    assert command_line.main(["ready", "local"]) == 1
-    assert "the machines of a local stack and their image need root" in capsys.readouterr().err
-
-
 def test_a_local_stack_whose_machines_are_made_waits_for_nobody(
     all_there: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -86,7 +77,7 @@ def test_what_needs_root_says_so_before_any_tool_is_built(
     monkeypatch.setattr("signal.signal", lambda *_: None)
     monkeypatch.setattr(command_line, "get", lambda *_, **__: said.append(capsys.readouterr().err) or 1)
     assert command_line.main(["ready", "local"]) == 1
-    assert "need root" in capsys.readouterr().err
+    assert "the machines of a local stack and their image need root" in capsys.readouterr().err
     assert not said
     command_line.main(["all"])
     assert "needs root" in said[0]

@@ -21,13 +21,15 @@ TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.EXACT, w
 
 
 class Site(download.Fetcher):
-    """A release site in memory."""
+    """Release sites and mirrors in memory."""
 
     def __init__(self, files: dict[str, bytes]) -> None:
         super().__init__()
         self.files = files
 
     def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
+        if url not in self.files:
+            raise WayError(f"{url} answered 404 Not Found")
         return io.BytesIO(self.files[url])
 
 

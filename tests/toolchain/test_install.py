@@ -1,7 +1,9 @@
 """The order in which a tool is looked for, and what is left when a way fails or a run is interrupted."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -67,13 +69,7 @@ def test_a_download_that_is_refused_is_followed_by_the_build() -> None:
 
 
 def test_the_error_names_the_tool_and_every_way_with_its_reason() -> None:
-    tool = Tool(
-        name="t",
-        version="1.0.0",
-        binaries={"t": "t"},
-        match=Match.EXACT,
-        ways=(DOWNLOAD, BUILD, PythonPackage(requirement="t==1", sha256=(), files={"t": "t"})),
-    )
+    tool = replace(TOOL, ways=(DOWNLOAD, BUILD, PythonPackage(requirement="t==1", sha256=(), files={"t": "t"})))
     reasons = {DOWNLOAD.label: "host down", BUILD.label: "does not compile", "Python package": "no such wheel"}
     with pytest.raises(WayError) as error:
         Fake({label: WayError(reason) for label, reason in reasons.items()}).install(tool)
@@ -132,10 +128,6 @@ def test_a_debian_package_is_looked_for_on_path_after_it_was_installed(monkeypat
 
 def test_without_go_a_build_says_how_go_was_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
     installer = Installer(find=nothing)
-
-    def no_way(*_: object) -> str:
-        raise WayError("example.org is unreachable")
-
-    monkeypatch.setattr(installer, "obtain", no_way)
+    monkeypatch.setattr(installer, "obtain", Mock(side_effect=WayError("example.org is unreachable")))
     with pytest.raises(WayError, match=r"build from Go modules: needs Go; go .*(?s:.)*Python package: example.org"):
         installer.install(TOOL)
