@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from kube_ha.offline.plugins.aws.capacity import instances
 from kube_ha.offline.plugins.aws.connection import Aws
 from kube_ha.offline.plugins.stand_in import auto_name
 from tests.agent.processes import eventually
@@ -67,10 +68,7 @@ class Region:
 
     def states(self, group: str) -> dict[str, str]:
         """Instance → its state in the group."""
-        (found,) = self.aws("autoscaling", "describe_auto_scaling_groups", AutoScalingGroupNames=[group])[
-            "AutoScalingGroups"
-        ]
-        return {one["InstanceId"]: one["LifecycleState"] for one in found["Instances"]}
+        return {one["InstanceId"]: one["LifecycleState"] for one in instances(self.aws, group)}
 
     def instance(self, identity: str) -> Any:
         """What EC2 says of an instance."""

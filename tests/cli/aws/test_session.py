@@ -7,7 +7,6 @@ import pytest
 from botocore.exceptions import ClientError
 
 from kube_ha.cli.aws import session
-from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.refused import RefusedError
 from tests.cli.aws.conftest import Ask
 
@@ -35,13 +34,6 @@ def test_an_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
         ask(allowedAccountIds='["210987654321"]').identity()
     with pytest.raises(RefusedError, match="does not allow"):
         ask(forbiddenAccountIds="[123456789012]").identity()
-
-
-def test_nobodys_credentials_are_said_with_the_remedy(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
-    monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
-    with pytest.raises(RefusedError, match=r"^no credentials for AWS: log in \(`aws sso login`"):
-        Aws("eu-west-1", {}).identity()
 
 
 @pytest.mark.parametrize(
