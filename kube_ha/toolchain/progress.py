@@ -86,7 +86,7 @@ def shown_by(display: Tell) -> Iterator[None]:
 
 
 @contextmanager
-def step(what: str, out: Console = console) -> Iterator[None]:
+def step(what: str) -> Iterator[None]:
     """Shows `what` while the block runs, and how long it took when it ends well."""
     started = time.monotonic()
     running.far = ""
@@ -96,18 +96,18 @@ def step(what: str, out: Console = console) -> Iterator[None]:
         with heartbeat(DISPLAY_SECONDS, lambda: display(f"{what} …{running.far}")):
             yield
         return
-    if out.is_terminal:
-        with out.status(f"{what} …") as status:
+    if console.is_terminal:
+        with console.status(f"{what} …") as status:
             running.show = lambda far: status.update(f"{what} …{far}")
             try:
                 yield
             finally:
                 running.show = lambda _: None
     else:
-        out.print(f"{what} …", soft_wrap=True)
-        with heartbeat(HEARTBEAT_SECONDS, lambda: out.print(still(what, started), soft_wrap=True)):
+        console.print(f"{what} …", soft_wrap=True)
+        with heartbeat(HEARTBEAT_SECONDS, lambda: console.print(still(what, started), soft_wrap=True)):
             yield
-    out.print(f"{what}: {time.monotonic() - started:.0f} s", soft_wrap=True)
+    console.print(f"{what}: {time.monotonic() - started:.0f} s", soft_wrap=True)
 
 
 def still(what: str, started: float) -> str:
