@@ -1,4 +1,4 @@
-"""Where everything is in the network of a control plane on AWS. Pure arithmetic.
+"""The addresses in the network of a control plane on AWS. Pure arithmetic.
 
 x.y.0.0/20          public subnets, one /24 per zone: NAT gateways, and the load balancer where it is public
 x.y.16·i.0/20       private subnet of the i-th zone, from 1 on: machines

@@ -25,7 +25,7 @@ class Alarm:
     """How long it has to be so."""
     period: int = MINUTE
     missing: str = "breaching"
-    """What no data means."""
+    """How CloudWatch treats missing data."""
     says: str
 
 
@@ -54,7 +54,7 @@ class Share:
 
 
 def topic(name: str, key_arn: pulumi.Input[str], emails: Sequence[str], opts: pulumi.ResourceOptions) -> sns.Topic:
-    """Where alarms speak; each address gets a mail in which it has to agree first."""
+    """The topic for alarms; each address has to confirm its subscription by mail."""
     made = sns.Topic(name, kms_master_key_id=key_arn, opts=opts)
     for email in emails:
         sns.TopicSubscription(

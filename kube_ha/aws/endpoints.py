@@ -14,7 +14,7 @@ SELF_MANAGED: Final[Mapping[Scenario, Sequence[str]]] = {
     Scenario.PRODUCTION: (),
     Scenario.CRITICAL: ("autoscaling", "ec2", "secretsmanager"),
 }
-"""What a machine asks before it serves. With them a lost machine is replaced also where its zone's way to the internet
+"""The services that a booting machine calls. With them a lost one is replaced even if its zone's way to the internet
 is cut; without them it waits for that. Those that run need neither."""
 
 EKS: Final = (
@@ -31,4 +31,4 @@ EKS: Final = (
     "ssmmessages",
     "sts",
 )
-"""What AWS lists for private clusters, and what the add-ons call."""
+"""The services that AWS lists for private clusters, and those that the add-ons call."""

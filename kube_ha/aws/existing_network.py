@@ -24,13 +24,13 @@ class Subnet:
 
     @property
     def reserved(self) -> IPv4Network:
-        """Where members have their addresses."""
+        """The ranges of the members' addresses."""
         return addresses.reserved(self.range)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Found:
-    """What AWS says of the network that a stack names."""
+    """AWS's description of the network that a stack names."""
 
     named: ExistingNetworkSettings
     range: IPv4Network
@@ -100,7 +100,7 @@ def subnet_of(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOpti
 
 
 class ExistingNetwork(pulumi.ComponentResource):
-    """What `Network` is, in a network of somebody else: reserves addresses, marks route tables, makes nothing else."""
+    """`Network` for an existing network: reserves addresses, marks route tables, makes nothing else."""
 
     vpc_id: pulumi.Output[str]
     machines_cidr: str

@@ -1,4 +1,4 @@
-"""What every control plane on AWS has, whoever runs it: its provider, its key, and what it says of its topology."""
+"""The base of every control plane on AWS: its provider, its key, and its declared topology."""
 
 from typing import Final
 
@@ -12,7 +12,7 @@ from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 
 OURS: Final = frozenset({"region", "default_tags"})
-"""What `kube-ha:region` and `kube-ha:tags` say."""
+"""The provider's arguments that `kube-ha:region` and `kube-ha:tags` set."""
 
 
 class ControlPlaneOnAws(ControlPlane):
@@ -35,7 +35,7 @@ class ControlPlaneOnAws(ControlPlane):
         self.account = aws.get_caller_identity(opts=self.asking).account_id
 
     def make_key(self) -> Key:
-        """What everything is encrypted under."""
+        """The key that encrypts everything."""
         return Key(
             self.name,
             KeyArgs(

@@ -14,7 +14,7 @@ DELETION_DAYS: Final = 30
 
 @dataclass(frozen=True, kw_only=True)
 class KeyArgs:
-    """What a key is made from."""
+    """The inputs of a key."""
 
     partition: str
     region: str

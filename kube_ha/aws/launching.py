@@ -1,4 +1,4 @@
-"""What the launch templates of all machines on AWS have in common."""
+"""The common part of all launch templates on AWS."""
 
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
@@ -15,7 +15,7 @@ MONITORING: Final = ec2.LaunchTemplateMonitoringArgs(enabled=True)
 
 @dataclass(frozen=True, kw_only=True)
 class Launched:
-    """What an Auto Scaling group of the cluster's own machines is told of them, whatever their role."""
+    """The inputs of an Auto Scaling group of the cluster's machines, for any role."""
 
     cluster: str
     subnets: Sequence[pulumi.Input[str]]
@@ -29,7 +29,7 @@ class Launched:
     tags: Mapping[str, str]
     """Of the user's: a provider's default tags do not reach what a group launches."""
     needs: Sequence[pulumi.Resource]
-    """What has to be there before the first machine boots; what a component waits for, its children do not."""
+    """Prerequisites of the first machine; children do not inherit a component's dependencies."""
 
 
 def template(
@@ -43,7 +43,7 @@ def template(
     machine_type: str | None = None,
     opts: pulumi.ResourceOptions,
 ) -> ec2.LaunchTemplate:
-    """What a machine boots with that makes itself a node by its user data.
+    """The launch template of a machine that makes itself a node by its user data.
 
     Args:
         launched_tags: of a kind of thing that comes and goes with a machine.

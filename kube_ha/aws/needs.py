@@ -1,4 +1,4 @@
-"""What a stack takes of an account on AWS, as far as quotas and prices know it. Pure.
+"""A stack's demand on an AWS account, as far as quotas and prices know it. Pure.
 
 tests/aws/test_needs.py holds it against what the stacks register.
 """
@@ -25,7 +25,7 @@ NODE_GIB: Final = 50
 """A node's disk (kube_ha/aws/managed/node_group.py, which has the reason)."""
 
 SETTINGS: Final = {Role.MASTER: "machines.masterType", Role.MEMBER: "machines.memberType"}
-"""What names the type of a role's machines."""
+"""The setting that names the type of a role's machines."""
 NODES: Final = "nodes.type"
 
 
@@ -146,7 +146,7 @@ def tier(settings: Settings) -> str | None:
 
 
 def month(needs: Needs, region: str, *, extended: bool = False) -> Bill:
-    """What it costs, dearest first; `extended` where the version of EKS has had its standard support."""
+    """Its cost, dearest first; `extended` if the version of EKS is past its standard support."""
     whose, price = prices.of(region)
     hours = prices.HOURS
     items = [

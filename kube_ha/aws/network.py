@@ -20,7 +20,7 @@ SUBNET_ROLES: Final = {"public": "kubernetes.io/role/elb", "private": "kubernete
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """What a network is made from."""
+    """The inputs of a network."""
 
     region: str
     cidr: str
@@ -37,7 +37,7 @@ class NetworkArgs:
 class Network(pulumi.ComponentResource):
     """A VPC whose machines have no public address.
 
-    Who waits for a component waits for its own children only, not for theirs: routes are its own.
+    A dependency on a component covers its own children only, not theirs: routes are its own.
     """
 
     vpc_id: pulumi.Output[str]
@@ -49,7 +49,7 @@ class Network(pulumi.ComponentResource):
     route_tables: Sequence[pulumi.Output[str]]
     """ARNs of the private subnets' route tables: machines write the routes to their pods there."""
     groundwork: Sequence[pulumi.Resource]
-    """What has to be there before AWS gives out addresses in the subnets: a reservation takes back none that is in use,
+    """The resources needed before AWS gives out addresses in the subnets: a reservation takes back none that is in use,
     and a public load balancer is refused without the internet gateway."""
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -66,7 +66,7 @@ class Network(pulumi.ComponentResource):
             opts=self.child,
         )
         self.vpc_id, self.machines_cidr = self.vpc.id, args.cidr
-        # Whoever forgets to name a security group gets one that lets nothing through.
+        # A resource that names no security group gets one that lets nothing through.
         ec2.DefaultSecurityGroup(name, vpc_id=self.vpc_id, opts=self.child)
         public = {zone: self.subnet("public", zone, str(ranges.public)) for zone, ranges in args.zones.items()}
         private = {zone: self.subnet("private", zone, str(ranges.private)) for zone, ranges in args.zones.items()}

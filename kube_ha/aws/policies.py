@@ -21,7 +21,7 @@ OWN_GROUP: Final = (
 OWN_VOLUME: Final = ("ec2:DescribeNetworkInterfaces", "ec2:DescribeVolumes")
 ROUTES: Final = ("ec2:DescribeNetworkInterfaces", "ec2:DescribeRouteTables")
 INSTANCES: Final = ("ec2:DescribeAvailabilityZones", "ec2:DescribeInstanceTopology", "ec2:DescribeInstances")
-"""What the cloud controller manager asks for to tell Nodes what their machines are."""
+"""The actions that the cloud controller manager needs to tell Nodes what their machines are."""
 VOLUMES: Final = (
     "ec2:DescribeAvailabilityZones",
     "ec2:DescribeInstances",
@@ -29,7 +29,7 @@ VOLUMES: Final = (
     "ec2:DescribeVolumes",
     "ec2:DescribeVolumesModifications",
 )
-"""What the EBS CSI driver asks for to make and attach the volumes of pods."""
+"""The actions that the EBS CSI driver needs to make and attach the volumes of pods."""
 BALANCERS: Final = (
     # For the first load balancer of an account, Elastic Load Balancing asks for these two in its caller's name.
     "ec2:DescribeAccountAttributes",
@@ -44,7 +44,7 @@ BALANCERS: Final = (
     "elasticloadbalancing:DescribeTargetGroups",
     "elasticloadbalancing:DescribeTargetHealth",
 )
-"""What it asks for besides to make load balancers for Services."""
+"""The further actions that it needs to make load balancers for Services."""
 SCALING: Final = (
     "autoscaling:DescribeLaunchConfigurations",
     "autoscaling:DescribeScalingActivities",
@@ -53,7 +53,7 @@ SCALING: Final = (
     "ec2:DescribeLaunchTemplateVersions",
     "ec2:GetInstanceTypesFromInstanceRequirements",
 )
-"""What cluster-autoscaler asks for besides."""
+"""The further actions that cluster-autoscaler needs."""
 LOG_GROUPS: Final = ("logs:DescribeLogGroups",)
 READ_ONLY: Final = tuple(
     dict.fromkeys((*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS))
@@ -85,7 +85,7 @@ for it."""
 
 @dataclass(frozen=True, kw_only=True)
 class Machine:
-    """What the policy of a kind of machine is about."""
+    """The resources that the policy of a kind of machine names."""
 
     partition: str
     region: str
@@ -123,7 +123,7 @@ class NotYet:
     """Stands for an ARN before the thing is there."""
 
     def apply(self, change: Any) -> "NotYet":
-        """What follows from it is not known either."""
+        """A value derived from it is unknown too."""
         return self
 
 
@@ -146,7 +146,7 @@ def assumed_by(service: str, *actions: str) -> str:
 
 
 def flow_log(group_arn: Text) -> dict[str, Any]:
-    """What the VPC User Guide asks for a flow log's role, but `logs:CreateLogGroup`: the stack makes the group."""
+    """The VPC User Guide's policy for a flow log's role, but `logs:CreateLogGroup`: the stack makes the group."""
     actions = ["logs:CreateLogStream", "logs:DescribeLogStreams", "logs:PutLogEvents"]
     return document(allow(actions, [group_arn, group_arn.apply(lambda arn: f"{arn}:*")]), allow(LOG_GROUPS, "*"))
 
@@ -247,7 +247,7 @@ def own_group(about: Machine) -> list[Statement]:
 
 
 def scaling(about: Machine) -> list[Statement]:
-    """What cluster-autoscaler asks for (its README for AWS). That machines of a group may end, `own_group` allows."""
+    """cluster-autoscaler's permissions (its README for AWS). `own_group` allows ending a group's machines."""
     groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
     return [allow(SCALING, "*"), to_workers("autoscaling:SetDesiredCapacity", groups, about.cluster)]
 

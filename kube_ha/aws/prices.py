@@ -1,4 +1,4 @@
-"""What AWS asks for things that cost by the hour whether they are used or not. Pure.
+"""AWS's prices for things that cost by the hour whether they are used or not. Pure.
 
 On-demand prices in US dollars without tax, from the lists that AWS publishes for every service and region
 (https://pricing.us-east-1.amazonaws.com/offers/v1.0/aws/<service>/current/<region>/index.json).

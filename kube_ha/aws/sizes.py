@@ -58,7 +58,7 @@ WORKER_GIB: Final = 50
 VOLUME_GIB: Final = 20
 """etcd's quota of 8 GiB, and what defragmentation and a restore need beside it."""
 VOLUME_IOPS: Final = 3000
-"""What gp3 has without extra cost; etcd's own advice for a busy cluster is 500 sequential."""
+"""gp3's IOPS without extra cost; etcd's own advice for a busy cluster is 500 sequential."""
 
 
 def best(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:
@@ -72,6 +72,6 @@ def lacking(names: Sequence[str], zones: Collection[str], offers: Mapping[str, C
 
 
 def missing(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str:
-    """Where there is none of them, in words."""
+    """The message if none of them is offered."""
     lacking = ", ".join(zone for zone in zones if zone not in offers[names[0]])
     return f"{lacking} has no {' and no '.join(names)}"

@@ -13,7 +13,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """What a cluster needs to know of `Network`, in a network of somebody else: nothing is made there."""
+    """The outputs of `Network` for an existing network: nothing is made there."""
 
     nodes_subnet: str
     api_server_subnet: str

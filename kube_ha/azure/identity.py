@@ -1,4 +1,4 @@
-"""Who a managed cluster on Azure is."""
+"""The identity of a managed cluster on Azure."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from kube_ha.azure.roles import Role, assign, settled
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """What an identity is made from."""
+    """The inputs of an identity."""
 
     place: Place
     subnets: Mapping[str, pulumi.Input[str]]

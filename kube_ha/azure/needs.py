@@ -1,4 +1,4 @@
-"""What a stack takes of a subscription of Azure, as far as quotas and prices know it. Pure.
+"""A stack's demand on an Azure subscription, as far as quotas and prices know it. Pure.
 
 tests/azure/test_needs.py holds it against what the stacks register.
 """
@@ -15,7 +15,7 @@ from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.settings.stack import Settings
 
 CLUSTER_TAG: Final = "kube-ha:cluster"
-"""What everything of a stack carries, and the scale sets that AKS makes for it."""
+"""The tag on all resources of a stack, and on the scale sets that AKS makes for it."""
 
 DISKLESS_CORES: Final = 2
 """So small sizes have less than 128 GiB of their own: AKS puts the system on a managed disk ("Storage options for
@@ -28,7 +28,7 @@ class Pool:
     """Nodes that are alike."""
 
     setting: str
-    """What names their size."""
+    """The setting that names their size."""
     type: str
     nodes: int
     zones: tuple[str, ...]
@@ -88,7 +88,7 @@ def namespaces(levers: Levers) -> tuple[str, ...]:
 
 
 def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
-    """What it costs, dearest first; `balanced` where AKS makes a load balancer for what leaves the cluster."""
+    """Its cost, dearest first; `balanced` if AKS makes a load balancer for outbound traffic."""
     machines: Counter[tuple[str, bool]] = Counter()
     for pool in needs.pools:
         machines[pool.type, pool.spot] += pool.nodes

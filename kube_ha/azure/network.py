@@ -16,7 +16,7 @@ NODES_PREFIX: Final = 18
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """What a network is made from."""
+    """The inputs of a network."""
 
     place: Place
     cidr: IPv4Network

@@ -1,4 +1,4 @@
-"""Where resources of a control plane on Azure are made."""
+"""The location of a control plane's resources on Azure."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass

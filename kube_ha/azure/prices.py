@@ -1,4 +1,4 @@
-"""What Azure asks for what costs by the hour whether it is used or not. Pure.
+"""Azure's prices for things that cost by the hour whether they are used or not. Pure.
 
 Pay-as-you-go prices in US dollars without tax, from Azure's public list (https://prices.azure.com/api/retail/prices).
 """

@@ -43,7 +43,7 @@ class Outbound(StrEnum):
 
 @dataclass(frozen=True)
 class ResourceId:
-    """What an ID says: where a resource is."""
+    """The parts of a resource's ID."""
 
     subscription: str
     group: str
@@ -98,7 +98,7 @@ def outbound(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound
 def lacking(
     settings: Settings, named: ExistingNetworkSettings, network: Properties, routes: Sequence[Properties]
 ) -> Iterator[str]:
-    """What a stack would fail on there, a line each.
+    """The problems that a stack would have there, a line each.
 
     Args:
         named: what the stack says of it.
@@ -127,7 +127,7 @@ def lacking(
 
 
 def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
-    """Where addresses of pods or Services are somebody's already, here or in a peered network."""
+    """Ranges of pods or Services that are in use already, here or in a peered network."""
     spaces = {network["name"]: network["addressSpace"]}
     for peering in network.get("virtualNetworkPeerings") or []:
         spaces[f"its peering {peering['name']}"] = peering.get("remoteAddressSpace") or {}
@@ -144,7 +144,7 @@ def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
 
 
 def of_nodes(settings: Settings, found: Properties) -> Iterator[str]:
-    """What the nodes' subnet lacks."""
+    """The problems of the nodes' subnet."""
     if found.get("delegations"):
         yield f"is delegated to {found['delegations'][0]['serviceName']}; nodes take one that is not"
     pools = needs(settings, grown=True).pools
@@ -158,7 +158,7 @@ def of_nodes(settings: Settings, found: Properties) -> Iterator[str]:
 
 
 def of_control_plane(settings: Settings, found: Properties) -> Iterator[str]:
-    """What the API server's subnet lacks ("API Server VNet Integration", bring your own virtual network)."""
+    """The problems of the API server's subnet ("API Server VNet Integration", bring your own virtual network)."""
     services = [one["serviceName"] for one in found.get("delegations") or []]
     if DELEGATED.lower() not in map(str.lower, services):
         yield f"is delegated to {', '.join(services) or 'nothing'}; AKS takes one that is delegated to {DELEGATED}"

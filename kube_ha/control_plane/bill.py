@@ -1,4 +1,4 @@
-"""What a stack costs in a month, in the same words for every cloud. Pure."""
+"""A stack's monthly cost, in the same words for every cloud. Pure."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,7 +7,7 @@ from typing import Self
 
 @dataclass(frozen=True)
 class Item:
-    """What costs by the hour, whether it is used or not."""
+    """A resource that costs by the hour, whether it is used or not."""
 
     what: str
     dollars: float | None

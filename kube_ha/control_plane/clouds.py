@@ -10,7 +10,7 @@ from kube_ha.gcp.regions import REGIONS as GCP_REGIONS
 
 
 class Cloud(StrEnum):
-    """Where the control plane lives."""
+    """The cloud of a control plane."""
 
     LOCAL = "local"
     AWS = "aws"
@@ -19,7 +19,7 @@ class Cloud(StrEnum):
 
 
 class Management(StrEnum):
-    """Who runs the control plane's machines."""
+    """The operator of the control plane's machines."""
 
     SELF_MANAGED = "self-managed"
     MANAGED = "managed"
@@ -36,7 +36,7 @@ OFFERS: Final[Mapping[Cloud, tuple[Management, ...]]] = {
     Cloud.AZURE: (Management.MANAGED,),
     Cloud.GCP: (Management.MANAGED,),
 }
-"""What there is in each cloud."""
+"""The kinds of control plane in each cloud."""
 
 LOCAL_ZONES: Final = ("zone-a", "zone-b", "zone-c", "zone-d", "zone-e")
 

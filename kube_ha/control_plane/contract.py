@@ -1,4 +1,4 @@
-"""What every control plane is, self-managed or managed, in every cloud: the contract of the stack's outputs."""
+"""The contract of a stack's outputs, for every control plane, self-managed or managed, in every cloud."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,7 +13,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ControlPlaneArgs:
-    """What a control plane is made from, in every cloud."""
+    """The inputs of a control plane, in every cloud."""
 
     settings: Settings
     topology: Topology
@@ -31,7 +31,7 @@ def checking(stack: str) -> Iterator[None]:
 
 
 class ControlPlane(pulumi.ComponentResource):
-    """What `ControlPlane` of `kube_ha.<cloud>.self_managed` and of `managed` have in common: the declaration of what
+    """The base of `ControlPlane` in `kube_ha.<cloud>.self_managed` and in `managed`: the declaration of what
     it will be, its outputs, and those of them that the topology knows.
     """
 
@@ -44,9 +44,9 @@ class ControlPlane(pulumi.ComponentResource):
     members: pulumi.Output[list[str]]
     """etcd members; as masters, none where the cloud keeps them to itself."""
     survives: pulumi.Output[list[str]]
-    """What may be lost without the API stopping, in words."""
+    """The failures that the API survives, in words."""
     backups: pulumi.Output[str]
-    """Where snapshots are; of a managed control plane, where the cloud's backups of it are."""
+    """The location of snapshots; for a managed control plane, of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
     """Of service accounts' tokens, for the roles of pods: `url`, and what else the cloud needs; or empty."""
     application: pulumi.Output[str]

@@ -1,7 +1,7 @@
-"""What a control plane says of itself before anything exists: the inputs of its component resource. Pure.
+"""A control plane's declaration before anything exists: the inputs of its component resource. Pure.
 
 Everything here is known in a preview, when most properties of machines and networks are not. The policy pack reads it,
-so a stack whose declaration would break the promise is refused before its first resource is made.
+so a stack whose declaration would break availability is refused before its first resource is made.
 """
 
 from collections.abc import Sequence
@@ -42,7 +42,7 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
 
 
 def managed(settings: Settings) -> dict[str, Any]:
-    """What is asked of a cloud's own control plane; how it is made is the cloud's affair."""
+    """The declaration of a managed control plane; how it is made is the cloud's affair."""
     plane = PLANES[settings.cloud][settings.scenario]
     return {
         "kubernetesVersion": settings.managed_version or "the cloud's default",
@@ -79,7 +79,7 @@ def placed(machines: Sequence[Master | Member]) -> list[dict[str, str]]:
 
 
 def load_balancer(settings: Settings) -> dict[str, Any]:
-    """Who reaches the API through the load balancer, and how that asks masters whether they serve."""
+    """The load balancer's clients, and its health check."""
     check = LOAD_BALANCER[settings.cloud]
     by_agents = settings.load_balancer.probe is not None and settings.cloud is not Cloud.LOCAL
     return {
@@ -94,7 +94,7 @@ def load_balancer(settings: Settings) -> dict[str, Any]:
 
 
 def of_the_team(settings: Settings) -> dict[str, Any] | None:
-    """Where the load balancer is that the stack does not make, if there is one."""
+    """The address of a load balancer that the stack does not make, if there is one."""
     endpoint = settings.load_balancer.endpoint
     return None if endpoint is None else {"endpoint": endpoint}
 

@@ -1,4 +1,4 @@
-"""What the program gets for machines while the engine runs."""
+"""Obtains the machines' files while the engine runs."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""What the issuer of service accounts' tokens publishes, so that others can check them. Pure.
+"""The documents that the issuer of service accounts' tokens publishes, so that others can check them. Pure.
 
 The same as the API server's own (`serviceaccount/openidmetadata.go` of Kubernetes): its tokens name their key.
 """
@@ -18,7 +18,7 @@ END: Final = "-----END PUBLIC KEY-----"
 
 
 def discovery(url: str) -> str:
-    """Where the issuer has its keys; how tokens are signed is in the keys themselves."""
+    """The discovery document, with the URL of the keys; how tokens are signed is in the keys themselves."""
     document = {
         "issuer": url,
         "jwks_uri": f"{url}/{KEYS}",

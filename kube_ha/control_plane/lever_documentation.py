@@ -58,7 +58,7 @@ def scenarios() -> Iterator[str]:
 def chapter(
     cloud: Cloud, levers: Mapping[Scenario, Any], worth: Mapping[str, Lever], always: Mapping[str, Lever]
 ) -> Iterator[str]:
-    """The levers of a cloud."""
+    """The availability settings of a cloud."""
     yield f"## {NAMES[cloud]}"
     yield ""
     yield f"| setting | {' | '.join(Scenario)} | worth | cost |"

@@ -28,7 +28,7 @@ from kube_ha.toolchain import artifacts
 
 @dataclass(frozen=True, kw_only=True)
 class Cluster:
-    """What all machines of a control plane are told alike."""
+    """The part of the document that all machines of a control plane share."""
 
     name: str
     """Of the stack."""
@@ -46,7 +46,7 @@ class Cluster:
 
 @dataclass(frozen=True, kw_only=True)
 class Identity:
-    """Who a machine is. A machine of a group of many leaves `name`, `zone` and `address` to its cloud: empty."""
+    """A machine's identity. A machine of a group of many leaves `name`, `zone` and `address` to its cloud: empty."""
 
     role: Role
     name: str = ""
@@ -112,7 +112,7 @@ def version(settings: Settings, identity: Identity) -> str:
 
 
 def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -> Size:
-    """What machines are told of the stack's size; `addresses` are those reserved for members, by name."""
+    """The stack's size, for its machines; `addresses` are those reserved for members, by name."""
     return Size(
         masters=len(topology.masters),
         members={member.name: addresses[member.name] for member in topology.members},

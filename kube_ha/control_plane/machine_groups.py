@@ -20,7 +20,7 @@ class Group:
     member's identity does."""
 
     def identity(self, addresses: Mapping[str, str]) -> Identity:
-        """Who its machines are, as far as they are alike; `addresses` are those reserved for machines, by name."""
+        """The identity that its machines share; `addresses` are those reserved for machines, by name."""
         if not self.durable:
             return Identity(role=self.role)
         (machine,) = self.machines

@@ -1,6 +1,6 @@
-"""What a managed control plane is in each scenario: the clouds' own tiers, and what they promise. Pure.
+"""A managed control plane in each scenario: the clouds' own tiers, and their SLAs. Pure.
 
-docs/levers.md is made of it and of the levers of each cloud (`kube_ha/<cloud>/managed/levers.py`).
+docs/levers.md is made of it and of the settings of each cloud (`kube_ha/<cloud>/managed/levers.py`).
 """
 
 import re
@@ -15,7 +15,7 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class Agreement:
-    """A cloud's own promise for the uptime of its control plane."""
+    """A cloud's own SLA for the uptime of its control plane."""
 
     figure: str
     """Per month."""
@@ -32,7 +32,7 @@ class Lever:
     """Something that a cloud offers for availability, and that a scenario pulls or leaves."""
 
     worth: str
-    """What is lost without it."""
+    """The loss without it."""
     cost: str
     """In the cloud's own terms: prices change, and differ by region."""
 
@@ -47,7 +47,7 @@ class Plane:
     zones: int
     """Of the nodes, at least; the first of the region unless the stack names others."""
     survives: tuple[str, ...]
-    """What may be lost without the API stopping, in words."""
+    """The failures that the API survives, in words."""
 
 
 NO_AGREEMENT: Final = "none"
@@ -112,7 +112,7 @@ RESERVED_RANGES: Final[Mapping[Cloud, tuple[IPv4Network, ...]]] = {
     # "Subnets", prohibited IPv4 ranges: how a private network reaches Google's APIs.
     Cloud.GCP: (IPv4Network("199.36.153.4/30"), IPv4Network("199.36.153.8/30")),
 }
-"""What no network, pod or service of a managed cluster may have an address in, beside what no stack may. Other public
+"""Ranges closed to the network, pods and Services of a managed cluster, beside those closed to all. Other public
 ranges the clouds take, as addresses that are then private."""
 
 CLIENT_RANGES: Final[Mapping[Cloud, int]] = {

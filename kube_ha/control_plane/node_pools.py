@@ -47,7 +47,7 @@ class NodePool:
 
     group: str
     setting: str
-    """What the group is in a stack file: `workers[0]`."""
+    """The group's key in a stack file: `workers[0]`."""
     types: Sequence[str]
     """The preferred one first. None where the group names none, and only the region can say which it has."""
     zones: Sequence[str]

@@ -1,4 +1,4 @@
-"""The keys of a control plane: every authority apart from the others, made by Pulumi, kept as secrets of its state.
+"""The keys of a control plane: every CA apart from the others, made by Pulumi, kept as secrets of its state.
 
 Leaf certificates are not made here but on the machines, so that their keys never leave them; the one exception is the
 administrator's, who has no machine.
@@ -18,7 +18,7 @@ from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 
 CA_HOURS: Final = 10 * 365 * 24
-"""Ten years, kubeadm's own lifetime of an authority (CertificateValidityPeriod in its v1beta4 configuration)."""
+"""Ten years, kubeadm's own lifetime of a CA (CertificateValidityPeriod in its v1beta4 configuration)."""
 
 ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
@@ -46,7 +46,7 @@ class Authority:
 
 @dataclass(frozen=True, kw_only=True)
 class PkiArgs:
-    """What the keys are made from."""
+    """The inputs of the keys."""
 
     authorities: AuthoritySettings = field(default_factory=AuthoritySettings)
     keys: AuthoritySettings = field(default_factory=AuthoritySettings)

@@ -1,4 +1,4 @@
-"""What a control plane can be for, and what each scenario asks for: the scenario matrix of the README. Pure."""
+"""The scenarios and their requirements: the scenario matrix of the README. Pure."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -7,7 +7,7 @@ from typing import Final
 
 
 class Scenario(StrEnum):
-    """What the control plane is for."""
+    """The purpose of a control plane."""
 
     DEVELOPMENT = "development"
     PRODUCTION = "production"
@@ -38,7 +38,7 @@ class SnapshotPlan:
 
 @dataclass(frozen=True)
 class Shape:
-    """What a scenario asks for before zones are known."""
+    """A scenario's requirements before zones are known."""
 
     masters: int
     members: int

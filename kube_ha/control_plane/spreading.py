@@ -66,7 +66,7 @@ def spread_over_zones(labels: Mapping[str, str]) -> list[Object]:
 
 
 def manifests(cloud: Cloud, zones: int) -> list[Object]:
-    """What to apply to a cluster whose nodes are in this many zones; nothing for one."""
+    """The manifests for a cluster whose nodes are in this many zones; nothing for one."""
     if zones < 2:
         return []
     objects = []

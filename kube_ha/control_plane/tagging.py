@@ -1,4 +1,4 @@
-"""What each cloud takes as a tag of its resources, and how many. Pure."""
+"""Each cloud's rules for the form and number of tags. Pure."""
 
 import re
 from collections.abc import Mapping

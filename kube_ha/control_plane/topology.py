@@ -1,6 +1,6 @@
 """Which machines a control plane has, and in which zones they live.
 
-Pure: no Pulumi, no cloud. What a scenario asks for is in `kube_ha.control_plane.scenarios`.
+Pure: no Pulumi, no cloud. A scenario's requirements are in `kube_ha.control_plane.scenarios`.
 """
 
 from collections import Counter
@@ -44,7 +44,7 @@ class Master:
 
 @dataclass(frozen=True)
 class Topology:
-    """Who lives where. Build it with `plan`, which keeps the rules."""
+    """The placement of machines in zones. Build it with `plan`, which keeps the rules."""
 
     scenario: Scenario
     zones: tuple[str, ...]
@@ -55,7 +55,7 @@ class Topology:
     """Whether the stack makes one."""
     snapshots: SnapshotPlan
     promised: tuple[str, ...] = ()
-    """What the cloud promises that may be lost, where it keeps masters and members to itself."""
+    """The failures that a managed control plane survives, by its cloud's word."""
 
     @property
     def quorum(self) -> int:
@@ -78,7 +78,7 @@ class Topology:
 
     @property
     def survives(self) -> tuple[str, ...]:
-        """What may be lost at the same time without the API stopping, in words."""
+        """The simultaneous failures that the API survives, in words."""
         if not self.members:
             return self.promised
         spare = len(self.members) - self.quorum
@@ -207,7 +207,7 @@ def check_members(scenario: Scenario, count: int, key: str) -> None:
 
 
 def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
-    """What the scenario promises at least, with external etcd one per zone, and no more than have addresses."""
+    """At least the scenario's number, with external etcd one per zone, and no more than have addresses."""
     shape, most = SHAPES[scenario], MASTERS_PER_ZONE * len(zones)
     least = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
     if not least <= count <= most:
@@ -217,7 +217,7 @@ def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
 
 
 def check_promises(topology: Topology) -> None:
-    """What must hold whatever was overridden; the last line of defence behind the checks of the counts."""
+    """The invariants under any override; the last line of defence behind the checks of the counts."""
     per_zone = Counter(member.zone for member in topology.members)
     if len(topology.zones) >= 3:
         for zone, count in per_zone.items():

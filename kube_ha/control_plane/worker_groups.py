@@ -1,4 +1,4 @@
-"""What the machines of a group of workers boot from: the same in every cloud that runs them as machines. Pure."""
+"""The description that a group's workers boot from: the same in every cloud that runs them as machines. Pure."""
 
 from collections.abc import Sequence
 

@@ -16,7 +16,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """What a cluster needs to know of `Network`, in a network of somebody else: nothing is made there."""
+    """The outputs of `Network` for an existing network: nothing is made there."""
 
     network: str
     subnetwork: str

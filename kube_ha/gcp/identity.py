@@ -1,4 +1,4 @@
-"""Who the nodes of a control plane on Google Cloud are, and who administers it."""
+"""The identities of the nodes and of the administrators of a control plane on Google Cloud."""
 
 import re
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ NODE_ROLES: Final = {
     "nodes": "roles/container.defaultNodeServiceAccount",
     "images": "roles/artifactregistry.reader",
 }
-"""What a node calls: logs, metrics and its own registration; and its images."""
+"""A node's roles: logs, metrics and its own registration; and its images."""
 
 ADMINISTRATOR: Final = "roles/container.admin"
 """RBAC's cluster-admin in every cluster of the project: IAM has no such role for one cluster."""
@@ -25,7 +25,7 @@ MEMBER: Final = re.compile(r"(user|group|serviceAccount|principal|principalSet):
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """What identities are made from."""
+    """The inputs of identities."""
 
     project: str
     administrators: Sequence[str]

@@ -15,7 +15,7 @@ DAY: Final = 86_400
 
 @dataclass(frozen=True, kw_only=True)
 class KeyArgs:
-    """What a key is made from."""
+    """The inputs of a key."""
 
     region: str
     users: Mapping[str, pulumi.Input[str]]

@@ -1,4 +1,4 @@
-"""What a stack takes of a project on Google Cloud, as far as quotas and prices know it. Pure.
+"""A stack's demand on a project on Google Cloud, as far as quotas and prices know it. Pure.
 
 tests/gcp/test_published.py holds it against what the stacks register.
 """
@@ -55,7 +55,7 @@ def needs(settings: Settings, *, grown: bool = False) -> Needs:
 
 
 def month(needs: Needs, region: str) -> Bill:
-    """What it costs, dearest first."""
+    """Its cost, dearest first."""
     count = sum(needs.machines.values())
     items = [
         Item.of_machines(

@@ -25,7 +25,7 @@ FLOW_SAMPLING: Final = 0.5
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """What a network is made from."""
+    """The inputs of a network."""
 
     region: str
     cidr: IPv4Network

@@ -1,4 +1,4 @@
-"""What whoever deploys a stack must be allowed on Google Cloud. Pure.
+"""The permissions needed to deploy a stack on Google Cloud. Pure.
 
 tests/gcp/test_published.py holds it against what the stacks register.
 """
@@ -20,7 +20,7 @@ ROLES: Final[Mapping[str, tuple[str, ...]]] = {
         "compute.routers.update",
         "compute.subnetworks.create",
     ),
-    # Who administers the project's clusters also comes in by their DNS endpoint.
+    # An administrator of the project's clusters also comes in by their DNS endpoint.
     "roles/container.admin": ("container.clusters.connect", "container.clusters.create", "container.clusters.update"),
     "roles/gkebackup.admin": ("gkebackup.backupPlans.create",),
     "roles/iam.serviceAccountAdmin": ("iam.serviceAccounts.create",),

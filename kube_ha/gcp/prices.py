@@ -1,4 +1,4 @@
-"""What Google Cloud asks for things that cost by the hour whether they are used or not. Pure.
+"""Google Cloud's prices for things that cost by the hour whether they are used or not. Pure.
 
 On-demand prices in US dollars without tax, of Google's Cloud Billing catalogue as
 https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator publishes it.

@@ -29,7 +29,7 @@ SPREADS_IN_SECONDS: Final = 60
 
 @dataclass(frozen=True, kw_only=True)
 class ServicesArgs:
-    """Where APIs are switched on."""
+    """The project in which APIs are switched on."""
 
     project: str
 
@@ -60,7 +60,7 @@ class Services(pulumi.ComponentResource):
                 )
         since = random.RandomUuid7(name, opts=pulumi.ResourceOptions(parent=self, depends_on=switched_on))
         answering: pulumi.Output[str] = since.result.apply(answers)
-        # Whoever waits for this component waits for all its children, and so for this one's late property.
+        # A dependency on this component covers all its children, and so this one's late property.
         random.RandomId(
             f"{name}-answers",
             byte_length=1,

@@ -15,7 +15,7 @@ from kube_ha.settings.stack import NAMESPACE, Settings
 RESERVED: Final = 4
 """Addresses of each primary range that Google keeps ("Subnets", unusable addresses)."""
 NODE_PREFIX: Final = 24
-"""What each node takes of the pods' range: room for the 110 pods that GKE has on one unless told otherwise."""
+"""Each node's share of the pods' range: room for the 110 pods that GKE has on one unless told otherwise."""
 
 KEY: Final = f"{NAMESPACE}:network.existing"
 
@@ -39,7 +39,7 @@ def secondary(nodes: Properties) -> dict[str, IPv4Network]:
 
 
 def lacking(settings: Settings, named: ExistingNetworkSettings, found: Mapping[str, Properties]) -> Iterator[str]:
-    """What a stack would fail on there, a line each.
+    """The problems that a stack would have there, a line each.
 
     Args:
         named: what the stack says of it.
@@ -54,7 +54,7 @@ def lacking(settings: Settings, named: ExistingNetworkSettings, found: Mapping[s
 
 
 def of_nodes(settings: Settings, nodes: Properties) -> Iterator[str]:
-    """What the subnetwork of the nodes lacks itself."""
+    """The problems of the nodes' subnetwork itself."""
     key, name = f"{KEY}.privateSubnets.{NODES}", nodes["name"]
     if not nodes.get("privateIpGoogleAccess"):
         yield (
@@ -71,7 +71,7 @@ def of_nodes(settings: Settings, nodes: Properties) -> Iterator[str]:
 
 
 def of_pods(settings: Settings, named: ExistingNetworkSettings, nodes: Properties) -> Iterator[str]:
-    """What its secondary ranges lack."""
+    """The problems of its secondary ranges."""
     there = secondary(nodes)
     for key, name in {"podRange": named.pod_range, "serviceRange": named.service_range}.items():
         if name not in there:

@@ -1,4 +1,4 @@
-"""What the load balancer that a team has already needs to know of a stack's API, whatever makes it. Pure."""
+"""A stack's API as a team's own load balancer sees it, for any product. Pure."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -19,7 +19,7 @@ READINESS: Final = "/readyz"
 
 @dataclass(frozen=True, kw_only=True)
 class Front:
-    """What is balanced, and where."""
+    """The backends, and the address in front of them."""
 
     stack: str
     address: str | None

@@ -1,4 +1,4 @@
-"""What the components above a resource declare: the scenario that it is held to, and what a preview does not know."""
+"""The declarations of a resource's ancestors: the scenario that it is held to, and values that a preview lacks."""
 
 from typing import Final
 
@@ -38,7 +38,7 @@ class Ancestry:
         return self._scenarios.get(self._nearest(urn, self._scenarios), declared.UNDECLARED)
 
     def component(self, urn: str) -> Properties:
-        """What the nearest component of this project above a resource declares; nothing where there is none."""
+        """The declaration of this project's nearest component above a resource; empty if there is none."""
         return self._components.get(self._nearest(urn, self._components), Properties({}))
 
     def _nearest(self, urn: str, among: dict[str, Scenario] | dict[str, Properties]) -> str:

@@ -8,7 +8,7 @@ from kube_ha.control_plane.scenarios import SHAPES, Scenario, Shape
 from kube_ha.policy.resource import Resource
 
 UNDECLARED: Final = Scenario.PRODUCTION
-"""What is asked of a program that says of no scenario that it has it."""
+"""The scenario for a program that declares none."""
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ def scenario(plane: Resource) -> Scenario | None:
 
 
 def shape(plane: Resource) -> Shape:
-    """What the declared scenario asks for."""
+    """The declared scenario's requirements."""
     return SHAPES[scenario(plane) or UNDECLARED]
 
 

@@ -1,4 +1,4 @@
-"""What is really there against what Pulumi's state says, from the events of a refresh that changes nothing. Pure."""
+"""Real resources against Pulumi's state, from the events of a refresh that changes nothing. Pure."""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -7,7 +7,7 @@ from itertools import chain
 from typing import Any
 
 Step = Mapping[str, Any]
-"""What the engine found of a resource: `metadata` of a `resOutputsEvent`."""
+"""The engine's finding on a resource: `metadata` of a `resOutputsEvent`."""
 
 
 def steps(events: Iterable[Mapping[str, Any]]) -> list[Step]:
@@ -33,7 +33,7 @@ class Difference:
 
 
 def differences(found: Sequence[Step]) -> list[Difference]:
-    """What was changed behind the program's back."""
+    """The changes made behind the program's back."""
     return [difference for step in found for difference in of_step(step)]
 
 

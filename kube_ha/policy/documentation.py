@@ -29,7 +29,7 @@ and pulumi-gcp, EKS, AKS and GKE, and workloads of pulumi-kubernetes.
   is judged by the `policy` that its component declares, and by itself when it is made.
 - **When.** A resource rule judges each resource before it is made; a stack rule looks at the whole program.
 - **Configuration.** `--policy-pack-config file.json` with `{{"<rule>": {{"enforcementLevel": "disabled"}}}}` or a
-  rule's settings: `{{"<rule>": {{"<setting>": 1}}}}`. What a rule does not accept is refused.
+  rule's settings: `{{"<rule>": {{"<setting>": 1}}}}`. Settings that a rule does not accept are refused.
 - **Drift.** `make drift STACK=…` reads what is really there, says what was changed behind the program's back, and
   judges that by the same rules.
 """

@@ -43,7 +43,7 @@ def main(stack: str, folder: Path = REPOSITORY) -> int:
 
 
 def told(folder: Path, *arguments: str) -> str:
-    """What a command of pulumi's prints; of a preview every event on a line of its own, with what a refresh found."""
+    """The output of a pulumi command; of a preview every event on a line of its own, with what a refresh found."""
     environment = {**os.environ, "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
     command = ["pulumi", "--non-interactive", *arguments]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=True).stdout

@@ -1,4 +1,4 @@
-"""What firewalls of the clouds let in, in one form. Pure."""
+"""The ingress rules of the clouds' firewalls, in one form. Pure."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -58,7 +58,7 @@ def is_world(source: str) -> bool:
 
 
 def openings(resource: Resource) -> Iterator[Opening]:
-    """What a firewall resource lets in over TCP."""
+    """The TCP ingress of a firewall resource."""
     given = resource.properties
     if resource.is_a(SECURITY_GROUP):
         for rule in given.groups("ingress"):

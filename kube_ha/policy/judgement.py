@@ -10,7 +10,7 @@ from kube_ha.policy.rule import Level, Rule
 
 @dataclass
 class Judgement:
-    """What a rule says of a resource."""
+    """A rule's verdict on a resource."""
 
     violations: list[str] = field(default_factory=list)
     """Reported at the level that the rule is configured with."""

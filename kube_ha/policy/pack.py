@@ -109,7 +109,7 @@ def strict_here(environ: Mapping[str, str] = os.environ) -> bool:
 
 
 def framework(rule: Rule) -> PolicyComplianceFramework | None:
-    """Where else the rule has a name; the SDK has room for one framework, so it gets them joined."""
+    """The rule's names in compliance frameworks; the SDK has room for one framework, so it gets them joined."""
     if not rule.identifiers:
         return None
     return PolicyComplianceFramework(

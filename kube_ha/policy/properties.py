@@ -8,7 +8,7 @@ from typing import Any, Final
 
 
 class Unknown(Enum):
-    """What stands in a preview where a value is not known yet."""
+    """A preview's placeholder for a value that is not known yet."""
 
     UNKNOWN = "unknown"
 
@@ -46,7 +46,7 @@ class Properties:
             return True
 
     def any(self, path: str) -> Any:
-        """Whatever is there, else None."""
+        """The value of any type, else None."""
         current: Any = self.values
         for part in path.split("."):
             if not isinstance(current, Mapping):

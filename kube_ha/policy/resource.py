@@ -37,7 +37,7 @@ class Resource:
     parent: str = ""
     """URN; empty at the root."""
     component: Properties = field(default_factory=lambda: Properties({}))
-    """What the component of this project that made it declares: known also where the resource's own values are not."""
+    """The declaration of this project's component that made it: known even if the resource's own values are not."""
     dependencies: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Property → URNs of the resources that its value came from. Only stack rules know it."""
 

@@ -1,4 +1,4 @@
-"""What a rule of the pack is. Pure: rules know neither Pulumi nor its policy SDK."""
+"""A rule of the pack. Pure: rules know neither Pulumi nor its policy SDK."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -26,7 +26,7 @@ class Severity(StrEnum):
 
 
 class Level(StrEnum):
-    """What a violation does: an advisory one is told, a mandatory one stops the stack."""
+    """A violation's effect: an advisory one is reported, a mandatory one stops the stack."""
 
     ADVISORY = "advisory"
     MANDATORY = "mandatory"
@@ -44,7 +44,7 @@ CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scena
 
 
 class Framework(StrEnum):
-    """Where else the same rule has an identifier."""
+    """A compliance framework in which the same rule has an identifier."""
 
     CHECKOV = "Checkov"
     CIS_EKS = "CIS Amazon EKS Benchmark 1.5.0"

@@ -1,4 +1,4 @@
-"""What is wrong with a stack's settings, in words: a line for each: its key, what it got, what is accepted."""
+"""Errors in a stack's settings, a line each: the key, the given value, and the accepted ones."""
 
 import json
 from collections.abc import Mapping
@@ -30,7 +30,7 @@ def line(problem: Any, settings: type[Group], namespace: str) -> str:
 
 
 def words(problem: Any, settings: type[Group]) -> str:
-    """What it got and what is accepted."""
+    """The given value and the accepted ones."""
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
     match problem["type"]:
@@ -74,7 +74,7 @@ def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
 
 
 def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
-    """What a required setting takes."""
+    """The values that a required setting accepts."""
     field = fields(group_at(settings, path[:-1])).get(str(path[-1]))
     if field is not None and isinstance(field.annotation, type) and issubclass(field.annotation, StrEnum):
         return f"accepted: {', '.join(field.annotation)}"

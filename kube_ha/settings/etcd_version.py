@@ -9,9 +9,9 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.settings.stack import Settings
 
 VERSION: Final = "etcd.version"
-"""What a stack remembers."""
+"""The key under which a stack remembers it."""
 FORMER: Final = "3.7"
-"""What machines had of every program that remembered none."""
+"""The version that machines had under every program that remembered none."""
 
 Said = Mapping[str, Any]
 

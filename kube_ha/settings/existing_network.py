@@ -1,4 +1,4 @@
-"""What a stack says of a network that is there already: the same words on each cloud, with the cloud's own names. Pure.
+"""Settings for an existing network: the same words on each cloud, with the cloud's own names. Pure.
 
 On AWS a subnet is in one zone. Subnets of Azure and Google Cloud span zones: there one is for nodes, one for the API.
 """
@@ -38,7 +38,7 @@ FOREIGN: Final[Mapping[Cloud, tuple[str, ...]]] = {
     Cloud.AZURE: ("public_subnets", "pod_range", "service_range"),
     Cloud.GCP: ("public_subnets",),
 }
-"""What means nothing there."""
+"""The keys that mean nothing there."""
 
 
 def refusals(

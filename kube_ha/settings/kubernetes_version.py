@@ -11,7 +11,7 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"
 HIGHEST: Final = "highestVersion"
-"""What a stack remembers: of its control plane, of its groups of workers, and the newest that it has had."""
+"""The remembered versions: of the control plane, of the groups of workers, and the newest so far."""
 SKEW: Final = 3
 """Minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
@@ -22,7 +22,7 @@ Said = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Versions:
-    """What one `up` gives."""
+    """The versions of one `up`."""
 
     control_plane: str
     workers: str
@@ -53,7 +53,7 @@ def asked_for(settings: Settings, before: Said) -> str | None:
 
 
 def given(settings: Settings, before: Said) -> Versions:
-    """What an `up` gives. No kubelet may be newer than an API server: up by a minor version the control plane goes
+    """The versions of an `up`. No kubelet may be newer than an API server: up by a minor version the control plane goes
     first, back the workers do, and the others follow when the stack is brought up again.
 
     On this machine one `up` takes both up: its cloud replaces workers after control plane nodes.
@@ -69,7 +69,7 @@ def given(settings: Settings, before: Said) -> Versions:
 
 
 def remembered(now: Versions, before: Said) -> dict[str, str]:
-    """What a stack keeps of an `up`."""
+    """The versions that a stack keeps of an `up`."""
     highest = max(now.control_plane, before.get(HIGHEST) or before.get(VERSION) or now.control_plane, key=minor)
     return {VERSION: now.control_plane, WORKERS: now.workers, HIGHEST: highest}
 
@@ -102,7 +102,7 @@ def minor(version: str) -> tuple[int, int]:
 
 
 def same(running: str) -> str | None:
-    """What a machine gets that stays at its minor version: what it has, else the newest fix. None where there is
+    """The version for a machine that stays at its minor one: its own, else the newest fix. None where there is
     none any more."""
     known = [one.kubernetes for one in releases.RELEASES if minor(one.kubernetes) == minor(running)]
     return running if running in known else next(iter(known), None)

@@ -1,4 +1,4 @@
-"""What a stack keeps for as long as it is up: no running cluster can be given another. Pure."""
+"""The settings that a stack keeps for as long as it is up: no running cluster can be given another. Pure."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -13,7 +13,7 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 RESTORE: Final = "create another stack and restore a snapshot of this one into it (docs/snapshots.md)"
 MOVE: Final = "create another stack and deploy the workloads there"
 BOUND: Final = ("network.podCidr", "network.serviceCidr")
-"""What Nodes and Services keep in etcd, and so bring along in a snapshot."""
+"""The ranges that Nodes and Services keep in etcd, and so bring along in a snapshot."""
 
 COUNTS: Final = ("masters", "etcd.members")
 """Of machines with a member of etcd."""
@@ -56,7 +56,7 @@ def said(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def place(settings: Settings) -> dict[str, str]:
-    """Where a managed cluster is in an existing network. One of our own machines can move to another subnet."""
+    """A managed cluster's place in an existing network. One of our own machines can move to another subnet."""
     existing = settings.network.existing
     if existing is None or settings.control_plane is Management.SELF_MANAGED:
         return {}
@@ -72,7 +72,7 @@ def etcd(settings: Settings) -> dict[str, str]:
 
 
 def kind(settings: Settings, topology: Topology) -> str:
-    """What a change of the scenario cannot change, in words."""
+    """The property that a change of the scenario cannot change, in words."""
     if settings.control_plane is Management.SELF_MANAGED:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
     # The zone or the region is part of the name by which Google Cloud knows a cluster.
@@ -84,7 +84,7 @@ def check(now: Said, before: Said) -> None:
 
     Args:
         now: what it says.
-        before: what it said when it was last brought up; empty where it never was. What it lacks is not known.
+        before: what it said when it was last brought up; empty where it never was. A missing key is unknown.
 
     Raises:
         SettingsError: it cannot; a line for each setting, with the way to get there all the same.

@@ -1,4 +1,4 @@
-"""What a stack may say of the load balancer in front of its API: who reaches it, or that a team has one already."""
+"""Settings of the load balancer in front of a stack's API: who reaches it, or that a team has one already."""
 
 import re
 from collections import Counter
@@ -22,7 +22,7 @@ OWN_KINDS: Final = ("f5", "citrix")
 
 LABEL: Final = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 NAME: Final = re.compile(rf"(?=.{{1,253}}$)({LABEL}\.)*{LABEL}")
-"""What Kubernetes takes for a host's name (RFC 1123)."""
+"""A host name as Kubernetes accepts it (RFC 1123)."""
 
 ACM: Final = re.compile(r"arn:aws[a-z-]*:acm:(?P<region>[a-z0-9-]+):[0-9]{12}:certificate/[0-9a-f-]+")
 
@@ -59,16 +59,16 @@ def of_acm(value: str) -> str:
 
 
 class LoadBalancerSettings(Group):
-    """Who may reach the API through the load balancer of a cloud, or through a managed control plane's endpoint; or
+    """The clients of a cloud's load balancer, or of a managed control plane's endpoint; or
     where the load balancer is that a team has already.
     """
 
     endpoint: Annotated[str, AfterValidator(host_and_port)] | None = None
     """host:port. Default: the stack makes a load balancer of its own."""
     address: IPv4Address | None = None
-    """What an endpoint that is a name stands for: an F5 or a NetScaler is told."""
+    """The address of an endpoint that is a name, for an F5 or a NetScaler."""
     kind: Proxy = Proxy.HAPROXY
-    """What runs on the balancers of a local stack."""
+    """The program on the load balancers of a local stack."""
     certificate: Annotated[str, AfterValidator(of_acm)] | None = None
     """ARN. With it there is an Application Load Balancer too, for clients with tokens."""
     probe: str | None = None

@@ -1,4 +1,4 @@
-"""What only a stack with a managed control plane may say."""
+"""Settings of managed control planes only."""
 
 from typing import Literal, Self
 
@@ -35,9 +35,9 @@ class FailoverSettings(Group):
     target: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
     """DNS name of the load balancer of this cluster's workloads."""
     health_path: str | None = Field(default=None, pattern=r"^/\S*$")
-    """What Route 53's checkers ask of the target over HTTPS, from the internet."""
+    """The path that Route 53's checkers request from the target over HTTPS, from the internet."""
     watched: WatchedTargets | None = None
-    """What an alarm watches instead, where the target is private."""
+    """The targets that an alarm watches instead, if the target is private."""
 
     @model_validator(mode="after")
     def health_is_seen_in_one_way(self) -> Self:

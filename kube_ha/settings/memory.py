@@ -1,4 +1,4 @@
-"""What a stack said when it was last brought up, kept in its own state: known to a preview, in every backend."""
+"""A stack's settings at its last `up`, kept in its own state: known to a preview, in every backend."""
 
 import time
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""What a stack may say of its alarms."""
+"""Settings of a stack's alarms."""
 
 from typing import Annotated
 
@@ -10,7 +10,7 @@ Email = Annotated[str, Field(pattern=r"^[^@\s]+@[^@\s]+\.[^@\s]+$")]
 
 
 class MonitoringSettings(Group):
-    """Who is told."""
+    """The recipients of alarms."""
 
     emails: tuple[Email, ...] = ()
     """Beside whoever subscribes to the stack's topic."""

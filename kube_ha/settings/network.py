@@ -1,4 +1,4 @@
-"""What a stack may say of its network and of who reaches the API."""
+"""Settings of a stack's network and of the API's clients."""
 
 from collections.abc import Mapping
 from ipaddress import IPv4Network
@@ -30,8 +30,8 @@ Range = Annotated[IPv4Network, AfterValidator(usable)]
 
 
 class ExistingNetworkSettings(Group):
-    """A network of a cloud that is there already, to be used instead of one of the stack's own. What each cloud takes
-    is in `existing_network.py`.
+    """A network of a cloud that is there already, to be used instead of one of the stack's own. Each cloud's keys
+    are in `existing_network.py`.
     """
 
     vpc: str
@@ -78,7 +78,7 @@ class NetworkSettings(Group):
     @field_validator("service_cidr")
     @classmethod
     def services_have_room(cls, value: IPv4Network) -> IPv4Network:
-        """What EKS takes ("between /24 and /12", `serviceIpv4Cidr`), and the others too."""
+        """The sizes that EKS accepts ("between /24 and /12", `serviceIpv4Cidr`), and the others too."""
         if not 12 <= value.prefixlen <= 24:
             raise ValueError("a /12 to a /24 is needed, such as 10.96.0.0/16")
         return value

@@ -1,4 +1,4 @@
-"""What EKS, AKS and GKE do not take of a group of workers, said before anything is made. Pure."""
+"""Settings of a group of workers that EKS, AKS and GKE refuse, reported before anything is made. Pure."""
 
 from collections.abc import Iterator, Sequence
 from ipaddress import IPv4Network

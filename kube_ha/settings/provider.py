@@ -1,4 +1,4 @@
-"""What a stack's file says of a cloud's own provider: which account it goes to, and as whom.
+"""A stack file's settings for a cloud's own provider: which account it goes to, and as whom.
 
 The engine gives these settings to a provider that it makes itself; one that a program makes takes nothing from them.
 """

@@ -1,4 +1,4 @@
-"""What only a stack with a self-managed control plane may say."""
+"""Settings of self-managed control planes only."""
 
 from enum import StrEnum
 from typing import Any, Self
@@ -53,10 +53,10 @@ class MachineSettings(Group):
 
 
 class AddOnSettings(Group):
-    """What the stack installs in the cluster beside what a cluster cannot be without."""
+    """The optional add-ons that the stack installs in the cluster."""
 
     metrics_server: bool = True
-    """What `kubectl top` and the autoscaling of pods ask."""
+    """For `kubectl top` and the autoscaling of pods."""
     storage: bool = True
     """A default StorageClass, and what makes its volumes."""
     pod_identity: bool = False
@@ -83,9 +83,9 @@ class AuthenticationSettings(Group):
 
 
 class NetworkPlugin(StrEnum):
-    """Who makes the pod network of a self-managed cluster."""
+    """The plugin that makes the pod network of a self-managed cluster."""
 
     REFERENCE = "reference"
     """The agents: the reference plugins, and routes that the cloud's network keeps."""
     NONE = "none"
-    """Whoever installs a plugin of their own; Nodes get their parts of `network.podCidr` all the same."""
+    """The user installs a plugin; Nodes get their parts of `network.podCidr` all the same."""

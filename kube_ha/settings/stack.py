@@ -1,4 +1,4 @@
-"""What a stack may say, and what it gets where it says nothing.
+"""A stack's settings, and their defaults.
 
 Pulumi-free: `load` takes the stack's configuration as strings, as the engine hands it over.
 """
@@ -51,7 +51,7 @@ KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 
 
 SHORTENED: Final = re.compile(r"1\.[1-9]")
-"""What is left of 1.30 where YAML reads a number. The real ones are from 2018 and before."""
+"""1.30 as it is left when YAML reads a number. The real ones are from 2018 and before."""
 
 
 class SettingsError(ValueError):
@@ -95,7 +95,7 @@ class Settings(Group):
     nodes: NodeSettings = NodeSettings()
     workers: tuple[WorkerGroup, ...] = ()
     administrators: tuple[str, ...] = ()
-    """Who administers a managed cluster, as the cloud names principals: ARNs of IAM, IDs of Entra groups, members of
+    """A managed cluster's administrators, as the cloud names principals: ARNs of IAM, IDs of Entra groups, members of
     Google's IAM. Beside whoever makes it."""
     dns: DnsSettings = DnsSettings()
     monitoring: MonitoringSettings = MonitoringSettings()
@@ -216,7 +216,7 @@ class Settings(Group):
 
     @property
     def foreign(self) -> tuple[str, tuple[str, ...]]:
-        """What this is, in words, and the settings that mean nothing to it."""
+        """The kind of stack, in words, and the settings that mean nothing to it."""
         if self.cloud is Cloud.LOCAL:
             return "cloud local", ("machines", "monitoring", "tags", *MANAGED_ONLY)
         if self.control_plane is Management.MANAGED:
@@ -306,7 +306,7 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def an_existing_network_has_what_is_needed(self) -> Self:
-        """What its cloud takes, before anything is made."""
+        """Check its cloud's requirements, before anything is made."""
         public = self.load_balancer.public
         found = existing_network.refusals(self.network, self.cloud, self.control_plane, self.used_zones, public=public)
         if refused := next(found, None):

@@ -1,4 +1,4 @@
-"""What a stack may be called. Pure.
+"""The rules for a stack's name. Pure.
 
 Its name begins those of its resources, and most clouds say what is too long only when they are asked to make one: here
 it is said before anything is made.

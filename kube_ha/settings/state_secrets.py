@@ -12,7 +12,7 @@ KNOWN: Final = {"": "an empty passphrase", "local": "the passphrase `local`, whi
 """`local` is what `make env` sets for the stacks of this machine (kube_ha/toolchain/environment.py)."""
 
 NO_ORGANIZATION: Final = "organization"
-"""What the engine says is the organization where the backend is a folder or a bucket."""
+"""The organization that the engine names if the backend is a folder or a bucket."""
 
 PROVIDER: Final = "awskms://alias/<your key>?region=<its region>"
 

@@ -56,7 +56,7 @@ def read(path: Path) -> str:
 
 
 def read_yaml(path: Path) -> Any:
-    """What a YAML file holds; raises as `read`, also where it is no YAML."""
+    """A YAML file's content; raises as `read`, also for invalid YAML."""
     text = read(path)
     try:
         loader = Loader(text)

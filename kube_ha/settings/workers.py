@@ -13,7 +13,7 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.group import Group
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
-"""What all clouds take: AKS has the narrowest rule for the name of a node pool."""
+"""A name that all clouds accept: AKS has the narrowest rule for the name of a node pool."""
 LARGEST: Final = 1000
 """Of a group: what AKS and GKE take for a node pool."""
 LOCAL_WORKERS: Final = 100

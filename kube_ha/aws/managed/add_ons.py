@@ -37,7 +37,7 @@ IDENTIFIED: Final[Mapping[str, Identified]] = {
 
 @dataclass(frozen=True, kw_only=True)
 class AddOnsArgs:
-    """What the add-ons are made from."""
+    """The inputs of the add-ons."""
 
     cluster_name: pulumi.Input[str]
     version: str | None
@@ -60,7 +60,7 @@ class AddOns(pulumi.ComponentResource):
         self.register_outputs({})
 
     def after(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
-        """What runs on nodes, and is degraded until there are some."""
+        """The add-ons that run on nodes, and are degraded until there are some."""
         observed = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
         made: list[pulumi.Resource] = [
             self.add_on("coredns", coredns(self.args.zones), needs=[nodes]),

@@ -24,7 +24,7 @@ POLICIES: Final = ("service-role/AWSBackupServiceRolePolicyForBackup",)
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterBackupsArgs:
-    """What is backed up, how often and for how long."""
+    """The backups' source, schedule and retention."""
 
     partition: str
     cluster_arn: pulumi.Input[str]

@@ -26,7 +26,7 @@ ADMINISTRATOR: Final = "arn:{partition}:eks::aws:cluster-access-policy/AmazonEKS
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """What a cluster is made from."""
+    """The inputs of a cluster."""
 
     partition: str
     vpc_id: pulumi.Input[str]
@@ -184,7 +184,7 @@ def check_administrators(given: Sequence[str]) -> None:
 
 
 def use_key(key_arn: policies.Text) -> dict[str, object]:
-    """What EKS does with the key under which Secrets are encrypted."""
+    """EKS' permissions on the key under which Secrets are encrypted."""
     return policies.document(
         policies.allow(["kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:ListGrants"], key_arn)
     )

@@ -44,7 +44,7 @@ class ControlPlane(ControlPlaneOnAws):
         self.store = self.backups_of_cluster()
         self.observe()
 
-        # Whoever reads the endpoint or the kubeconfig gets one whose cluster has nodes and resolves names.
+        # The endpoint and the kubeconfig resolve only once the cluster has nodes and resolves names.
         made = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
         self.endpoint = pulumi.Output.all(*made).apply(lambda known: str(known[0]))
         known = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)

@@ -35,7 +35,7 @@ def failover_seconds(settings: FailoverSettings) -> int:
 
 @dataclass(frozen=True, kw_only=True)
 class DnsFailoverArgs:
-    """What the record is made from."""
+    """The inputs of the record."""
 
     region: str
     settings: FailoverSettings

@@ -17,7 +17,7 @@ pods take more."""
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """Where a cluster is."""
+    """A cluster's network and subnets."""
 
     vpc_id: pulumi.Input[str]
     cidr: str

@@ -1,4 +1,4 @@
-"""What EKS offers for availability, and what each scenario takes of it. Pure.
+"""EKS' availability settings, and their values in each scenario. Pure.
 
 The control plane's own tier is in `kube_ha.control_plane.managed.PLANES`.
 """
@@ -14,7 +14,7 @@ from kube_ha.control_plane.scenarios import Scenario, Tier
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """What a scenario pulls. A field is a lever, and a key of `WORTH`."""
+    """A scenario's availability settings. Each field is a key of `WORTH`."""
 
     zonal_shift: bool
     support: str
@@ -110,7 +110,7 @@ WORTH: Final[Mapping[str, Lever]] = {
         cost="m7a about half more than t3a of the same size",
     ),
 }
-"""What each lever of a scenario is worth and costs. The tier is in `kube_ha.control_plane.managed.PLANES`."""
+"""The worth and cost of each availability setting. The tier is in `kube_ha.control_plane.managed.PLANES`."""
 
 ALWAYS: Final[Mapping[str, Lever]] = {
     "control plane over the subnets of every zone": Lever(

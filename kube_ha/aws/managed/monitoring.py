@@ -1,4 +1,4 @@
-"""What an EKS cluster says of itself: alarms that fire in minutes, a topic to hear them, a dashboard."""
+"""Monitoring of an EKS cluster: alarms that fire in minutes, a topic to hear them, a dashboard."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -26,7 +26,7 @@ LONGEST_SECONDS: Final = 24 * 3600
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterMonitoringArgs:
-    """What is watched."""
+    """The monitored resources."""
 
     region: str
     scenario: Scenario
@@ -37,7 +37,7 @@ class ClusterMonitoringArgs:
     first_backup_tier: Tier
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """Who is told, beside those who subscribe by themselves."""
+    """The recipients of alarms, beside those who subscribe by themselves."""
 
 
 class ClusterMonitoring(pulumi.ComponentResource):

@@ -26,7 +26,7 @@ IMAGES: Final = {"amd64": "AL2023_x86_64_STANDARD", "arm64": "AL2023_ARM_64_STAN
 
 @dataclass(frozen=True, kw_only=True)
 class NodeGroupArgs:
-    """What a group of nodes is made from."""
+    """The inputs of a group of nodes."""
 
     cluster: str
     """Value of the tag that marks what is this cluster's."""
@@ -43,7 +43,7 @@ class NodeGroupArgs:
     """Though another one would be chosen today: the stack names none."""
     key_arn: pulumi.Input[str]
     needs: Sequence[pulumi.Resource]
-    """What has to be there before the first node boots; what a component waits for, its children do not."""
+    """Prerequisites of the first node; children do not inherit a component's dependencies."""
 
 
 class NodeGroup(pulumi.ComponentResource):
@@ -53,7 +53,7 @@ class NodeGroup(pulumi.ComponentResource):
     made: eks.NodeGroup
     role_arn: pulumi.Output[str]
     attached: Sequence[pulumi.Resource]
-    """What has to be there before a node can act in the role."""
+    """The policy attachments needed before a node can act in the role."""
 
     def __init__(self, name: str, args: NodeGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:NodeGroup", name, None, opts)
@@ -96,7 +96,7 @@ def launch_template(
     opts: pulumi.ResourceOptions,
     launched: Mapping[str, str] | None = None,
 ) -> ec2.LaunchTemplate:
-    """What all nodes boot with.
+    """The launch template of all nodes.
 
     Args:
         launched: tags of machines and their disks, where they have more than `tags`.

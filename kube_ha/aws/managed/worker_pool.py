@@ -27,7 +27,7 @@ class Standing:
 
 @dataclass(frozen=True, kw_only=True)
 class WorkerPoolArgs:
-    """What a pool is made from."""
+    """The inputs of a pool."""
 
     cluster: str
     """Value of the tag that marks what is this cluster's."""
@@ -44,7 +44,7 @@ class WorkerPoolArgs:
     tags: Mapping[str, str]
     """The user's: a provider's default tags do not reach what a group launches."""
     needs: Sequence[pulumi.Resource]
-    """What has to be there before the first node boots."""
+    """Prerequisites of the first node."""
 
 
 class WorkerPool(pulumi.ComponentResource):

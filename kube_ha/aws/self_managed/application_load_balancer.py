@@ -22,7 +22,7 @@ TLS: Final = "ELBSecurityPolicy-TLS13-1-2-2021-06"
 
 @dataclass(frozen=True, kw_only=True)
 class ApplicationLoadBalancerArgs(LoadBalancerArgs):
-    """What it is made from."""
+    """Its inputs."""
 
     certificate_arn: str
 

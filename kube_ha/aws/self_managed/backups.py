@@ -27,7 +27,7 @@ class Upload:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """What the bucket starts with, and how long it keeps what."""
+    """The bucket's first objects, and its retention."""
 
     uploads: Mapping[str, Upload]
     """Key → file."""
@@ -61,7 +61,7 @@ class Backups(pulumi.ComponentResource):
         )
         self.bucket, self.arn = store.bucket, store.arn
         self.url = pulumi.Output.concat("s3://", store.bucket, "/clusters/")
-        # What guards the bucket stays with it.
+        # The bucket's guards stay with it.
         self.guard = pulumi.ResourceOptions(parent=store, retain_on_delete=self.keep)
         versioned = self.versions()
         self.encryption()
@@ -129,7 +129,7 @@ class Backups(pulumi.ComponentResource):
         )
 
     def lifecycle(self, versioned: s3.BucketVersioning) -> None:
-        """What the machines deleted stays for one more snapshot life; half an upload does not."""
+        """An object that machines deleted stays for one more snapshot life; half an upload does not."""
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(
             self.name,

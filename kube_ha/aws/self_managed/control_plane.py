@@ -39,7 +39,7 @@ from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 from kube_ha.toolchain import cache
 
 WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
-"""What kind of machine EC2 starts."""
+"""The kind of machine EC2 starts."""
 
 
 class ControlPlane(ControlPlaneOnAws):
@@ -73,7 +73,7 @@ class ControlPlane(ControlPlaneOnAws):
         workers = [self.worker_group(number, group) for number, group in enumerate(self.settings.workers)]
         self.monitor(groups, workers)
 
-        # Whoever reads the endpoint or the kubeconfig gets one that answers.
+        # The endpoint and the kubeconfig resolve only once the API answers.
         host = pulumi.Output.all(self.reached_at, *[group.group_name for group in groups]).apply(
             lambda known: str(known[0])
         )
@@ -223,7 +223,7 @@ class ControlPlane(ControlPlaneOnAws):
         self.identities = {role: self.identity(role) for role in self.roles}
 
     def publish_issuer(self) -> pulumi.Output[dict[str, str]]:
-        """Who issues the tokens with which pods become roles, for whoever writes these roles."""
+        """The issuer of the tokens with which pods assume roles, for the roles' trust policies."""
         keys = self.pki.account_keys
         made = Issuer(self.name, IssuerArgs(uid=self.pki.uid, region=self.settings.region, keys=keys), opts=self.child)
         return pulumi.Output.all(url=made.url, providerArn=made.provider_arn)

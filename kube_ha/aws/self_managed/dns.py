@@ -23,7 +23,7 @@ class Alias:
 
 @dataclass(frozen=True, kw_only=True)
 class DnsArgs:
-    """What the zone is made from."""
+    """The inputs of the zone."""
 
     domain: str
     vpc_id: pulumi.Input[str]

@@ -1,4 +1,4 @@
-"""Who machines on AWS are: a role per kind, with what is called on it and nothing else."""
+"""The identity of machines on AWS: a role per kind, with the actions that it calls and nothing else."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,10 +12,10 @@ from kube_ha.aws import policies
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """What an identity is made from."""
+    """The inputs of an identity."""
 
     policy: Mapping[str, Any]
-    """What the role allows; ARNs in it may be unknown yet."""
+    """The role's policy; ARNs in it may be unknown yet."""
 
 
 class Identity(pulumi.ComponentResource):

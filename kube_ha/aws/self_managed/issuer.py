@@ -16,7 +16,7 @@ from kube_ha.node.kubernetes import pod_identity
 
 @dataclass(frozen=True, kw_only=True)
 class IssuerArgs:
-    """What an issuer is made from."""
+    """The inputs of an issuer."""
 
     uid: pulumi.Output[str]
     region: str

@@ -15,7 +15,7 @@ DEREGISTRATION_SECONDS: Final = 30
 
 @dataclass(frozen=True, kw_only=True)
 class LoadBalancerArgs:
-    """What a load balancer is made from."""
+    """The inputs of a load balancer."""
 
     vpc_id: pulumi.Input[str]
     subnets: Sequence[pulumi.Input[str]]
@@ -27,7 +27,7 @@ class LoadBalancerArgs:
     asks_agents: bool = False
     """Whether masters' agents are asked, who know of the user's own probe as well, and not their API servers."""
     needs: Sequence[pulumi.Resource] = ()
-    """What has to be there before it takes its addresses."""
+    """The resources needed before it takes its addresses."""
 
 
 class LoadBalancer(pulumi.ComponentResource):

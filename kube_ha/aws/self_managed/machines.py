@@ -26,7 +26,7 @@ METRICS: Final = (autoscaling.Metric.GROUP_DESIRED_CAPACITY, autoscaling.Metric.
 
 @dataclass(frozen=True, kw_only=True)
 class Durable:
-    """What outlives the machine of a group of one."""
+    """The resources that outlive the machine of a group of one."""
 
     machine: str
     zone: str
@@ -34,7 +34,7 @@ class Durable:
 
 @dataclass(frozen=True, kw_only=True)
 class MachineGroupArgs(launching.Launched):
-    """What a group is made from."""
+    """The inputs of a group."""
 
     uid: pulumi.Input[str]
     role: Role

@@ -1,4 +1,4 @@
-"""What a control plane on AWS says of itself: alarms that fire in minutes, a topic to hear them, a dashboard."""
+"""Monitoring of a control plane on AWS: alarms that fire in minutes, a topic to hear them, a dashboard."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -23,7 +23,7 @@ CONCERN_MINUTES: Final = 30
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """What is watched."""
+    """The monitored resources."""
 
     region: str
     topology: Topology
@@ -34,7 +34,7 @@ class MonitoringArgs:
     snapshots_prefix: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """Who is told, beside those who subscribe by themselves."""
+    """The recipients of alarms, beside those who subscribe by themselves."""
 
 
 class Monitoring(pulumi.ComponentResource):

@@ -16,7 +16,7 @@ RECOVERY_DAYS: Final = 7
 
 @dataclass(frozen=True, kw_only=True)
 class SecretsArgs:
-    """What the store holds, and for whom."""
+    """The secrets, and their readers."""
 
     uid: pulumi.Output[str]
     values: Mapping[str, pulumi.Output[str]]
@@ -25,7 +25,7 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per authority or key; the machines' roles say who reads which."""
+    """One secret per CA or key; the machines' roles say who reads which."""
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
     """Role → ARNs."""
@@ -47,7 +47,7 @@ class Secrets(pulumi.ComponentResource):
                 f"{name}-{secret}",
                 secret_id=stored.id,
                 secret_string=args.values[secret],
-                # Who waits for the store waits for its own children: a secret without content is not worth it.
+                # A dependency on the store covers its own children: a secret without content is not worth it.
                 opts=pulumi.ResourceOptions(parent=self),
             )
             arns[secret] = stored.arn

@@ -1,4 +1,4 @@
-"""Who may talk to whom on AWS: security groups that name each other, and the table of what they let through.
+"""Security groups on AWS, which name each other, and the table of the traffic that they allow.
 
 | from | to | port | for |
 |---|---|---|---|
@@ -65,7 +65,7 @@ ANYWHERE: Final = "0.0.0.0/0"
 
 @dataclass(frozen=True, kw_only=True)
 class SecurityGroupsArgs:
-    """What the groups are made from."""
+    """The inputs of the groups."""
 
     vpc_id: pulumi.Input[str]
     machines_cidr: str

@@ -1,4 +1,4 @@
-"""What machines on AWS are told at boot, and what they fetch: a stock image has nothing of ours."""
+"""The user data of machines on AWS, and the files that they fetch: a stock image has nothing of ours."""
 
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
@@ -27,7 +27,7 @@ class Provisions:
     files: Sequence[artifacts.Artifact]
     """Binaries, container images and what the image's Debian lacks."""
     libraries: artifacts.Artifact
-    """What the agent imports, AWS's SDK among it."""
+    """The libraries that the agent imports, AWS's SDK among them."""
     agent: bundle.Bundle
 
     @property
@@ -38,7 +38,7 @@ class Provisions:
 
     @property
     def for_workers(self) -> Sequence[artifacts.Artifact]:
-        """What a worker's image lacks."""
+        """The files that a worker's image lacks."""
         return [file for file in self.files if file.name in FOR_WORKERS]
 
     def user_data(self, cluster: Cluster, identity: Identity) -> str:
@@ -54,7 +54,7 @@ class Provisions:
 
 
 def provisions(kubernetes: str, etcd: str, architecture: str = "") -> Provisions:
-    """What machines of an architecture fetch (default: this machine's) for a version of Kubernetes and a minor one of
+    """The downloads of machines of an architecture (default: this one's) for a version of Kubernetes and a minor one of
     etcd, got first where it is not in the cache.
 
     Raises:

@@ -23,7 +23,7 @@ from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
 LEAST_PERCENT: Final = 100
 MOST_PERCENT: Final = 110
-"""Of a group that has its machines replaced: the new one comes first, one at a time or a tenth of them. What AWS calls
+"""Of a group that has its machines replaced: the new one comes first, one at a time or a tenth of them. AWS calls it
 "launch before terminating"."""
 
 JOIN_SECONDS: Final = 600
@@ -42,7 +42,7 @@ REMOVAL: Final = "30m"
 
 @dataclass(frozen=True, kw_only=True)
 class WorkerGroupArgs(launching.Launched):
-    """What a group is made from; with a subnet in each of its zones."""
+    """The inputs of a group; with a subnet in each of its zones."""
 
     group_name: pulumi.Output[str]
     """Of the Auto Scaling group, and of its hook: the machines are told it before there is one."""
@@ -91,7 +91,7 @@ class WorkerGroup(pulumi.ComponentResource):
                 preferences=autoscaling.GroupInstanceRefreshPreferencesArgs(
                     min_healthy_percentage=LEAST_PERCENT,
                     max_healthy_percentage=MOST_PERCENT,
-                    # Whoever is new already stays when a second change comes during the first.
+                    # An updated machine stays when a second change comes during the first.
                     skip_matching=True,
                 ),
             ),

@@ -1,4 +1,4 @@
-"""What workers on AWS join with: a secret with a bootstrap token, and a role that reads it, binaries, and no more."""
+"""The credentials of workers on AWS: a secret with a bootstrap token, and a role that reads only it and binaries."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -18,14 +18,14 @@ SUFFIX: Final = "worker"
 
 @dataclass(frozen=True, kw_only=True)
 class WorkersArgs:
-    """What they join with is made from."""
+    """The inputs of the join credentials."""
 
     uid: pulumi.Output[str]
     region: str
     key_arn: pulumi.Output[str]
     bucket_arn: pulumi.Output[str]
     allowed: Sequence[policies.Statement] = ()
-    """What their role may do beside joining."""
+    """Their role's permissions beside joining."""
 
 
 class Workers(pulumi.ComponentResource):

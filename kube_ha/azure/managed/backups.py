@@ -20,7 +20,7 @@ DELETED_BLOBS_DAYS: Final = 14
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """What is backed up, when, and by whom."""
+    """The backups' source, schedule and identity."""
 
     place: Place
     """Of what outlives the stack."""
@@ -37,7 +37,7 @@ class BackupsArgs:
 class Backups(pulumi.ComponentResource):
     """A vault, a private storage account, a group for snapshots, and the agent in the cluster that fills them.
 
-    What holds a backup outlives the stack: it is for the day on which the stack is gone.
+    The backups' storage outlives the stack: it is for the day on which the stack is gone.
     """
 
     vault_id: pulumi.Output[str]
@@ -150,7 +150,7 @@ class Backups(pulumi.ComponentResource):
         )
 
     def agent(self) -> authorization.RoleAssignment:
-        """What copies the cluster's objects; it has an identity of its own."""
+        """The extension that copies the cluster's objects; it has an identity of its own."""
         extension = kubernetesconfiguration.Extension(
             self.name,
             extension_name=EXTENSION,

@@ -33,7 +33,7 @@ ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """What a cluster is made from."""
+    """The inputs of a cluster."""
 
     place: Place
     tier: str
@@ -45,7 +45,7 @@ class ClusterArgs:
     """A minor one; None leaves it to AKS."""
     ranges: NetworkSettings
     public_to: Sequence[IPv4Network]
-    """Who may reach the API from the internet; empty means nobody, and that it has no public address."""
+    """The ranges that may reach the API from the internet; empty means nobody, and that it has no public address."""
     administrators: Sequence[str]
     network: Network | ExistingNetwork
     identity: Identity

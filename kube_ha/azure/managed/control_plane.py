@@ -57,7 +57,7 @@ class ControlPlane(control_plane.ControlPlane):
             name, NetworkArgs(place=self.place, cidr=self.settings.network.cidr), opts=self.child
         )
         self.identity = self.make_identity()
-        # What must be there on the day on which the rest is gone has a group of its own.
+        # Resources that outlive the stack have a resource group of their own.
         self.kept = self.group(f"{name}-kept", self.keep()) if self.levers.etcd_key or self.levers.backup else None
         self.logs = self.make_logs()
         self.cluster = self.make_cluster()
@@ -147,7 +147,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def let_the_deployer_in(self) -> None:
-        """Whoever makes the cluster administers it, as on other clouds: it has no local account, and AKS gives nobody a
+        """The cluster's creator administers it, as on other clouds: it has no local account, and AKS gives nobody a
         role. The next one who runs `up` is in `administrators`, or is not.
         """
         assign(

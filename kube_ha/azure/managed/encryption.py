@@ -18,7 +18,7 @@ DISK_KEY_LIFETIME: Final = "P1Y"
 
 @dataclass(frozen=True, kw_only=True)
 class EncryptionArgs:
-    """What keys are made from."""
+    """The inputs of keys."""
 
     place: Place
     tenant: pulumi.Input[str]
@@ -90,7 +90,7 @@ class Encryption(pulumi.ComponentResource):
         encryption = compute.DiskEncryptionSet(
             self.name,
             **self.args.place.arguments,
-            # What volumes of AKS' own storage classes ask for: a set of another type would refuse them.
+            # The type that AKS' own storage classes ask for: a set of another type would refuse them.
             encryption_type="EncryptionAtRestWithCustomerKey",
             identity=compute.EncryptionSetIdentityArgs(type="SystemAssigned"),
             active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key.key_uri_with_version),

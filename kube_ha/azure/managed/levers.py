@@ -1,4 +1,4 @@
-"""What AKS offers for availability, and what each scenario takes of it. Pure: no SDK.
+"""AKS' availability settings, and their values in each scenario. Pure: no SDK.
 
 docs/levers.md has `LEVERS` with `WORTH` beside it, and `ALWAYS`; the tier itself and Microsoft's
 agreement are in `kube_ha/control_plane/managed.py`.
@@ -26,7 +26,7 @@ class BackupPlan:
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """What a scenario pulls. A field is a lever, and a key of `WORTH`."""
+    """A scenario's availability settings. Each field is a key of `WORTH`."""
 
     own_system_pool: bool
     """Whether system pods have nodes of their own, and workloads a pool in each zone."""
@@ -115,7 +115,7 @@ WORTH: Final[Mapping[str, Lever]] = {
         cost="Azure Backup by namespaces, and the snapshots of volumes",
     ),
 }
-"""What each lever of a scenario is worth and costs. The tier is in `kube_ha.control_plane.managed.PLANES`: Premium adds
+"""The worth and cost of each availability setting. The tier is in `kube_ha.control_plane.managed.PLANES`: Premium adds
 support for old versions, and no uptime."""
 
 ALWAYS: Final[Mapping[str, Lever]] = {

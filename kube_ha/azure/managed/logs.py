@@ -1,4 +1,4 @@
-"""Where a managed cluster on Azure writes what it did."""
+"""The log workspace of a managed cluster on Azure."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ DESTINATION: Final = "workspace"
 
 @dataclass(frozen=True, kw_only=True)
 class LogsArgs:
-    """What a workspace is made from."""
+    """The inputs of a workspace."""
 
     place: Place
     days: int

@@ -61,13 +61,13 @@ ALERTS: Final[Mapping[str, Alert]] = {
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """What is watched."""
+    """The monitored resources."""
 
     place: Place
     cluster: pulumi.Input[str]
     """ID."""
     emails: Sequence[str] = ()
-    """Who gets mail beside the subscription's owners."""
+    """The recipients of mail beside the subscription's owners."""
 
 
 class Monitoring(pulumi.ComponentResource):
@@ -84,7 +84,7 @@ class Monitoring(pulumi.ComponentResource):
             resource_group_name=args.place.resource_group,
             location=GLOBAL,
             tags=args.place.tags,
-            # What a text message begins with; twelve characters at most.
+            # The prefix of a text message; twelve characters at most.
             group_short_name=name[:12],
             enabled=True,
             arm_role_receivers=[

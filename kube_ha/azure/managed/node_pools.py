@@ -16,7 +16,7 @@ SYSTEM_PODS_ONLY: Final = "CriticalAddonsOnly=true:NoSchedule"
 
 SPOT_KEY: Final = "kubernetes.azure.com/scalesetpriority"
 SPOT_TAINT: Final = Taint(SPOT_KEY, "spot", "NoSchedule")
-"""What AKS gives spot nodes by itself: said here too, it is no difference to what is there."""
+"""The taint that AKS gives spot nodes by itself: named here too, so that it shows as no diff."""
 
 DRAIN_MINUTES: Final = 30
 """How long an upgrade waits for a node's pods to leave as their disruption budgets let them; AKS' own default."""
@@ -24,7 +24,7 @@ DRAIN_MINUTES: Final = 30
 
 @dataclass(frozen=True, kw_only=True)
 class Nodes:
-    """What all pools have in common."""
+    """The settings that all pools share."""
 
     place: Place
     subnet: pulumi.Input[str]

@@ -73,7 +73,7 @@ def burning(objective: float) -> Iterator[Rule]:
 
 @dataclass(frozen=True, kw_only=True)
 class PrometheusArgs:
-    """What is watched, and who is told."""
+    """The monitored cluster, and the recipients of alerts."""
 
     place: Place
     scenario: Scenario

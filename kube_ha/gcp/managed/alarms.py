@@ -1,4 +1,4 @@
-"""What is wrong with a GKE control plane, in queries. Pure."""
+"""The queries of a GKE control plane's alarms. Pure."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

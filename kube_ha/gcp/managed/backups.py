@@ -39,7 +39,7 @@ NIGHT: Final = 3
 
 @dataclass(frozen=True, kw_only=True)
 class Store:
-    """Where backups of a tier are kept, and under which key."""
+    """The location and key of a tier's backups."""
 
     region: str
     key_id: pulumi.Input[str]
@@ -47,7 +47,7 @@ class Store:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """What is backed up, and where to."""
+    """The backups' source and destination."""
 
     project: str
     cluster_id: pulumi.Input[str]
@@ -83,7 +83,7 @@ class Backups(pulumi.ComponentResource):
                 include_secrets=True,
                 include_volume_data=True,
                 encryption_key=key,
-                # What cannot be restored just so is told at the backup, not at the restore.
+                # An object that cannot be restored unchanged is reported at the backup, not at the restore.
                 permissive_mode=False,
             ),
             backup_schedule=gkebackup.BackupPlanBackupScheduleArgs(cron_schedule=cron(tier.every)),

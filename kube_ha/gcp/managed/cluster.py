@@ -1,4 +1,4 @@
-"""GKE's control plane, with the levers of its scenario."""
+"""GKE's control plane, with the availability settings of its scenario."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ PATCHES: Final = 4
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """What a cluster is made from."""
+    """The inputs of a cluster."""
 
     project: str
     location: str
@@ -140,7 +140,7 @@ def by_name(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArg
 
 
 def clients(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetworksConfigArgs:
-    """Who may connect; Google's own public addresses, where anybody can have a machine, are not among them."""
+    """The allowed ranges; Google's own public addresses, where anybody can have a machine, are not among them."""
     return container.ClusterMasterAuthorizedNetworksConfigArgs(
         cidr_blocks=[
             container.ClusterMasterAuthorizedNetworksConfigCidrBlockArgs(display_name=name, cidr_block=cidr)

@@ -1,4 +1,4 @@
-"""A managed control plane on Google Cloud: GKE with the levers that the scenario asks for."""
+"""A managed control plane on Google Cloud: GKE with the settings that the scenario asks for."""
 
 from collections.abc import Sequence
 from ipaddress import IPv4Network
@@ -34,7 +34,7 @@ ENCRYPTERS: Final = ("container", "compute", BACKUP)
 """APIs that encrypt under the stack's key: the cluster's secrets, disks, backups."""
 
 OURS: Final = frozenset({"project", "region", "default_labels"})
-"""What the provider is told of, and a stack's file says elsewhere than below `gcp:`."""
+"""The provider's arguments that a stack's file sets elsewhere than below `gcp:`."""
 
 
 class ControlPlane(control_plane.ControlPlane):
@@ -197,7 +197,7 @@ def project() -> str:
 
 
 def clients(settings: Settings, network: IPv4Network) -> dict[str, str]:
-    """Who may connect to the API, by a name that says why: the network of the nodes, and whom the stack names."""
+    """The ranges that may reach the API, by a name that says why: the nodes', and those that the stack names."""
     named = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
     ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(named, 1)}}
     return {name: str(cidr) for name, cidr in ranges.items()}

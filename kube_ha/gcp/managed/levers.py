@@ -1,4 +1,4 @@
-"""What GKE offers for availability, and what each scenario takes of it. Pure: no SDK.
+"""GKE's availability settings, and their values in each scenario. Pure: no SDK.
 
 docs/levers.md has `LEVERS` with `WORTH` beside it, and `ALWAYS`; the tier itself (zonal or regional) and
 Google's agreement are in `kube_ha/control_plane/managed.py`.
@@ -29,7 +29,7 @@ class BackupTier:
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """What a scenario pulls. A field is a lever, and a key of `WORTH`."""
+    """A scenario's availability settings. Each field is a key of `WORTH`."""
 
     release_channel: str
     minor_upgrades_by_hand: bool

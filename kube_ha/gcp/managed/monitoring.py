@@ -1,4 +1,4 @@
-"""What a GKE control plane says of itself: alarms, and a topic to hear them."""
+"""Monitoring of a GKE control plane: alarms, and a topic to hear them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ FAILED_BACKUPS: Final = (
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """What is watched."""
+    """The monitored resources."""
 
     project: str
     cluster: pulumi.Output[str]
@@ -34,7 +34,7 @@ class MonitoringArgs:
     """The member that Cloud Monitoring publishes as."""
     labels: Mapping[str, str]
     emails: Sequence[str] = ()
-    """Who gets mail beside the topic's subscribers."""
+    """The recipients of mail beside the topic's subscribers."""
 
 
 class Monitoring(pulumi.ComponentResource):

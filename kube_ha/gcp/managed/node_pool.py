@@ -10,12 +10,12 @@ from pulumi_gcp import container
 from kube_ha.gcp.managed.pools import Pool
 
 SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
-"""What a node may do is its account's permissions alone."""
+"""Only its account's permissions limit a node."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NodePoolArgs:
-    """What a pool is made from."""
+    """The inputs of a pool."""
 
     project: str
     cluster: pulumi.Input[str]
@@ -70,7 +70,7 @@ def size(pool: Pool) -> dict[str, Any]:
 
 
 def node(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
-    """What each node of a pool is."""
+    """The configuration of each node of a pool."""
     pool = args.pool
     taints = [
         container.NodePoolNodeConfigTaintArgs(key=taint.key, value=taint.value, effect=taint.shouted)

@@ -26,7 +26,7 @@ class Pool:
     name: str | None = None
     """In Google Cloud; None leaves it to Pulumi."""
     setting: str = "nodes.type"
-    """What names the machine type."""
+    """The setting that names the machine type."""
     machine_type: str
     zones: Sequence[str]
     fewest: int
@@ -42,12 +42,12 @@ class Pool:
 
     @property
     def per_zone(self) -> int:
-        """Where nothing scales them."""
+        """Their number without an autoscaler."""
         return self.fewest // len(self.zones)
 
     @property
     def first_per_zone(self) -> int:
-        """What an autoscaler begins with: the fewest, if that can be had in all zones alike."""
+        """An autoscaler's initial number: the fewest, if that can be had in all zones alike."""
         return min(-(-self.fewest // len(self.zones)), self.most // len(self.zones))
 
 

@@ -1,4 +1,4 @@
-"""What is encrypted, and with whose keys."""
+"""Encryption, and the owners of its keys."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""Who can reach the control plane."""
+"""Network access to the control plane."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""What machines and people may do, and how they prove who they are."""
+"""Permissions and authentication of machines and people."""
 
 from collections.abc import Iterator
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""What must be seen: logs, metrics, alarms."""
+"""Observability: logs, metrics, alarms."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""What etcd's quorum needs to survive."""
+"""The conditions under which etcd's quorum survives."""
 
 from collections import Counter
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What a control plane needs to come back, and not to be taken away by mistake."""
+"""Recovery of a control plane, and protection against its deletion by mistake."""
 
 from collections.abc import Iterator
 from typing import Final

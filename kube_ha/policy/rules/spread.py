@@ -1,4 +1,4 @@
-"""What must be spread over zones, so that the loss of one is not the loss of all."""
+"""Spreading over zones, so that the loss of one is not the loss of all."""
 
 import re
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What is applied to the cluster beside the control plane."""
+"""The workloads applied to the cluster beside the control plane."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
