@@ -11,11 +11,12 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from kube_ha.node.kubernetes import api_failover, cni
+from tests.agent.processes import eventually
 
 SERVICE = "10.96.0.1"
 SERVERS = [("10.77.0.1", 6443), ("10.77.0.2", 6443), ("10.77.0.3", 6443)]
@@ -121,18 +122,11 @@ def said(found: list[socket.socket], seconds: float = 5) -> list[str]:
     return list(heard.values())
 
 
-def until(holds: Callable[[], object], seconds: float = 20) -> None:
-    end = time.monotonic() + seconds
-    while not holds():
-        assert time.monotonic() < end
-        time.sleep(0.05)
-
-
 def main() -> None:
     """Everything that happens, in order."""
     spaces = [subprocess.Popen(["unshare", "--net", "sleep", "120"]) for _ in range(2)]
     own = Path("/proc/self/ns/net").readlink()
-    until(lambda: all(Path(f"/proc/{one.pid}/ns/net").readlink() != own for one in spaces))
+    eventually(lambda: all(Path(f"/proc/{one.pid}/ns/net").readlink() != own for one in spaces), 20, "own networks")
     pod, outside = spaces
     for line in WORLD.replace("POD", str(pod.pid)).replace("OUTSIDE", str(outside.pid)).strip().splitlines():
         run(line)
@@ -142,7 +136,7 @@ def main() -> None:
         server = subprocess.Popen([sys.executable, "-c", SERVE], stdout=subprocess.PIPE, text=True)
     failover = api_failover.Failover(SERVICE)
     failover.servers.take(SERVERS, time.monotonic())
-    until(lambda: len(api_failover.answering(SERVERS)) == len(SERVERS))
+    eventually(lambda: len(api_failover.answering(SERVERS)) == len(SERVERS), 20, "all answer")
     result: dict[str, object] = {}
 
     with inside(pod.pid):
@@ -171,7 +165,7 @@ def main() -> None:
 
     failover.look()
     result["while one is gone"] = changed()
-    until(lambda: not changed())
+    eventually(lambda: not changed(), 20, "the rules are gone")
     result["without the program"] = "as before"
     server.kill()
     assert server.stdout

@@ -86,7 +86,7 @@ def main() -> None:
     service = boot()
     context = idle_member(Path("/run/agent"))
     context.machine = context.machine.model_copy(update={"address": RESERVED})
-    context.cloud = Network(context.instance, {}, {})
+    context.cloud = Network(context.instance)
     said = {}
 
     context.cloud.take_address(RESERVED)

@@ -6,14 +6,19 @@ from pathlib import Path
 
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, Instance, NotFoundError, StoredObject
 
+SOMEWHERE = Instance("i", "g", "m", "z", "127.0.0.1", "t", "t")
+
 
 class MemoryCloud:
     """`Cloud` for tests. Several machines may share `objects`."""
 
-    def __init__(self, instance: Instance, objects: dict[str, tuple[bytes, str]], secrets: dict[str, bytes]) -> None:
+    def __init__(
+        self, instance: Instance = SOMEWHERE, objects: dict[str, tuple[bytes, str]] | None = None,
+        secrets: dict[str, bytes] | None = None,
+    ) -> None:  # fmt: skip
         self.here = instance
-        self.objects = objects
-        self.secrets = secrets
+        self.objects = {} if objects is None else objects
+        self.secrets = {} if secrets is None else secrets
         self.down = False
         self.reports: list[tuple[bool, str, str]] = []
         self.concerns: Collection[str] = ()

@@ -1,6 +1,7 @@
 """Services as plain processes: what systemd does with the agent's etcd unit, without systemd."""
 
 import json
+import os
 import re
 import signal
 import subprocess
@@ -8,7 +9,12 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from kube_ha.node.agent.base.systemd import OUTPUT_LINES, ServiceError
+from kube_ha.waiting import comes_true
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 
 class Processes:
@@ -91,9 +97,17 @@ def _on_loopback(configuration: Path) -> Path:
     return adapted
 
 
-def eventually(promise: Callable[[], bool], seconds: float, what: str) -> None:
+def eventually(promise: Callable[[], object], seconds: float, what: str) -> None:
     """Wait until `promise()` is true."""
-    deadline = time.monotonic() + seconds
-    while not promise():
-        assert time.monotonic() < deadline, f"not within {seconds} s: {what}"
-        time.sleep(0.1)
+    assert comes_true(promise, seconds, 0.1), f"not within {seconds} s: {what}"
+
+
+def in_namespaces(*command: str | Path, timeout: float = 60) -> list[str]:
+    """The lines that a command prints which has a network, mounts and processes of its own."""
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    # With a /proc of its own: by this machine's, nsenter would enter whatever has the same process ID here.
+    own = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
+    answer = subprocess.run([*own, *command], capture_output=True, text=True, check=False, timeout=timeout)
+    assert answer.returncode == 0, answer.stderr
+    return answer.stdout.splitlines()

@@ -10,21 +10,19 @@ import ssl
 import subprocess
 import threading
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.machine import checked
 from kube_ha.node.agent.machine.balancer import front
-from kube_ha.node.agent.step import Context, Paths
 from kube_ha.node.balancers import envoy, keepalived, nginx
 from kube_ha.node.balancers.haproxy import UNIT
 from kube_ha.node.boot.machine import Machine, Proxy, Role
-from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.conftest import context_of
 from tests.agent.processes import Processes, eventually
 from tests.cli.api_nodes import Nodes
 from tests.rendering.conftest import BALANCERS, document
@@ -128,14 +126,9 @@ class Balancer:
         machine = document(Role.BALANCER, BALANCERS[0])
         assert machine.balancing is not None
         balancing = machine.balancing.model_copy(update={"masters": tuple(nodes.peers), "proxy": proxy})
-        instance = Instance("i-1", "balancers", "balancer-1", "zone-1", "10.0.0.11", "t", "t")
         machine = machine.model_copy(update={"balancing": balancing, "address": "127.0.0.1"})
-        context = Context(
-            machine=machine, cloud=MemoryCloud(instance, {}, {}),
-            instance=instance, log=Log(console=None), services=self.service, paths=Paths(nodes.folder),
-        )  # fmt: skip
-        self.context = context
-        self.front = front(context)
+        self.context = replace(context_of(machine, nodes.folder), services=self.service)
+        self.front = front(self.context)
         self.front.run()
         eventually(self.answers, 10, f"{proxy} answers")
         self._stack = stack

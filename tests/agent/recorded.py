@@ -1,14 +1,13 @@
 """A control plane node without processes, and steps that only record what they are asked."""
 
+from collections.abc import Callable
 from pathlib import Path
 
-from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.cloud import Instance
-from kube_ha.node.agent.step import Context, Paths, Step
+from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Peer, Role
-from tests.agent.conftest import document
+from tests.agent.conftest import context_of, document
 from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes
 
 MEMBERS = tuple(Peer(name=f"master-{i}", zone=f"zone-{i}", address=f"10.0.{i}.21") for i in (1, 2, 3))
 
@@ -37,11 +36,11 @@ class Recorded(Step):
 
 
 def first_master(folder: Path) -> Context:
-    instance = Instance("i-1", "masters", "master-1", "zone-1", "10.0.1.21", "old", "old")
-    return Context(
-        machine=document("master-1", MEMBERS, role=Role.MASTER), cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(folder / "log"), paths=Paths(folder),
-    )  # fmt: skip
+    return context_of(document("master-1", MEMBERS, role=Role.MASTER), folder)
+
+
+def only_master(folder: Path, cloud: Callable[[Instance], MemoryCloud] = MemoryCloud) -> Context:
+    return context_of(document("master-1", MEMBERS[:1], role=Role.MASTER), folder, cloud)
 
 
 def cloud_of(context: Context) -> MemoryCloud:

@@ -10,21 +10,17 @@ from kube_ha.node.agent.base.reader import Reader
 from kube_ha.node.agent.kubernetes import metrics
 from kube_ha.node.agent.kubernetes.addons import put_objects
 from kube_ha.node.boot.machine import Machine
-from kube_ha.node.kubernetes import (
-    local_storage,
-    metrics_server,
-    storage_class,
-)
+from kube_ha.node.kubernetes import local_storage, metrics_server, storage_class
 from kube_ha.node.kubernetes.storage_class import DEFAULT, defaults
 from tests import api_server
 from tests.agent.conftest import idle_member
 from tests.api_server import ApiServer
-from tests.rendering.conftest import STACKS
+from tests.rendering.conftest import STACKS, with_kubernetes
 
 SYSTEM = "--namespace=kube-system"
 ON = STACKS["development"]
-OFF = ON.model_copy(update={"kubernetes": ON.kubernetes.model_copy(update={"metrics_server": False})})
-WITHOUT_STORAGE = ON.model_copy(update={"kubernetes": ON.kubernetes.model_copy(update={"storage": False})})
+OFF = with_kubernetes(ON, metrics_server=False)
+WITHOUT_STORAGE = with_kubernetes(ON, storage=False)
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,6 @@
 """Clients on a node leave an API server that is gone, and only then does the node differ from what Kubernetes made."""
 
 import json
-import os
 import subprocess
 import sys
 
@@ -9,18 +8,13 @@ import pytest
 
 from kube_ha.node.kubernetes import api_failover
 from kube_ha.node.kubernetes.api_failover import FAILURES, LIST_SECONDS, REMEMBERED_SECONDS, RETURN_SECONDS, Servers
+from tests.agent.processes import in_namespaces, needs_root
 
 FIRST, SECOND, THIRD = [(f"10.77.0.{number}", 6443) for number in (1, 2, 3)]
 
 
 def test_clients_of_a_silent_api_server_are_served_by_the_others_and_told_when_they_send() -> None:
-    if os.geteuid() != 0:
-        pytest.skip("needs root")
-    own = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    command = [*own, sys.executable, "-m", "tests.agent.failover_network"]
-    answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
-    assert answer.returncode == 0, answer.stderr
-    assert json.loads(answer.stdout.splitlines()[-1]) == {
+    assert json.loads(in_namespaces(sys.executable, "-m", "tests.agent.failover_network")[-1]) == {
         "while all answer": {"clients of": ["10.77.0.1", "10.77.0.2", "10.77.0.3"], "changed": False},
         "begun": ["10.77.0.1", "10.77.0.2"],
         "listening": [[False, "nothing"], [True, "ConnectionResetError"]],
@@ -71,8 +65,7 @@ def test_one_that_left_the_list_is_asked_while_clients_may_have_connections_to_i
     assert set(servers.known()) == {FIRST, SECOND}, "an empty list says nothing"
 
 
+@needs_root
 def test_rules_for_a_single_one_are_rules_too() -> None:
     check = ["unshare", "--net", "nft", "--check", "--file", "-"]
-    if os.geteuid() != 0:
-        pytest.skip("needs root")
     subprocess.run(check, input=api_failover.rules("10.96.0.1", [FIRST]), text=True, check=True)

@@ -13,13 +13,11 @@ from kube_ha.node.agent.kubernetes.audit_log import AuditLog
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import audit
-from tests.agent.conftest import idle_member
-from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.recorded import cloud_of
 
 
 @pytest.fixture
-def context(tmp_path: Path) -> Context:
-    context = idle_member(tmp_path)
+def context(context: Context) -> Context:
     current(context).parent.mkdir(parents=True)
     return context
 
@@ -64,12 +62,11 @@ def test_half_a_line_waits_for_its_end_and_a_long_log_goes_in_pieces(
 
 
 def test_what_the_bucket_did_not_take_is_sent_again(context: Context) -> None:
-    assert isinstance(context.cloud, MemoryCloud)
     logged(context, "1")
-    context.cloud.down = True
+    cloud_of(context).down = True
     with pytest.raises(CloudError):
         AuditLog().ship(context)
-    context.cloud.down = False
+    cloud_of(context).down = False
     AuditLog().leave(context)
     assert stored(context) == ["1"]
 

@@ -2,19 +2,17 @@
 
 import time
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.drills.cluster import stands_by
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.machine import balancer
 from kube_ha.node.agent.machine.balancer import Balancer
-from kube_ha.node.agent.step import Context, Paths
+from kube_ha.node.agent.step import Context
 from kube_ha.node.balancers import keepalived
 from kube_ha.node.boot.machine import Role
-from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes
+from tests.agent.conftest import context_of
 from tests.rendering.conftest import BALANCERS, document
 
 HEADER = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
@@ -30,11 +28,7 @@ def context(tmp_path: Path) -> Context:
     sockets = tmp_path / keepalived.RAW_SOCKETS
     sockets.parent.mkdir(parents=True)
     sockets.write_text(HEADER + SOCKET.format(VRRP, 7))
-    instance = Instance("i-1", "balancers", "balancer-1", "zone-1", "10.0.0.11", "t", "t")
-    return Context(
-        machine=document(Role.BALANCER, BALANCERS[0]), cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    return context_of(document(Role.BALANCER, BALANCERS[0]), tmp_path)
 
 
 def test_a_balancer_says_whether_it_reaches_a_master_as_long_as_haproxy_answers(
@@ -83,12 +77,9 @@ def test_a_drill_hears_that_a_balancer_stands_by_whatever_its_haproxy_says(
 ) -> None:
     """One with the configuration of kubeadm's documents does not tell the agent how its servers are."""
 
-    def silent(command: str) -> str:
-        raise FileNotFoundError(command)
-
     step = Balancer()
     step.tick(context)
-    monkeypatch.setattr(balancer, "ask", silent)
+    monkeypatch.setattr(balancer, "ask", Mock(side_effect=FileNotFoundError))
     after = time.monotonic() + keepalived.TAKEOVER_SECONDS
     monkeypatch.setattr(time, "monotonic", lambda: after)
     assert "does not answer" in str(step.tick(context))

@@ -22,11 +22,6 @@ NOW = datetime(2026, 11, 22, tzinfo=UTC) + timedelta(days=1)
 REQUEST = Request("m", names=("m",), addresses=("10.0.0.1",), server=True)
 
 
-@pytest.fixture(scope="module")
-def issuer() -> KeyPair:
-    return authority(authority_secret("ca"), "ca")
-
-
 def test_a_fresh_certificate_is_good_for_two_thirds_of_its_life(issuer: KeyPair) -> None:
     leaf = issue(issuer, REQUEST, NOW)
     assert good(leaf, issuer.certificate, REQUEST, NOW)

@@ -1,23 +1,31 @@
 """Nginx and Envoy themselves, before control plane nodes that say whether they are ready, led by the agent."""
 
-import os
+import http.client
 import socket
+import subprocess
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
+from http import HTTPStatus
 from pathlib import Path
 
 import pytest
 
 from kube_ha.node.agent.backup.throwaway import free_ports
-from kube_ha.node.agent.machine import checked
+from kube_ha.node.agent.machine import checked, nginx
+from kube_ha.node.agent.machine.balancer import front
+from kube_ha.node.balancers import envoy, keepalived
 from kube_ha.node.balancers.active_checks import STILL_SECONDS
 from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS
+from kube_ha.node.balancers.haproxy import UNIT
 from kube_ha.node.boot.machine import Proxy
-from tests.agent.processes import eventually
+from tests.agent.processes import eventually, needs_root
 from tests.agent.proxies import Balancer, NginxService, lives
 from tests.cli.api_nodes import answering
+
+only_envoy = pytest.mark.parametrize("balancer", [Proxy.ENVOY], indirect=True)
+only_nginx = pytest.mark.parametrize("balancer", [Proxy.NGINX], indirect=True)
 
 
 @pytest.fixture(params=[Proxy.NGINX, Proxy.ENVOY])
@@ -26,7 +34,7 @@ def balancer(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest
         yield Balancer(request.param, nodes, stack, monkeypatch)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root may end a connection")
+@needs_root
 def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_theirs(balancer: Balancer) -> None:
     balancer.leads_to("master-1", "master-2", "master-3")
     before = balancer.connections(6)
@@ -100,3 +108,80 @@ def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_fo
         assert checked.ready("127.0.0.1") is False
         assert time.monotonic() - begin < 4 * checked.HANDSHAKE_SECONDS
     assert checked.ready("127.0.0.1") is None
+
+
+@only_nginx
+def test_an_overload_leaves_no_more_workers_than_the_machine_has_memory_for(
+    balancer: Balancer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(nginx, "MOST_WORKERS", 2)
+    kept = [balancer.connections(6)]
+    for ready in (False, True, False):
+        balancer.nodes.running["master-2"].ready = ready
+        balancer.leads_to(*(name for name in balancer.nodes.running if ready or name != "master-2"))
+        kept.append(balancer.connections(6))
+    assert [lives(connections["master-1"]) for connections in kept] == [False, False, True, True]
+
+
+def admin(balancer: Balancer, method: str, path: str) -> tuple[int, str]:
+    connection = http.client.HTTPConnection("127.0.0.1", balancer.status, timeout=5)
+    try:
+        connection.request(method, path)
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+    finally:
+        connection.close()
+
+
+@only_envoy
+def test_envoys_port_gives_metrics_and_takes_no_orders(balancer: Balancer) -> None:
+    balancer.leads_to("master-1", "master-2", "master-3")
+    assert admin(balancer, "POST", "/quitquitquit")[0] == HTTPStatus.FORBIDDEN
+    _, metrics = admin(balancer, "GET", envoy.METRICS)
+    assert 'envoy_cluster_membership_total{envoy_cluster_name="control-plane"} 3' in metrics
+
+
+@only_envoy
+def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer: Balancer) -> None:
+    node = balancer.nodes.running["master-2"]
+    node.ready = False
+    balancer.leads_to("master-1", "master-3")
+    time.sleep(STILL_SECONDS)
+    node.ready = True
+    balancer.leads_to("master-1", "master-2", "master-3")
+    kept = balancer.connections(6)["master-2"]
+    node.ready = False
+    balancer.leads_to("master-1", "master-3")
+    assert lives(kept)
+
+
+@only_envoy
+def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(checked, "ready", lambda _: True)
+    balancer.leads_to("master-1", "master-2", "master-3")
+    balancer.nodes.running["master-2"].shutdown()
+    balancer.nodes.running["master-2"].socket.close()
+    assert all(balancer.connections(1) for _ in range(6))
+
+
+@only_envoy
+def test_a_restarted_agent_ends_no_connection(balancer: Balancer) -> None:
+    kept = balancer.connections(6)["master-1"]
+    front(balancer.context).run()
+    assert lives(kept)
+
+
+@only_envoy
+def test_keepalived_is_told_that_envoy_runs_only_when_it_serves(balancer: Balancer) -> None:
+    state = Path(keepalived.STATE)
+    balancer.service.kill(UNIT)
+    assert not balancer.answers()
+    balancer.service.start(UNIT)
+    assert balancer.reached()
+    assert state.read_text() == "0\n"
+
+    balancer.service.kill(UNIT)
+    state.unlink()
+    with socket.create_server(("127.0.0.1", balancer.port)), pytest.raises(subprocess.CalledProcessError):
+        balancer.service.start(UNIT)
+    assert not state.exists()

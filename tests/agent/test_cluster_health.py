@@ -4,43 +4,29 @@ import json
 import socket
 import subprocess
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.base.reader import Reader, ReadError
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.health import cluster_health
-from kube_ha.node.agent.health.cluster_health import (  # fmt: skip
-    ADMINISTRATORS,
-    LOOK_SECONDS,
-    SAY_AFTER,
-    SUBJECTS,
-    ClusterHealth,
-    ready,
-)
+from kube_ha.node.agent.health.cluster_health import ADMINISTRATORS, LOOK_SECONDS, SAY_AFTER, SUBJECTS, ClusterHealth
 from kube_ha.node.agent.kubernetes import dns_version
 from kube_ha.node.agent.kubernetes.addons import put_objects
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.loop import TICK_SECONDS
-from kube_ha.node.agent.step import Context, Paths
-from kube_ha.node.boot.machine import Peer, Role
-from kube_ha.node.kubernetes import (
-    api_failover,
-    cloud_controller,
-    kubeadm,
-    network_policies,
-)
+from kube_ha.node.agent.step import Context
+from kube_ha.node.kubernetes import api_failover, cloud_controller, kubeadm, network_policies
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.toolchain import cache
 from tests import api_server
-from tests.agent.conftest import document
-from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes, eventually
+from tests.agent.processes import eventually
+from tests.agent.recorded import only_master
 from tests.api_server import ApiServer
+from tests.rendering.conftest import with_kubernetes
 
 SYSTEM = "--namespace=kube-system"
 FORBIDDEN = 'pods "coredns-1" is forbidden: violates PodSecurity "restricted:latest"'
@@ -64,17 +50,11 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
 @pytest.fixture
 def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch: pytest.MonkeyPatch) -> Context:
     """A master of this API server, whose kubeadm is the real one."""
-    instance = Instance("i-1", "masters", "master-1", "z", "127.0.0.1", "t", "t")
-    made = Context(
-        machine=document("master-1", (Peer(name="master-1", zone="z", address="192.0.2.1"),), role=Role.MASTER),
-        cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    made = only_master(tmp_path)
     api.reached_by(made, monkeypatch)
     configuration = tmp_path / "kubeadm.yaml"
     # kubeadm takes no loopback address for one that others reach; the range is an API server's own default.
-    kubernetes = made.machine.kubernetes.model_copy(update={"service_cidr": "10.0.0.0/24"})
-    machine = made.machine.model_copy(update={"address": "192.0.2.1", "kubernetes": kubernetes})
+    machine = with_kubernetes(made.machine, service_cidr="10.0.0.0/24").model_copy(update={"address": "192.0.2.1"})
     text = kubeadm.render(machine, Host(container=True, cgroup_v1=True, swap=False))
     configuration.write_text(text.replace(kubeadm.PATCHES, str(tmp_path / "patches")))
     (tmp_path / "patches").mkdir()
@@ -83,22 +63,23 @@ def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch:
         command = [str(cache.binary("kubeadm")), "init", "phase", *words, f"--config={configuration}"]
         subprocess.run([*command, f"--kubeconfig={api.folder / 'kubeconfig'}"], check=True, timeout=120)
 
-    on_loopback = made.machine.kubernetes.model_copy(update={"service_cidr": "127.0.0.0/24"})
-    made.machine = made.machine.model_copy(update={"kubernetes": on_loopback})
+    made.machine = with_kubernetes(made.machine, service_cidr="127.0.0.0/24")
     monkeypatch.setattr(cluster_health, "kubeadm_init", phase)
     monkeypatch.setattr(cluster_health, "local", lambda _: api.kubectl)
     return made
 
 
+def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
+    """After as many looks as it takes to say so."""
+    for _ in range(SAY_AFTER):
+        step.look(context)
+    return dict(context.concerns)
+
+
 def test_what_users_break_is_named_and_what_they_delete_is_back(
     api: ApiServer, context: Context, service: socket.socket
 ) -> None:
-    step = ClusterHealth()
-
-    def said() -> dict[str, str]:
-        for _ in range(SAY_AFTER):
-            step.look(context)
-        return dict(context.concerns)
+    said = partial(concerns, ClusterHealth(), context)
 
     # Nothing is there: everything is made, and nobody runs it.
     assert set(said()) == {"dns", "kube-proxy"}
@@ -213,12 +194,8 @@ def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
 
 def test_who_brings_a_pod_network_may_do_without_kube_proxy(api: ApiServer, context: Context) -> None:
     api.kubectl("delete", "daemonset", "kube-proxy", SYSTEM, "--ignore-not-found")
-    own = context.machine.kubernetes.model_copy(update={"pod_network": False})
-    context.machine = context.machine.model_copy(update={"kubernetes": own})
-    step = ClusterHealth()
-    for _ in range(SAY_AFTER):
-        step.look(context)
-    assert "kube-proxy" not in context.concerns
+    context.machine = with_kubernetes(context.machine, pod_network=False)
+    assert "kube-proxy" not in concerns(ClusterHealth(), context)
     assert api.kubectl.get("daemonset", "kube-proxy", SYSTEM) is None
 
 
@@ -232,7 +209,7 @@ def test_a_daemon_of_ours_that_was_deleted_is_made_again(name: str, api: ApiServ
 
 def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context: Context) -> None:
     on = context.machine
-    off = on.model_copy(update={"kubernetes": on.kubernetes.model_copy(update={"network_policies": False})})
+    off = with_kubernetes(on, network_policies=False)
     for machine in (on, off, off, on):
         put_objects(api.kubectl, machine)
         there = api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None
@@ -244,10 +221,7 @@ def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context
 
 def test_an_api_server_that_does_not_answer_is_not_taken_for_an_empty_cluster(tmp_path: Path, context: Context) -> None:
     (tmp_path / "etc/kubernetes/super-admin.conf").unlink()
-    step = ClusterHealth()
-    for _ in range(SAY_AFTER):
-        step.look(context)
-    assert not context.concerns.keys() & set(SUBJECTS)
+    assert not concerns(ClusterHealth(), context).keys() & set(SUBJECTS)
 
 
 def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServer, context: Context) -> None:
@@ -260,10 +234,8 @@ def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServ
         patch = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         api.kubectl("patch", "pod", name, "--subresource=status", f"--patch={json.dumps(patch)}")
     withdraw(api.kubectl, context.machine.name)
-    assert {name: ready(api.kubectl.get("pod", name) or {}) for name in ("there", "elsewhere")} == {
-        "there": False,
-        "elsewhere": True,
-    }
+    ready = {name: cluster_health.ready(api.kubectl.get("pod", name) or {}) for name in ("there", "elsewhere")}
+    assert ready == {"there": False, "elsewhere": True}
 
 
 def state(api: ApiServer, status: dict[str, Any]) -> None:

@@ -1,10 +1,10 @@
 """Metrics of what listens on a master's loopback are read through its agent."""
 
 import ssl
-import threading
 import urllib.error
 import urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from contextlib import ExitStack
+from http.server import ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
@@ -12,12 +12,13 @@ import pytest
 from kube_ha.node.agent.base.kubectl import KUBECONFIG
 from kube_ha.node.agent.health import component_metrics
 from kube_ha.node.agent.machine.status import Reporter, serve
+from kube_ha.node.agent.step import Context
 from kube_ha.node.remedies import Part
 from tests import api_server
-from tests.agent.conftest import World
+from tests.agent.servers import Quiet, serving
 
 
-class Scheduler(BaseHTTPRequestHandler):
+class Scheduler(Quiet):
     """One that asks for a certificate."""
 
     def do_GET(self) -> None:
@@ -26,25 +27,21 @@ class Scheduler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(b"scheduler_pending_pods 0\n")
 
-    def log_message(self, *_: object) -> None: ...
-
 
 @pytest.fixture
-def port(tmp_path: Path) -> int:
+def port(tmp_path: Path, open_things: ExitStack) -> int:
     api_server.keys(tmp_path)
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=str(tmp_path / "ca.crt"))
     tls.load_cert_chain(tmp_path / "api.crt", tmp_path / "api.key")
     tls.verify_mode = ssl.CERT_OPTIONAL
     server = ThreadingHTTPServer(("127.0.0.1", 0), Scheduler)
     server.socket = tls.wrap_socket(server.socket, server_side=True)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    return server.server_port
+    return serving(server, open_things).server_port
 
 
 def test_the_agent_asks_as_the_administrator_and_says_when_nobody_answers(
-    world: World, port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    context: Context, port: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    context = world.machine("member-1")
     context.paths.run.mkdir(parents=True, exist_ok=True)
     kubeconfig = context.paths.root / KUBECONFIG
     kubeconfig.parent.mkdir(parents=True)
@@ -59,4 +56,3 @@ def test_the_agent_asks_as_the_administrator_and_says_when_nobody_answers(
         with pytest.raises(urllib.error.HTTPError) as refused:
             urllib.request.urlopen(url + name, timeout=5)  # noqa: S310
         assert refused.value.code == status
-    server.shutdown()

@@ -2,12 +2,9 @@
 
 import http.client
 import socket
-import threading
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
@@ -17,57 +14,10 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import API_PORT
 from tests.agent.front import Front
 from tests.agent.processes import eventually
+from tests.agent.servers import Greeter, checked_at, lives
 
 FRONT = "127.77.7.9"
 MASTERS = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.7.{i}") for i in (1, 2, 3))
-
-
-class Master:
-    """Says its address to whoever connects, and holds the connection."""
-
-    def __init__(self, address: str, stack: ExitStack) -> None:
-        self._address, self._stack, self._silent = address, stack, threading.Event()
-        self._listener = stack.enter_context(socket.create_server((address, API_PORT), backlog=0))
-        self._listener.settimeout(0.01)
-        self._thread = threading.Thread(target=self._serve)
-        self._thread.start()
-        stack.callback(self._thread.join)
-        stack.callback(self._silent.set)
-
-    def _serve(self) -> None:
-        while not self._silent.is_set():
-            try:
-                connection = self._listener.accept()[0]
-                self._stack.enter_context(connection).sendall(self._address.encode())
-            except OSError:
-                continue
-
-    def fall_silent(self) -> None:
-        """Answer no packet that would begin a connection: the kernel drops them once the listener's queue is full."""
-        self._silent.set()
-        self._thread.join()
-        while True:
-            waiting = self._stack.enter_context(socket.socket())
-            waiting.settimeout(0.05)
-            try:
-                waiting.connect((self._address, API_PORT))
-            except TimeoutError:
-                return
-
-
-def lives(connection: socket.socket) -> bool:
-    """Whether nobody has ended it for a moment."""
-    connection.settimeout(0.2)
-    try:
-        return connection.recv(100) != b""
-    except TimeoutError:
-        return True
-
-
-@pytest.fixture
-def open_things() -> Iterator[ExitStack]:
-    with ExitStack() as stack:
-        yield stack
 
 
 def ask_anew(_: int) -> str:
@@ -79,7 +29,7 @@ def ask_anew(_: int) -> str:
 def test_new_clients_of_a_silent_master_reach_another_one_and_those_it_had_are_told(
     tmp_path: Path, open_things: ExitStack
 ) -> None:
-    masters = [Master(peer.address, open_things) for peer in MASTERS]
+    masters = [Greeter(peer.address, API_PORT, open_things) for peer in MASTERS]
     front = Front(MASTERS, FRONT, tmp_path, open_things)
     eventually(lambda: len(front.up()) == len(MASTERS), 5, "all are up")
     kept = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
@@ -101,7 +51,7 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
 ) -> None:
     """Ending them would make all clients come anew at once, to masters that are busy already."""
     for peer in MASTERS:
-        Master(peer.address, open_things)
+        Greeter(peer.address, API_PORT, open_things)
     front = Front(MASTERS, FRONT, tmp_path, open_things)
     eventually(lambda: len(front.up()) == len(MASTERS), 5, "all are up")
 
@@ -124,21 +74,6 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
         assert [lives(connections[peer.address]) for peer in MASTERS] == [True, True, False]
 
 
-class Readiness(BaseHTTPRequestHandler):
-    """Answers checks as its server is told to, and clients with its address."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self) -> None:
-        self.send_response(self.server.status if self.path.startswith("/readyz") else 200)
-        self.send_header("Node", self.server.server_address[0])
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
 def answered_by(connection: http.client.HTTPConnection) -> str | None:
     try:
         connection.request("GET", "/version")
@@ -152,11 +87,7 @@ def answered_by(connection: http.client.HTTPConnection) -> str | None:
 def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_no_leader_there(
     tmp_path: Path, open_things: ExitStack, leaderless: bool
 ) -> None:
-    servers = [open_things.enter_context(ThreadingHTTPServer((one.address, API_PORT), Readiness)) for one in MASTERS]
-    for server in servers:
-        server.status = 200
-        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
-        open_things.callback(server.shutdown)
+    servers = [checked_at(one.address, API_PORT, open_things) for one in MASTERS]
     front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True)
     eventually(lambda: len(front.up()) == len(MASTERS), 5, "all are up")
     made = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]

@@ -1,31 +1,19 @@
 """Defragmentation stops a member for seconds: of one at a time, of the leader last and never while it leads."""
 
 from pathlib import Path
-from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.agent.etcd import defragmentation
 from kube_ha.node.agent.etcd.defragmentation import MINIMUM_BYTES, USED_SHARE, Defragmentation, Size, parse
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
+from kube_ha.node.boot.machine import Peer
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
 from tests.agent.conftest import ME, OTHER, THIRD, idle_member
 
 LARGE = MINIMUM_BYTES * 4
-
-
-class Member:
-    """`EtcdCluster` as far as its member can be defragmented; remembers in which order what was done."""
-
-    me = ME
-
-    def __init__(self) -> None:
-        self.etcdctl = self
-        self.done: list[str] = []
-
-    def defragment(self, endpoint: str) -> None:
-        self.done.append("defragmented")
 
 
 class World:
@@ -34,7 +22,9 @@ class World:
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
         self.context = idle_member(folder)
         self.sizes = {peer.address: size(fragmented=False) for peer in (ME, OTHER, THIRD)}
-        self.member = Member()
+        self.done: list[str] = []
+        self.member = Mock(me=ME)
+        self.member.etcdctl.defragment = lambda endpoint: self.done.append("defragmented")
         patch.setattr(defragmentation, "size_at", lambda address: self.sizes[address])
         patch.setattr(defragmentation, "CHECK_SECONDS", -1)
         patch.setattr(defragmentation, "hand_over", self._hand_over)
@@ -42,12 +32,11 @@ class World:
 
     def look(self) -> list[str]:
         """The member looks at itself once; what it did."""
-        member: Any = self.member
-        Defragmentation().tick(self.context, member, self.context.lock)
-        return self.member.done
+        Defragmentation().tick(self.context, self.member, self.context.lock)
+        return self.done
 
     def _hand_over(self, etcdctl: object, endpoint: str) -> str:
-        self.member.done.append("handed over")
+        self.done.append("handed over")
         return "member-2 leads now"
 
 
@@ -60,36 +49,27 @@ def size(*, fragmented: bool, leader: bool = False) -> Size:
     return Size(LARGE, LARGE * USED_SHARE + (-1 if fragmented else 1), leader)
 
 
-def test_a_fragmented_follower_is_defragmented(world: World) -> None:
-    world.sizes[ME.address] = size(fragmented=True)
-    assert world.look() == ["defragmented"]
-
-
-def test_one_that_is_not_fragmented_is_left_alone(world: World) -> None:
-    assert world.look() == []
+@pytest.mark.parametrize(
+    ("fragmented", "leader", "done"),
+    [
+        pytest.param([], OTHER, [], id="one that is not fragmented is left alone"),
+        pytest.param([ME], OTHER, ["defragmented"], id="a follower is defragmented"),
+        pytest.param([ME, THIRD], ME, [], id="the leader waits for every follower"),
+        pytest.param([ME], ME, ["handed over", "defragmented"], id="the leader gives its leadership away before"),
+    ],
+)
+def test_a_fragmented_member_is_defragmented_in_its_turn_and_the_lock_is_free_afterwards(
+    world: World, fragmented: list[Peer], leader: Peer, done: list[str]
+) -> None:
+    world.sizes = {one.address: size(fragmented=one in fragmented, leader=one == leader) for one in (ME, OTHER, THIRD)}
+    assert world.look() == done
+    ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("membership", 60)
 
 
 def test_nobody_is_while_another_member_changes_something(world: World) -> None:
     world.sizes[ME.address] = size(fragmented=True)
     ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("defragmentation", 60)
     assert world.look() == []
-
-
-def test_the_leader_waits_for_every_follower(world: World) -> None:
-    world.sizes[ME.address] = size(fragmented=True, leader=True)
-    world.sizes[THIRD.address] = size(fragmented=True)
-    assert world.look() == []
-
-
-def test_the_leader_gives_its_leadership_away_before(world: World) -> None:
-    world.sizes[ME.address] = size(fragmented=True, leader=True)
-    assert world.look() == ["handed over", "defragmented"]
-
-
-def test_the_lock_is_free_afterwards(world: World) -> None:
-    world.sizes[ME.address] = size(fragmented=True)
-    world.look()
-    ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("membership", 60)
 
 
 def test_the_lock_is_held_until_the_member_answers_again(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -102,12 +82,9 @@ def test_the_lock_is_held_until_the_member_answers_again(world: World, monkeypat
             ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("defragmentation", 60)
         return answers.pop()
 
-    def too_slow(endpoint: str) -> None:
-        raise EtcdctlError("no answer within 123 s")
-
     monkeypatch.setattr(defragmentation, "lives", lives)
     monkeypatch.setattr("kube_ha.node.agent.etcd.defragmentation.time.sleep", lambda seconds: None)
-    monkeypatch.setattr(world.member, "defragment", too_slow)
+    world.member.etcdctl.defragment = Mock(side_effect=EtcdctlError("no answer within 123 s"))
     with pytest.raises(EtcdctlError):
         world.look()
     assert answers == []

@@ -7,17 +7,13 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.kubernetes import ended_workers
 from kube_ha.node.agent.kubernetes.ended_workers import INSTANCE, EndedWorkers
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
-from kube_ha.node.agent.step import Context, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import ebs
-from tests.agent.conftest import document
 from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes
+from tests.agent.recorded import only_master
 from tests.api_server import ApiServer
 
 ALL = {"master-1", "ip-1", "ip-2"}
@@ -39,12 +35,7 @@ class Aws(MemoryCloud):
 @pytest.fixture
 def context(tmp_path: Path, api: ApiServer, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]:
     """A master; there are Nodes `master-1`, `ip-1` and `ip-2`, each with a pod and a volume."""
-    instance = Instance("i-master-1", "masters", "master-1", "z", "127.0.0.1", "t", "t")
-    peers = (Peer(name="master-1", zone="z", address="192.0.2.1"),)
-    made = Context(
-        machine=document("master-1", peers, role=Role.MASTER), cloud=Aws(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    made = only_master(tmp_path, Aws)
     api.reached_by(made, monkeypatch)
     monkeypatch.setattr(ended_workers, "local", lambda _: api.kubectl)
     clear(api)
@@ -84,7 +75,6 @@ def there(api: ApiServer) -> dict[str, set[str]]:
 
 
 def look(context: Context, *ended: str) -> None:
-    assert isinstance(context.cloud, Aws)
     context.cloud.ended = frozenset(ended)
     EndedWorkers().look(context)
 

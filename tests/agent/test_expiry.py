@@ -10,14 +10,8 @@ from kube_ha.node.agent.base.metrics import Metrics
 from kube_ha.node.agent.kubernetes import phases, renewal
 from kube_ha.node.agent.kubernetes.master_keys import LEAVES, PKI
 from kube_ha.node.agent.machine.expiry import days_left
-from kube_ha.node.kubernetes.certificates import LIFE, KeyPair, Request, authority, issue
-from tests.agent.authorities import authority_secret
+from kube_ha.node.kubernetes.certificates import LIFE, KeyPair, Request, issue
 from tests.agent.conftest import idle_member
-
-
-@pytest.fixture(scope="module")
-def issuer() -> KeyPair:
-    return authority(authority_secret("ca"), "ca")
 
 
 def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
@@ -42,7 +36,7 @@ def test_the_certificate_that_ends_first_counts_wherever_it_is(tmp_path: Path, i
     assert f'certificate_end_timestamp_seconds{{file="{oldest}"}}' in metrics.render()
 
 
-def test_a_machine_without_certificates_says_nothing(tmp_path: Path, issuer: KeyPair) -> None:
+def test_a_machine_without_certificates_says_nothing(tmp_path: Path) -> None:
     assert days_left(tmp_path, Metrics()) is None
 
 

@@ -9,21 +9,15 @@ from typing import Any
 import pytest
 
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.health import healing, node_conditions
 from kube_ha.node.agent.health.healing import Healing
 from kube_ha.node.agent.health.node_conditions import CONDITIONS, HEARTBEAT, changed, event
-from kube_ha.node.agent.step import Context, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.remedies import OWN_REPLACEMENT_SECONDS, PATIENCE_SECONDS, Part
-from tests.agent.conftest import document
-from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes
+from tests.agent.recorded import only_master
 
 NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
-MASTER = document("master-1", (Peer(name="master-1", zone="z", address="10.0.1.21"),), role=Role.MASTER)
 
 
 class Api:
@@ -80,11 +74,7 @@ class Machine:
 
 @pytest.fixture
 def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
-    instance = Instance("i-1", "masters", "master-1", "z", "10.0.1.21", "t", "t")
-    context = Context(
-        machine=MASTER, cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    context = only_master(tmp_path)
     context.booted = True
     (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
     (tmp_path / KUBECONFIG).touch()

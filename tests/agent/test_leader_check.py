@@ -2,7 +2,7 @@
 
 import select
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 from types import SimpleNamespace
@@ -29,6 +29,7 @@ from kube_ha.node.health import LEADER_CHECK_MILLISECONDS, LEADER_PORT
 from tests.agent.conftest import ME, OTHER, document, idle_member
 from tests.agent.front import Front
 from tests.agent.processes import eventually
+from tests.rendering.conftest import with_kubernetes
 
 LED, NO_LEADER, NONE = Answer.LED, Answer.NO_LEADER, Answer.NONE
 
@@ -176,19 +177,7 @@ def test_a_master_alone_has_nobody_to_leave_to() -> None:
     assert LeaderCheck().applies(document("master-1", (ME, OTHER), role=Role.MASTER))
     assert not LeaderCheck().applies(document(ME.name, (ME, OTHER)))
     alone = document("master-1", (ME,), role=Role.MASTER)
-    kubernetes = alone.kubernetes.model_copy(update={"masters": 1})
-    assert not LeaderCheck().applies(alone.model_copy(update={"kubernetes": kubernetes}))
-
-
-@pytest.fixture
-def open_things() -> Iterator[ExitStack]:
-    with ExitStack() as stack:
-        yield stack
-
-
-def master_at(address: str, stack: ExitStack) -> None:
-    """An API server's port that takes connections and keeps them in its queue."""
-    stack.enter_context(socket.create_server((address, 6443)))
+    assert not LeaderCheck().applies(with_kubernetes(alone, masters=1))
 
 
 def test_haproxy_ends_what_goes_to_a_master_that_says_down_and_asks_nothing_of_one_that_says_nothing(
@@ -196,7 +185,8 @@ def test_haproxy_ends_what_goes_to_a_master_that_says_down_and_asks_nothing_of_o
 ) -> None:
     masters = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.6.{i}") for i in (1, 2))
     for peer in masters:
-        master_at(peer.address, open_things)
+        # An API server's port that takes connections and keeps them in its queue.
+        open_things.enter_context(socket.create_server((peer.address, 6443)))
     watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER, NO_LEADER, LED), [Asked(NONE)])
     listen(watch, open_things.enter_context(socket.create_server((masters[0].address, LEADER_PORT))))
     up = Front(masters, "127.77.6.9", tmp_path, open_things).up

@@ -9,26 +9,14 @@ import pytest
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
-from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.base.reader import ReadError
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.kubernetes import leaders
-from kube_ha.node.agent.kubernetes.leaders import (  # fmt: skip
-    ANSWER_SECONDS,
-    IDLE_AFTER,
-    LOOK_SECONDS,
-    TRY_AFTER,
-    Leaders,
-    asked_about_leases,
-    refused,
-)
+from kube_ha.node.agent.kubernetes.leaders import ANSWER_SECONDS, IDLE_AFTER, LOOK_SECONDS, TRY_AFTER, Leaders, refused
 from kube_ha.node.agent.loop import TICK_SECONDS
-from kube_ha.node.agent.step import Context, Paths, StepError
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.toolchain import cache
-from tests.agent.conftest import document
-from tests.agent.memory_cloud import MemoryCloud
-from tests.agent.processes import Processes, eventually
+from tests.agent.processes import eventually
+from tests.agent.recorded import only_master
 from tests.api_server import ApiServer
 
 MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"
@@ -37,14 +25,9 @@ REFUSAL = 'failed calling webhook "left-over.example.test"'
 
 @pytest.fixture
 def context(tmp_path: Path) -> Context:
-    master = document("master-1", (Peer(name="master-1", zone="z", address="10.0.1.21"),), role=Role.MASTER)
-    instance = Instance("i-1", "masters", "master-1", "z", "10.0.1.21", "t", "t")
     (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
     (tmp_path / KUBECONFIG).touch()
-    return Context(
-        machine=master, cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    return only_master(tmp_path)
 
 
 class Api:
@@ -121,7 +104,7 @@ def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
 )
 def test_webhooks_for_other_things_are_not_blamed(groups: list[str], resources: list[str], asked: bool) -> None:
     found = configuration("w", {"rules": [{"apiGroups": groups, "resources": resources}]})
-    assert asked_about_leases([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
+    assert leaders.asked_about_leases([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
 
 
 def configuration(name: str, webhook: dict[str, Any]) -> dict[str, Any]:

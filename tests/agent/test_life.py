@@ -3,6 +3,7 @@
 import http.client
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -78,10 +79,8 @@ def test_an_unchanged_status_is_told_once(context: Context) -> None:
 
 
 def test_a_full_disk_does_not_end_the_agent(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    def full(path: Path, content: bytes, *, mode: int) -> bool:
-        raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(status_module, "write", full)
+    monkeypatch.setattr(status_module, "write", Mock(side_effect=OSError(28, "No space left on device")))
     assert Loop(context, (), Reporter(context)).once()
     assert cloud_of(context).reports[-1] == (True, "ready", "all is well")
 
@@ -90,12 +89,8 @@ def test_the_endpoint_serves_status_and_metrics(context: Context) -> None:
     reporter = Reporter(context)
     reporter.say(ready=True, phase="ready", message="all is well")
     server = serve(context, reporter, port=0)
-    try:
-        assert json.loads(fetch(server.server_port, "/status"))["machine"] == "master-1"
-        assert b"kube_ha_ready 1" in fetch(server.server_port, "/metrics")
-    finally:
-        server.shutdown()
-        server.server_close()
+    assert json.loads(fetch(server.server_port, "/status"))["machine"] == "master-1"
+    assert b"kube_ha_ready 1" in fetch(server.server_port, "/metrics")
 
 
 def test_metrics_keep_their_digits_and_escape_their_labels(context: Context) -> None:

@@ -12,13 +12,14 @@ from kube_ha.node.agent.etcd.secrets import Secrets
 from kube_ha.node.agent.machine.artifacts import Artifacts
 from kube_ha.node.agent.machine.identity import complete, instance_of
 from kube_ha.node.agent.machine.volume import signatures
-from kube_ha.node.agent.step import StepError
+from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.agent.steps import steps_of
 from kube_ha.node.boot.machine import Artifact, Peer
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.membership import Data
 from tests.agent.conftest import World, document
 from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.recorded import cloud_of
 
 INSTANCE = Instance("i-1", "masters", "master-1", "zone-a", "10.0.1.21", "t", "t", "cloud:///i-1")
 
@@ -48,61 +49,52 @@ def test_a_device_that_cannot_be_read_is_not_taken_for_a_blank_one(tmp_path: Pat
         signatures(tmp_path / "absent")
 
 
-def test_an_artifact_with_another_checksum_is_not_put_in_place(world: World) -> None:
-    context = world.machine("member-1")
-    artifact = Artifact(name="tool", key="artifacts/tool", sha256="0" * 64, path="/opt/tool")
-    world.objects["artifacts/tool"] = (b"something else", "e")
-    context.machine = context.machine.model_copy(update={"artifacts": (artifact,)})
-    with pytest.raises(StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says 0000"):
+@pytest.fixture
+def context(world: World) -> Context:
+    """A member that has its certificates, and whose document names a tool."""
+    made, digest = world.machine("member-1"), hashlib.sha256(b"content").hexdigest()
+    artifact = Artifact(name="tool", key="artifacts/tool", sha256=digest, path="/opt/tool", executable=True)
+    made.cloud.put(artifact.key, b"content")
+    made.machine = made.machine.model_copy(update={"artifacts": (artifact,)})
+    return made
+
+
+def test_an_artifact_with_another_checksum_is_not_put_in_place(context: Context) -> None:
+    context.cloud.put("artifacts/tool", b"something else")
+    with pytest.raises(StepError, match=r"artifacts/tool: sha256 is [0-9a-f]{64}, the machine document says ed7002"):
         Artifacts().run(context)
     assert list((context.paths.root / "opt").glob("*tool*")) == []
 
 
-def test_an_artifact_that_is_there_is_not_fetched_again(world: World) -> None:
-    context = world.machine("member-1")
-    digest = hashlib.sha256(b"content").hexdigest()
-    artifact = Artifact(name="tool", key="artifacts/tool", sha256=digest, path="/opt/tool", executable=True)
-    world.objects["artifacts/tool"] = (b"content", "e")
-    context.machine = context.machine.model_copy(update={"artifacts": (artifact,)})
+def test_an_artifact_that_is_there_is_not_fetched_again(context: Context) -> None:
     Artifacts().run(context)
     assert (context.paths.root / "opt/tool").stat().st_mode & 0o777 == 0o755
-    assert isinstance(context.cloud, MemoryCloud)
-    context.cloud.down = True
+    cloud_of(context).down = True
     Artifacts().run(context)
 
 
-def test_an_artifact_that_was_changed_is_fetched_again(world: World) -> None:
-    context = world.machine("member-1")
-    digest = hashlib.sha256(b"content").hexdigest()
-    artifact = Artifact(name="tool", key="artifacts/tool", sha256=digest, path="/opt/tool")
-    world.objects["artifacts/tool"] = (b"content", "e")
-    context.machine = context.machine.model_copy(update={"artifacts": (artifact,)})
+def test_an_artifact_that_was_changed_is_fetched_again(context: Context) -> None:
     Artifacts().run(context)
     (context.paths.root / "opt/tool").write_bytes(b"changed")
     Artifacts().run(context)
     assert (context.paths.root / "opt/tool").read_bytes() == b"content"
 
 
-def test_certificates_that_are_good_serve_while_the_cloud_is_silent(world: World) -> None:
-    context = world.machine("member-1")
-    assert isinstance(context.cloud, MemoryCloud)
+def test_certificates_that_are_good_serve_while_the_cloud_is_silent(context: Context) -> None:
     before = Files(context.paths.etcd_configuration).certificate("peer").read_bytes()
-    context.cloud.down = True
+    cloud_of(context).down = True
     Secrets().run(context)
     assert Files(context.paths.etcd_configuration).certificate("peer").read_bytes() == before
 
 
-def test_without_certificates_a_silent_cloud_is_an_error(world: World) -> None:
-    context = world.machine("member-1")
-    assert isinstance(context.cloud, MemoryCloud)
+def test_without_certificates_a_silent_cloud_is_an_error(context: Context) -> None:
     Files(context.paths.etcd_configuration).certificate("peer").unlink()
-    context.cloud.down = True
+    cloud_of(context).down = True
     with pytest.raises(CloudError):
         Secrets().run(context)
 
 
-def test_a_role_that_may_not_read_a_secret_says_so(world: World) -> None:
-    context = world.machine("member-1")
+def test_a_role_that_may_not_read_a_secret_says_so(context: Context, world: World) -> None:
     del world.secrets["etcd-peer-ca"]
     with pytest.raises(AccessDeniedError, match="etcd-peer-ca"):
         Secrets().run(context)
@@ -121,7 +113,7 @@ def test_the_cloud_completes_what_the_document_leaves_open() -> None:
 
 
 def test_a_rebooted_machine_knows_who_it_is_while_the_cloud_is_silent(tmp_path: Path) -> None:
-    cloud = MemoryCloud(INSTANCE, {}, {})
+    cloud = MemoryCloud(INSTANCE)
     assert instance_of(cloud, tmp_path) == INSTANCE
     cloud.down = True
     assert instance_of(cloud, tmp_path) == INSTANCE

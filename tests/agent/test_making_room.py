@@ -10,6 +10,7 @@ from kube_ha.node.agent.etcd import defragmentation, repair
 from kube_ha.node.agent.etcd.defragmentation import Size
 from kube_ha.node.agent.etcd.etcdctl import Alarm, AlarmKind
 from kube_ha.node.agent.etcd.repair import FULL_SHARE, Repair
+from kube_ha.node.boot.machine import Peer
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
 from tests.agent.conftest import ME, OTHER, THIRD, idle_member
@@ -72,40 +73,31 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
     return World(tmp_path, monkeypatch)
 
 
-def test_history_is_forgotten_before_its_space_is_given_back(world: World) -> None:
-    assert "has room again" in world.answer()
-    assert world.done == ["compacted to 70", "defragmented", "alarm cleared"]
-
-
-def test_the_leader_waits_until_the_followers_have_room(world: World) -> None:
-    world.sizes[ME.address] = Size(FULL, 10, leader=True)
-    world.sizes[OTHER.address] = Size(FULL, 10, leader=False)
-    assert "followers make room first" in world.answer()
-    assert world.done == []
-
-
-def test_the_leader_gives_its_leadership_away_before_it_stops_serving(world: World) -> None:
-    world.sizes[ME.address] = Size(FULL, 10, leader=True)
-    world.answer()
-    assert world.done == ["compacted to 70", "handed over", "defragmented", "alarm cleared"]
-
-
-def test_the_alarm_stays_while_another_member_is_full(world: World) -> None:
-    world.sizes[OTHER.address] = Size(FULL, 10, leader=True)
-    assert "other members make room" in world.answer()
-    assert world.done == ["compacted to 70", "defragmented"]
+@pytest.mark.parametrize(
+    ("full", "leader", "says", "done"),
+    [
+        ([ME], OTHER, "has room again", ["compacted to 70", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], ME, "followers make room first", []),
+        ([ME], ME, "has room again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], OTHER, "other members make room", ["compacted to 70", "defragmented"]),
+        ([], OTHER, "has room again", ["alarm cleared"]),
+    ],
+    ids=[
+        "history is forgotten before its space is given back", "the leader waits until the followers have room",
+        "the leader gives its leadership away before it stops serving", "the alarm stays while another member is full",
+        "who has room clears the alarm without a pause",
+    ],
+)  # fmt: skip
+def test_room_is_made_in_order(world: World, full: list[Peer], leader: Peer, says: str, done: list[str]) -> None:
+    world.sizes = {one.address: Size(FULL if one in full else ROOM, 10, one == leader) for one in (ME, OTHER, THIRD)}
+    assert says in world.answer()
+    assert world.done == done
 
 
 def test_the_alarm_stays_while_what_lives_fills_the_database(world: World) -> None:
     world.live_bytes = FULL
     assert "in use after compaction and defragmentation: delete objects" in world.answer()
     assert world.done == ["compacted to 70", "defragmented"]
-
-
-def test_who_has_room_clears_the_alarm_without_a_pause(world: World) -> None:
-    world.sizes[ME.address] = Size(ROOM, 10, leader=False)
-    assert "has room again" in world.answer()
-    assert world.done == ["alarm cleared"]
 
 
 def test_nobody_makes_room_while_another_member_changes_something(world: World) -> None:

@@ -3,6 +3,7 @@
 import base64
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -85,10 +86,7 @@ def test_retired_keys_read_a_restored_snapshot_until_it_is_encrypted_anew(
     encrypted(context, "key2", ORDER.generation)
     assert names(context) == ["key2"]
 
-    def silent(_: str) -> tuple[bytes, str]:
-        raise CloudError("no answer")
-
-    monkeypatch.setattr(context.cloud, "get", silent)
+    monkeypatch.setattr(context.cloud, "get", Mock(side_effect=CloudError("no answer")))
     assert names(context) == ["key2", "key1"], "nobody knows whether one was restored"
 
 

@@ -11,12 +11,12 @@ from kube_ha.node.agent.machine.artifacts import Artifacts
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Artifact
 from tests.agent.conftest import idle_member
+from tests.rendering.conftest import with_kubernetes
 
 
 def machine(folder: Path, *, pod_network: bool) -> Context:
     context = idle_member(folder)
-    kubernetes = context.machine.kubernetes.model_copy(update={"pod_network": pod_network})
-    context.machine = context.machine.model_copy(update={"kubernetes": kubernetes})
+    context.machine = with_kubernetes(context.machine, pod_network=pod_network)
     return context
 
 

@@ -13,6 +13,7 @@ from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.toolchain import debian_packages
 from tests.agent.conftest import World
+from tests.rendering.conftest import program
 
 ARTIFACT = Artifact(name=debian_packages.NAME, key="k", sha256="0" * 64, path=debian_packages.PATH)
 
@@ -53,9 +54,7 @@ def apt(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[int], list
     monkeypatch.setenv("PATH", f"{folder}:{os.environ['PATH']}")
 
     def asked(status: int = 0) -> list[str]:
-        script = folder / "apt-get"
-        script.write_text(f'#!/bin/sh\necho "$@" >> {log}\necho "it broke" >&2\nexit {status}\n')
-        script.chmod(0o755)
+        program(folder / "apt-get", f'echo "$@" >> {log}\necho "it broke" >&2\nexit {status}')
         return log.read_text().splitlines() if log.exists() else []
 
     asked(0)

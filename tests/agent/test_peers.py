@@ -1,13 +1,11 @@
 """Connections that etcd only reads from are ended when nothing comes over them, and no others."""
 
 import errno
-import os
 import socket
 import struct
 import time
-from collections.abc import Iterator
 from contextlib import ExitStack, suppress
-from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,16 +13,10 @@ from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.base.sock_diag import Connection
 from kube_ha.node.agent.etcd import peers
 from kube_ha.node.agent.etcd.peers import QUESTION_BYTES, SILENT_SECONDS, Peers, drop_unsent, end_silent, is_silent
+from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
-from tests.agent.conftest import ME, document, idle_member
-
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may end a connection")
-
-
-@pytest.fixture
-def open_connections() -> Iterator[ExitStack]:
-    with ExitStack() as stack:
-        yield stack
+from tests.agent.conftest import ME, document
+from tests.agent.processes import needs_root
 
 
 class Pair:
@@ -55,13 +47,15 @@ class Pair:
         return True
 
 
+@pytest.fixture
+def pair(open_things: ExitStack) -> Pair:
+    return Pair(open_things)
+
+
 @needs_root
-def test_connection_over_which_nothing_comes_is_ended_on_both_sides(
-    tmp_path: Path, open_connections: ExitStack
-) -> None:
-    pair = Pair(open_connections)
+def test_connection_over_which_nothing_comes_is_ended_on_both_sides(context: Context, pair: Pair) -> None:
     time.sleep(0.06)
-    end_silent(idle_member(tmp_path), pair.port, seconds=0.05)
+    end_silent(context, pair.port, seconds=0.05)
     with pytest.raises(ConnectionError):
         pair.reader.recv(100)
     with pytest.raises(ConnectionError):
@@ -69,16 +63,15 @@ def test_connection_over_which_nothing_comes_is_ended_on_both_sides(
 
 
 @needs_root
-def test_connection_that_was_written_to_a_moment_ago_stays(tmp_path: Path, open_connections: ExitStack) -> None:
-    pair = Pair(open_connections)
+def test_connection_that_was_written_to_a_moment_ago_stays(context: Context, pair: Pair) -> None:
     pair.tell()
-    end_silent(idle_member(tmp_path), pair.port, seconds=5.0)
+    end_silent(context, pair.port, seconds=5.0)
     assert pair.alive()
 
 
 @needs_root
-def test_silence_is_counted_from_what_was_heard_last_and_not_from_what_was_asked(open_connections: ExitStack) -> None:
-    pair, asked = Pair(open_connections), time.monotonic()
+def test_silence_is_counted_from_what_was_heard_last_and_not_from_what_was_asked(pair: Pair) -> None:
+    asked = time.monotonic()
     time.sleep(0.1)
     pair.tell()
     (found,) = sock_diag.established(pair.port)
@@ -86,18 +79,16 @@ def test_silence_is_counted_from_what_was_heard_last_and_not_from_what_was_asked
 
 
 @needs_root
-def test_database_on_its_way_to_a_member_is_not_cut_short(tmp_path: Path, open_connections: ExitStack) -> None:
-    pair = Pair(open_connections)
+def test_database_on_its_way_to_a_member_is_not_cut_short(context: Context, pair: Pair) -> None:
     pair.ask(b"x" * QUESTION_BYTES)
     time.sleep(0.06)
-    end_silent(idle_member(tmp_path), pair.port, seconds=0.05)
+    end_silent(context, pair.port, seconds=0.05)
     assert pair.alive()
 
 
 @needs_root
-def test_connections_that_others_made_to_this_member_are_not_looked_at(open_connections: ExitStack) -> None:
+def test_connections_that_others_made_to_this_member_are_not_looked_at(pair: Pair) -> None:
     # Of a stream that this member writes nothing comes back. Its own port is what it listens on, and no peer's.
-    pair = Pair(open_connections)
     (theirs,) = sock_diag.established(pair.port)
     (ours,) = sock_diag.established(pair.reader.getsockname()[1])
     assert ours.identity != theirs.identity
@@ -105,24 +96,23 @@ def test_connections_that_others_made_to_this_member_are_not_looked_at(open_conn
 
 
 @needs_root
-def test_connection_that_is_gone_meanwhile_is_no_error(open_connections: ExitStack) -> None:
-    pair = Pair(open_connections)
+def test_connection_that_is_gone_meanwhile_is_no_error(pair: Pair) -> None:
     (found,) = sock_diag.established(pair.port)
     assert sock_diag.destroy(found)
     assert not sock_diag.destroy(found)
 
 
 @needs_root
-def test_what_waits_to_be_sent_is_dropped_of_one_member_alone(tmp_path: Path, open_connections: ExitStack) -> None:
+def test_what_waits_to_be_sent_is_dropped_of_one_member_alone(context: Context, pair: Pair) -> None:
     """A link that is full, as a reader that reads nothing: half a megabyte waits for it."""
-    pair, waiting = Pair(open_connections), b"x" * 4096
+    waiting = b"x" * 4096
     pair.writer.setblocking(False)
     with suppress(BlockingIOError):
         while True:
             pair.writer.send(waiting)
-    drop_unsent(idle_member(tmp_path), "127.0.0.9", pair.port)
+    drop_unsent(context, "127.0.0.9", pair.port)
     assert sock_diag.accepted(pair.port)
-    drop_unsent(idle_member(tmp_path), "127.0.0.1", pair.port)
+    drop_unsent(context, "127.0.0.1", pair.port)
     assert not sock_diag.accepted(pair.port)
     with pytest.raises(ConnectionError):
         pair.writer.send(waiting)
@@ -140,25 +130,18 @@ def silent_for(seconds: float, sent: int) -> Connection:
 
 @pytest.mark.parametrize("number", [errno.EOPNOTSUPP, errno.ENOENT])
 def test_kernel_that_ends_no_connections_is_said_once_and_is_no_concern(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], number: int
+    context: Context, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], number: int
 ) -> None:
-    def refuse(port: int) -> list[Connection]:
-        raise OSError(number, "no")
-
-    monkeypatch.setattr(sock_diag, "established", refuse)
-    context = idle_member(tmp_path)
+    monkeypatch.setattr(sock_diag, "established", Mock(side_effect=OSError(number, "no")))
     end_silent(context)
     end_silent(context)
     assert capsys.readouterr().out.count("ends no connections") == 1
 
 
-def test_what_else_the_kernel_refuses_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(port: int) -> list[Connection]:
-        raise PermissionError(errno.EPERM, "no")
-
-    monkeypatch.setattr(sock_diag, "established", refuse)
+def test_what_else_the_kernel_refuses_is_told(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sock_diag, "established", Mock(side_effect=PermissionError(errno.EPERM, "no")))
     with pytest.raises(PermissionError):
-        end_silent(idle_member(tmp_path))
+        end_silent(context)
 
 
 def test_message_without_figures_is_an_error() -> None:

@@ -14,10 +14,10 @@ from kube_ha.node.agent.etcd.leader_check import Question, Watch
 from kube_ha.node.agent.health import rolling
 from kube_ha.node.agent.health.probe import ARTIFACT, Probe, said
 from kube_ha.node.agent.machine import status
-from kube_ha.node.agent.step import Paths
+from kube_ha.node.agent.step import Context, Paths
 from kube_ha.node.boot.machine import Artifact, Role
 from kube_ha.node.health import PROBE
-from tests.agent.conftest import ME, OTHER, document, idle_member
+from tests.agent.conftest import ME, OTHER, document
 
 Script = Callable[[str], Path]
 
@@ -69,8 +69,7 @@ def test_a_script_that_hangs_ends_with_all_that_it_started(script: Script) -> No
     assert b"sleep\x00987\x00" not in running
 
 
-def test_several_answers_change_the_verdict_and_one_does_not(script: Script, tmp_path: Path) -> None:
-    context = idle_member(tmp_path)
+def test_several_answers_change_the_verdict_and_one_does_not(script: Script, context: Context) -> None:
     yes, no = "#!/bin/sh\n", "#!/bin/sh\necho the uplink is down\nexit 1\n"
     file = script(yes)
     context.paths = Paths()
@@ -91,8 +90,7 @@ def test_several_answers_change_the_verdict_and_one_does_not(script: Script, tmp
     assert "stack's probe says no: exit status 1: the uplink is down" in context.concerns[Probe.name]
 
 
-def test_a_clouds_load_balancer_hears_it_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    context = idle_member(tmp_path)
+def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = {"api": "starts"}
     monkeypatch.setattr(status, "not_ready", lambda *_: answers["api"])
     server = status.serve(context, status.Reporter(context), 0)
@@ -117,8 +115,7 @@ def test_only_who_has_a_script_runs_one() -> None:
     assert Probe().applies(master.model_copy(update={"artifacts": (artifact(Path("/opt/kube-ha/probe")),)}))
 
 
-def test_a_roll_waits_for_a_node_whose_probe_says_no(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    context = idle_member(tmp_path)
+def test_a_roll_waits_for_a_node_whose_probe_says_no(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     reporter = status.Reporter(context)
     monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []

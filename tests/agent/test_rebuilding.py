@@ -2,7 +2,6 @@
 
 import json
 import time
-from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -51,10 +50,7 @@ def done(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """What was done to etcd, in order."""
     made: list[str] = []
 
-    def disarm(self: Etcdctl, endpoints: Sequence[str]) -> None:
-        made.append(f"disarmed at {', '.join(endpoints)}")
-
-    monkeypatch.setattr(Etcdctl, "disarm", disarm)
+    monkeypatch.setattr(Etcdctl, "disarm", lambda _, endpoints: made.append(f"disarmed at {', '.join(endpoints)}"))
     monkeypatch.setattr(Joining, "settle", lambda self: made.append("settled"))
     return made
 

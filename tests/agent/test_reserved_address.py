@@ -1,13 +1,13 @@
 """A member's reserved address stays, whatever systemd-networkd does, and comes back when it was removed."""
 
 import json
-import os
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+from tests.agent.processes import in_namespaces
 
 RESERVED = "10.77.16.16/"
 
@@ -15,14 +15,9 @@ RESERVED = "10.77.16.16/"
 @pytest.fixture(scope="module")
 def network() -> dict[str, list[str]]:
     """A machine's addresses and routes after each event."""
-    if os.geteuid() != 0 or not Path("/lib/systemd/systemd-networkd").is_file() or not shutil.which("dbus-daemon"):
-        pytest.skip("needs root, systemd-networkd and dbus-daemon")
-    own = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    command = [*own, sys.executable, "-m", "tests.agent.machine_network"]
-    answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
-    assert answer.returncode == 0, answer.stderr
-    said: dict[str, list[str]] = json.loads(answer.stdout.splitlines()[-1])
-    return said
+    if not Path("/lib/systemd/systemd-networkd").is_file() or not shutil.which("dbus-daemon"):
+        pytest.skip("needs systemd-networkd and dbus-daemon")
+    return json.loads(in_namespaces(sys.executable, "-m", "tests.agent.machine_network", timeout=120)[-1])
 
 
 def test_networkd_removes_what_it_was_not_told_to_keep(network: dict[str, list[str]]) -> None:

@@ -2,8 +2,6 @@
 
 import dataclasses
 import json
-from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -17,6 +15,7 @@ from kube_ha.node.boot import size
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.record import Keys, Record, State
 from tests.agent.recorded import MEMBERS, Recorded, cloud_of, first_master
+from tests.rendering.conftest import with_kubernetes
 
 
 @pytest.fixture
@@ -25,7 +24,7 @@ def context(tmp_path: Path) -> Context:
 
 
 @pytest.fixture
-def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> Iterator[set[str]]:
+def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
     """Names of machines that do not answer; all are known to be there."""
     unwell: set[str] = set()
     for member in MEMBERS:
@@ -37,11 +36,22 @@ def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> Iterator[set[st
         rolling_module, "answers", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unwell
     )
     monkeypatch.setattr(rolling_module, "END_SECONDS", 0)
-    yield unwell
+    return unwell
 
 
 def change_template(context: Context) -> None:
     cloud_of(context).here = dataclasses.replace(cloud_of(context).here, desired_template="new")
+
+
+def replaced(context: Context, *, whole: bool = True) -> list[str]:
+    """For which reasons the machine has asked for another after one more look; who has asked does not go on."""
+    ended = False
+    try:
+        Rolling(context, lambda: None).tick(whole=whole)
+    except SystemExit:
+        ended = True
+    assert ended is bool(cloud_of(context).replacements)
+    return cloud_of(context).replacements
 
 
 def test_a_changed_template_replaces_the_machine_after_its_steps_have_left(context: Context, others: set[str]) -> None:
@@ -57,26 +67,21 @@ def test_a_changed_template_replaces_the_machine_after_its_steps_have_left(conte
 
 
 def test_an_unchanged_template_replaces_nothing(context: Context, others: set[str]) -> None:
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
 
 
 def test_a_machine_that_cannot_be_mended_is_replaced_in_the_same_order(context: Context, others: set[str]) -> None:
     context.replacement = "kubelet is unwell after 3 restarts within an hour"
     others.add("master-3")
-    Rolling(context, lambda: None).tick(whole=False)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context, whole=False)
     others.clear()
-    with pytest.raises(SystemExit, match="did not end this machine"):
-        Rolling(context, lambda: None).tick(whole=False)
-    assert cloud_of(context).replacements == ["kubelet is unwell after 3 restarts within an hour"]
+    assert replaced(context, whole=False) == ["kubelet is unwell after 3 restarts within an hour"]
 
 
 def test_no_machine_is_replaced_while_another_is_not_ready(context: Context, others: set[str]) -> None:
     change_template(context)
     others.add("master-3")
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
 
 
 def test_no_machine_is_replaced_while_a_member_has_no_vote_yet(
@@ -85,8 +90,7 @@ def test_no_machine_is_replaced_while_a_member_has_no_vote_yet(
     """A learner is as healthy as a voter, and no spare."""
     change_template(context)
     monkeypatch.setattr(rolling_module, "answers", lambda url, timeout: not url.endswith("non_learner"))
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
 
 
 def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -101,7 +105,7 @@ def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.
 
 
 @pytest.mark.parametrize(
-    ("booted", "api", "away", "replaced"),
+    ("booted", "api", "away", "goes"),
     [
         (False, "refused", set(), True),
         (False, "refused", {"master-1", "master-2"}, True),
@@ -112,7 +116,7 @@ def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.
     ids=["no API server starts", "no etcd starts", "the quorum needs it", "it has clients", "its template worked"],
 )
 def test_two_machines_of_a_template_that_does_not_work_do_not_wait_for_each_other(
-    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, replaced
+    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, goes
 ) -> None:
     monkeypatch.setattr(rolling_module, "BOOT_SECONDS", 0)
     monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] != "master-2")
@@ -120,57 +124,42 @@ def test_two_machines_of_a_template_that_does_not_work_do_not_wait_for_each_othe
     context.booted = booted
     others.update(away)
     change_template(context)
-    with suppress(SystemExit):
-        Rolling(context, lambda: None).tick(whole=False)
-    assert bool(cloud_of(context).replacements) is replaced
+    assert bool(replaced(context, whole=False)) is goes
 
 
-@pytest.mark.parametrize(
-    ("lacking", "replaced"), [((), True), (("master-2",), False), (("master-1", "master-2"), True)]
-)
+@pytest.mark.parametrize(("lacking", "goes"), [((), True), (("master-2",), False), (("master-1", "master-2"), True)])
 def test_a_roll_waits_for_the_users_network_plugin_where_a_machine_has_one_to_lose(
-    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, lacking, replaced
+    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, lacking, goes
 ) -> None:
     status = {"conditions": [{"type": "Ready", "status": "False", "message": "reason:NetworkPluginNotReady"}]}
     found = {"items": [{"metadata": {"name": name}, "status": status} for name in lacking]}
     monkeypatch.setattr("kube_ha.node.agent.base.kubectl.Kubectl.get", lambda *_: found)
-    kubernetes = context.machine.kubernetes.model_copy(update={"pod_network": False})
-    context.machine = context.machine.model_copy(update={"kubernetes": kubernetes})
+    context.machine = with_kubernetes(context.machine, pod_network=False)
     change_template(context)
-    with suppress(SystemExit):
-        Rolling(context, lambda: None).tick(whole=True)
-    assert bool(cloud_of(context).replacements) is replaced
+    assert bool(replaced(context)) is goes
 
 
 def test_no_machine_is_replaced_before_all_masters_are_known(context: Context, others: set[str]) -> None:
     change_template(context)
     context.cloud.delete(Keys("u1").presence("master-2"))
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
 
 
-def test_masters_that_the_stack_has_no_more_hold_up_no_change(
-    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_masters_that_the_stack_has_no_more_hold_up_no_change(context: Context, others: set[str]) -> None:
     """Of five two are gone. This machine's document is older than that; the program's last word is not."""
     change_template(context)
-    monkeypatch.setattr(rolling_module, "END_SECONDS", 0)
     keys = Keys("u1")
     for name in ("master-4", "master-5"):
         presence = {"machine": name, "role": "master", "address": "10.0.9.21"}
         context.cloud.put(keys.presence(name), json.dumps(presence).encode())
         others.add(name)
-    rolling = Rolling(context, lambda: None)
     context.cloud.put(size.KEY, size.Size(masters=5).encode())
-    rolling.tick(whole=True)
-    assert cloud_of(context).replacements == [], "they may only be away"
+    assert not replaced(context), "they may only be away"
     context.cloud.put(size.KEY, size.Size(masters=3).encode())
     others.add("master-2")
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == [], "one that is to be there is away"
+    assert not replaced(context), "one that is to be there is away"
     others.remove("master-2")
-    with pytest.raises(SystemExit):
-        Rolling(context, lambda: None).tick(whole=True)
+    assert replaced(context)
     assert {entry.key for entry in context.cloud.list("clusters/u1/machines/")} == {
         keys.presence(f"master-{number}") for number in (1, 2, 3)
     }
@@ -200,11 +189,9 @@ def test_members_that_the_stack_has_no_more_hold_up_no_change_once_etcd_has_let_
     lists(context, "master-1", "master-2", "master-3")
     Rolling(context, lambda: None).tick(whole=True)
     has(context, "master-1", "master-2")
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == [], "first etcd, then machines"
+    assert not replaced(context), "first etcd, then machines"
     lists(context, "master-1", "master-2")
-    with pytest.raises(SystemExit):
-        Rolling(context, lambda: None).tick(whole=True)
+    assert replaced(context)
     assert key not in cloud_of(context).objects
 
 
@@ -216,8 +203,7 @@ def test_a_machine_that_the_stack_has_no_more_is_neither_replaced_nor_introduced
     change_template(context)
     lists(context, "master-2", "master-3")
     has(context, "master-2", "master-3")
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
     assert key not in cloud_of(context).objects
 
 
@@ -252,18 +238,12 @@ def test_what_is_no_size_is_nobodys_last_word(context: Context) -> None:
 def test_no_two_machines_are_replaced_at_once(context: Context, others: set[str]) -> None:
     change_template(context)
     ClusterLock(context.cloud, Keys("u1").lock, "master-2").acquire(PURPOSE, LOCK_SECONDS)
-    Rolling(context, lambda: None).tick(whole=True)
-    assert cloud_of(context).replacements == []
+    assert not replaced(context)
 
 
 def test_the_next_incarnation_frees_the_lock_only_when_it_is_whole(context: Context, others: set[str]) -> None:
     ClusterLock(context.cloud, Keys("u1").lock, "master-1").acquire(PURPOSE, LOCK_SECONDS)
     rolling = Rolling(context, lambda: None)
-    rolling.tick(whole=False)
-    held, _ = context.lock.read()
-    assert held is not None
-    assert held.holder == "master-1"
-    rolling.tick(whole=True)
-    held, _ = context.lock.read()
-    assert held is not None
-    assert held.holder == ""
+    for whole, holder in ((False, "master-1"), (True, "")):
+        rolling.tick(whole=whole)
+        assert context.lock.read()[0].holder == holder

@@ -4,7 +4,6 @@ import base64
 import json
 import shutil
 import ssl
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -21,8 +20,6 @@ from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain import cache
 from tests.agent.authorities import generation
 from tests.agent.conftest import World
-from tests.agent.processes import eventually
-from tests.agent.test_real_etcd import get, put
 
 STEPS = [AuthoritySettings()]
 for _ in range(3):
@@ -101,8 +98,6 @@ def test_a_running_machine_keeps_its_authorities_and_its_replacement_takes_the_n
 def test_real_members_are_whole_after_every_machine_of_every_step(world: World) -> None:
     world.secrets.update(dict.fromkeys(AUTHORITIES.values(), secret(STEPS[0])))
     world.form()
-    for member in world.members:
-        eventually(partial(world.healthy, member.name), 30, f"{member.name} is healthy")
     ids = world.listed("member-1")
     for number, step in enumerate(STEPS[1:], start=1):
         world.secrets.update(dict.fromkeys(AUTHORITIES.values(), secret(step)))
@@ -110,10 +105,10 @@ def test_real_members_are_whole_after_every_machine_of_every_step(world: World) 
             world.kill(member.name)
             shutil.rmtree(world.machines[member.name].paths.etcd_configuration)
             world.steps[member.name].run(world.machine(member.name))
-            eventually(partial(world.healthy, member.name), 30, f"{member.name} is healthy in step {number}")
+            world.await_healthy(member.name)
             # Through another one, so that two machines have to agree.
-            put(world, "member-3" if member.name == "member-1" else "member-1", "step", f"{number} {member.name}")
-    assert {get(world, member.name, "step") for member in world.members} == {"3 member-3"}
+            world.put("step", f"{number} {member.name}", by="member-3" if member.name == "member-1" else "member-1")
+    assert {world.value("step", by=member.name) for member in world.members} == {"3 member-3"}
     assert world.listed("member-1") == ids
 
 

@@ -3,19 +3,9 @@
 from typing import Any
 
 from kube_ha.node.agent.kubernetes.service_addresses import GIVEN, wrong
+from tests.agent.nodes import node
 
 WORKERS = ["10.0.1.41", "10.0.2.41"]
-
-
-def node(address: str, *, master: bool = False, ready: bool = True) -> dict[str, Any]:
-    labels = {"node-role.kubernetes.io/control-plane": ""} if master else {}
-    return {
-        "metadata": {"name": address, "labels": labels},
-        "status": {
-            "addresses": [{"type": "InternalIP", "address": address}],
-            "conditions": [{"type": "Ready", "status": str(ready)}],
-        },
-    }
 
 
 def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **spec: Any) -> dict[str, Any]:
@@ -32,12 +22,12 @@ def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **
 
 
 def changed(*services: dict[str, Any], nodes: tuple[dict[str, Any], ...] = ()) -> dict[str, list[str]]:
-    found = (node("10.0.1.21", master=True), *(node(one) for one in WORKERS), *nodes)
+    found = (node("master", address="10.0.1.21", master=True), *(node(one, address=one) for one in WORKERS), *nodes)
     return {one["metadata"]["name"]: addresses for one, addresses in wrong(services, found)}
 
 
 def test_a_service_is_reached_at_each_worker_that_is_ready() -> None:
-    assert changed(service("web", 80), nodes=(node("10.0.3.41", ready=False),)) == {"web": WORKERS}
+    assert changed(service("web", 80), nodes=(node("worker", address="10.0.3.41", ready=False),)) == {"web": WORKERS}
     assert changed(service("web", 80, has=tuple(WORKERS))) == {}
     assert changed(service("web", 80, has=("10.0.3.41",))) == {"web": WORKERS}, "its worker is gone"
 

@@ -4,10 +4,10 @@ import base64
 import os
 import subprocess
 from collections.abc import Iterator
+from contextlib import ExitStack
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 
 import pytest
 
@@ -18,15 +18,15 @@ from kube_ha.node.agent.machine.session_manager_key import FINGERPRINT, KEY
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Role
 from tests.agent.conftest import idle_member
+from tests.agent.servers import Quiet, serving
 
 CONTROL = (
     f"Package: amazon-ssm-agent\nVersion: {session_manager.VERSION}\nArchitecture: all\nMaintainer: t\nDescription: t\n"
 )
 
 
-class Quiet(SimpleHTTPRequestHandler):
-    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's name
-        """Nobody reads it."""
+class Files(Quiet, SimpleHTTPRequestHandler):
+    """Serves a folder."""
 
 
 class Bucket:
@@ -51,18 +51,16 @@ class Bucket:
         return run("gpg", "--batch", "--passphrase=", "--pinentry-mode=loopback", f"--homedir={self.home}", *arguments)
 
 
-def run(*command: str, **more: bytes) -> bytes:
-    return subprocess.run(command, check=True, capture_output=True, **more).stdout  # type: ignore[call-overload,no-any-return]
+def run(*command: str) -> bytes:
+    return subprocess.run(command, check=True, capture_output=True).stdout
 
 
 @pytest.fixture(scope="module")
 def bucket(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bucket]:
     folder = tmp_path_factory.mktemp("bucket")
-    server = ThreadingHTTPServer(("127.0.0.1", 0), partial(Quiet, directory=str(folder)))
-    Thread(target=server.serve_forever, daemon=True).start()
-    made = Bucket(folder, server.server_port)
-    yield made
-    server.shutdown()
+    with ExitStack() as stack:
+        server = serving(ThreadingHTTPServer(("127.0.0.1", 0), partial(Files, directory=str(folder))), stack)
+        yield (made := Bucket(folder, server.server_port))
     run("gpgconf", f"--homedir={made.home}", "--kill", "all")
 
 

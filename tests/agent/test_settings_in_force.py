@@ -10,16 +10,15 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import encryption, kubeadm
-from tests.agent.conftest import ME, document, idle_member
-from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.conftest import ME, document
+from tests.agent.recorded import cloud_of
 
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="  # noqa: S105 - of nothing
 
 
 @pytest.fixture
-def context(tmp_path: Path) -> Context:
+def context(context: Context, tmp_path: Path) -> Context:
     """A master with a file of each kind; nothing runs on it."""
-    context = idle_member(tmp_path)
     context.machine = document(ME.name, (ME,), role=Role.MASTER)
     for path, content in {
         kubeadm.ENCRYPTION_FILE: json.dumps(encryption.render({"key1": SECRET})),
@@ -54,7 +53,6 @@ def test_flags_are_those_of_the_process_that_runs(context: Context) -> None:
 
 def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_are_forgotten(context: Context) -> None:
     cloud, keys, step = context.cloud, Keys(context.machine.uid), SettingsInForce()
-    assert isinstance(cloud, MemoryCloud)
     cloud.put(keys.settings("gone"), b"{}")
     cloud.clock = FORGET_SECONDS + 1
     step.look(context)
@@ -68,7 +66,6 @@ def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_ar
 
 
 def test_a_bucket_that_does_not_answer_is_no_concern_of_this_step(context: Context) -> None:
-    assert isinstance(context.cloud, MemoryCloud)
-    context.cloud.down = True
+    cloud_of(context).down = True
     SettingsInForce().look(context)
     assert context.concerns == {}

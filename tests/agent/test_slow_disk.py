@@ -2,6 +2,7 @@
 
 from http.client import IncompleteRead
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
@@ -11,6 +12,7 @@ from kube_ha.node.agent.base.systemd import ServiceError
 from kube_ha.node.agent.etcd import slow_disk, slow_member
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
 from kube_ha.node.agent.etcd.slow_disk import SlowDisk, Watch
+from kube_ha.node.agent.etcd.slow_link import SlowLink
 from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.etcd import passthrough, sync_times
 from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, WELL_SECONDS, Judgement
@@ -113,17 +115,18 @@ def test_a_learner_is_not_given_leadership(world: World) -> None:
     assert world.moved == [IDS[THIRD.name]]
 
 
-@pytest.mark.parametrize("others", [SLOW, MIDDLING, NONE])
-def test_a_disk_as_slow_as_the_others_changes_nothing(world: World, others: Syncs) -> None:
-    world.pace |= {ME.name: SLOW, OTHER.name: others, THIRD.name: others}
-    world.live(5)
-    assert not world.moved
-    assert not world.context.concerns
-
-
-@pytest.mark.parametrize("own", [QUICK, MIDDLING, NONE])
-def test_a_disk_that_is_not_slow_changes_nothing(world: World, own: Syncs) -> None:
-    world.pace[ME.name] = own
+@pytest.mark.parametrize(
+    ("own", "others"),
+    [
+        *((SLOW, others) for others in (SLOW, MIDDLING, NONE)),
+        *((own, QUICK) for own in (QUICK, MIDDLING, NONE)),
+        pytest.param(Syncs(4, 4, 5), QUICK, id="one slow sync among quick ones"),
+    ],
+)
+def test_a_disk_that_is_not_slow_or_as_slow_as_the_others_changes_nothing(
+    world: World, own: Syncs, others: Syncs
+) -> None:
+    world.pace |= {ME.name: own, OTHER.name: others, THIRD.name: others}
     world.live(5)
     assert not world.moved
     assert not world.context.concerns
@@ -142,10 +145,8 @@ def test_a_member_that_does_not_answer_is_no_better_one_and_no_error(world: Worl
 def test_a_member_that_ends_in_the_middle_of_its_answer_says_nothing(
     monkeypatch: pytest.MonkeyPatch, error: Exception
 ) -> None:
-    def urlopen(request: object, timeout: float) -> None:
-        raise error
 
-    monkeypatch.setattr("urllib.request.urlopen", urlopen)
+    monkeypatch.setattr("urllib.request.urlopen", Mock(side_effect=error))
     assert slow_disk.look_at(ME) is None
 
 
@@ -153,12 +154,6 @@ def test_etcds_metrics_are_left_alone_while_syncs_are_quick(world: World, monkey
     monkeypatch.setattr(slow_disk, "look_at", lambda member, packed=False: pytest.fail("7 ms of a core"))
     world.live(10)
     assert "kube_ha_etcd_volume_sync_seconds 0.001" in world.context.metrics.render()
-
-
-def test_one_slow_sync_among_quick_ones_changes_nothing(world: World) -> None:
-    world.pace[ME.name] = Syncs(4, 4, 5)
-    world.live(5)
-    assert not world.moved
 
 
 def test_a_disk_that_others_keep_busy_for_a_second_is_not_slow() -> None:
@@ -251,20 +246,18 @@ def test_a_master_without_a_member_spares_the_one_that_it_asks_first_and_moves_n
 def test_a_passthrough_that_does_not_run_keeps_no_leader(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(tmp_path, monkeypatch, document(ME.name, (ME, OTHER, THIRD), role=Role.MASTER))
 
-    def refuse(member: str, *, spared: bool) -> None:
-        raise FileNotFoundError(2, "no socket")
-
-    monkeypatch.setattr(slow_member, "spare", refuse)
+    monkeypatch.setattr(slow_member, "spare", Mock(side_effect=FileNotFoundError(2, "no socket")))
     world.pace[ME.name] = SLOW
     with pytest.raises(FileNotFoundError):
         world.live()
     assert len(world.moved) == 1
 
 
-def test_only_machines_that_ask_one_member_of_several_watch() -> None:
-    assert SlowDisk().applies(document(ME.name, (ME, OTHER, THIRD)))
-    assert SlowDisk().applies(document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
-    assert not SlowDisk().applies(document(ME.name, (ME,)))
+@pytest.mark.parametrize("step", [SlowDisk(), SlowLink()], ids=["disk", "link"])
+def test_only_machines_that_ask_one_member_of_several_watch(step: SlowDisk | SlowLink) -> None:
+    assert step.applies(document(ME.name, (ME, OTHER, THIRD)))
+    assert step.applies(document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
+    assert not step.applies(document(ME.name, (ME,)))
 
 
 def test_metrics_are_read_as_etcd_writes_them() -> None:

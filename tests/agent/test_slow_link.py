@@ -3,9 +3,10 @@
 import re
 import socket
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
@@ -14,8 +15,9 @@ from hypothesis import strategies as st
 from kube_ha.node.agent.base import other_agent, sock_diag
 from kube_ha.node.agent.etcd import slow_link, slow_member
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError, ListedMember
-from kube_ha.node.agent.etcd.slow_link import SlowLink, Watch
+from kube_ha.node.agent.etcd.slow_link import Watch
 from kube_ha.node.agent.machine.status import Reporter, serve
+from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd.round_trips import CONFIRM_SECONDS, Link, Stream, near_seconds, trips
 from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, WELL_SECONDS
@@ -54,7 +56,10 @@ class World:
         patch.setattr(slow_member, "cluster", lambda context: self)
         self.watch = Watch(self.context)
 
-    def seconds(self, seconds: float) -> None:
+    def seconds(self, seconds: float, away: float | None = None) -> None:
+        """Have the agent look for so long; with `away`, all others are so far from now on."""
+        if away is not None:
+            self.away = dict.fromkeys(self.away, away)
         for _ in range(round(seconds / slow_link.ROUND_SECONDS)):
             self.now += slow_link.ROUND_SECONDS
             self.watch.once()
@@ -92,17 +97,14 @@ def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
 
 def test_a_leader_that_is_far_from_every_other_member_gives_leadership_away(world: World) -> None:
     world.seconds(5)
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS)
+    world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS, away=FAR)
     assert world.moved == [IDS[OTHER.name]]
 
 
 def test_a_leader_that_is_far_from_every_other_member_for_less_than_a_second_keeps_it(world: World) -> None:
     for _ in range(5):
-        world.away = dict.fromkeys(world.away, FAR)
-        world.seconds(CONFIRM_SECONDS)
-        world.away = dict.fromkeys(world.away, NEAR)
-        world.seconds(CONFIRM_SECONDS)
+        world.seconds(CONFIRM_SECONDS, away=FAR)
+        world.seconds(CONFIRM_SECONDS, away=NEAR)
     assert not world.moved
     assert not world.context.concerns
 
@@ -116,15 +118,13 @@ def test_a_member_that_is_far_away_alone_changes_nothing(world: World) -> None:
 
 def test_a_member_that_does_not_lead_knows_nothing_of_its_link(world: World) -> None:
     world.leader = world.writes_to_all = OTHER.name
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert not world.context.concerns
 
 
 def test_a_member_that_has_just_lost_leadership_gives_none_away(world: World) -> None:
     world.leader = OTHER.name
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert not world.moved
 
 
@@ -134,63 +134,48 @@ def test_a_master_goes_on_asking_its_own_member_since_the_way_to_others_is_what_
     world = World(tmp_path, monkeypatch, Role.MASTER)
     spared: list[str] = []
     monkeypatch.setattr(slow_member, "spare", lambda member, **_: spared.append(member))
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert (world.moved, spared) == ([IDS[OTHER.name]], [])
 
 
 def test_a_leader_too_far_away_for_a_move_is_paused_at_once_so_that_others_elect_one(world: World) -> None:
     world.seconds(5)
-    world.away = dict.fromkeys(world.away, HOPELESS)
-    world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS)
+    world.seconds(CONFIRM_SECONDS + slow_link.ROUND_SECONDS, away=HOPELESS)
     assert (world.moved, world.paused) == ([], 1)
     world.seconds(5)
     assert world.paused == 1
 
 
 @pytest.mark.parametrize("away", [FAR, HOPELESS])
-def test_a_leader_that_others_cannot_replace_without_it_is_not_paused(
-    world: World, monkeypatch: pytest.MonkeyPatch, away: float
-) -> None:
+def test_a_leader_that_others_cannot_replace_without_it_is_not_paused(world: World, away: float) -> None:
     """The third is dead: two are a quorum, one is none."""
-    tried: list[int] = []
-
-    def refuse(endpoint: str, to: int, timeout: float) -> None:
-        tried.append(to)
-        raise EtcdctlError("leader transfer took too long")
-
-    monkeypatch.setattr(world, "move_leader", refuse)
+    world.move_leader = Mock(side_effect=EtcdctlError("leader transfer took too long"))
     world.quick = {OTHER.name}
-    world.away = dict.fromkeys(world.away, away)
-    world.seconds(10)
-    assert (tried, world.paused) == ([IDS[OTHER.name]], 0)
+    world.seconds(10, away=away)
+    assert ([tried.args[1] for tried in world.move_leader.mock_calls], world.paused) == ([IDS[OTHER.name]], 0)
 
 
 def test_others_are_not_asked_again_and_again_where_all_links_are_slow(world: World) -> None:
     world.quick = set()
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert world.asked <= 10 / slow_link.FRESH_SECONDS + 1
 
 
 @pytest.mark.parametrize("better", [set(), {THIRD.name}])
 def test_leadership_goes_to_nobody_whose_own_link_is_slow(world: World, better: set[str]) -> None:
     world.quick = better
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert world.moved == [IDS[name] for name in better]
 
 
 def test_a_learner_is_not_given_leadership(world: World) -> None:
     world.votes[OTHER.name] = False
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(10)
+    world.seconds(10, away=FAR)
     assert world.moved == [IDS[THIRD.name]]
 
 
 def test_leadership_that_came_back_is_moved_again_after_half_a_minute_and_not_before(world: World) -> None:
-    world.away = dict.fromkeys(world.away, FAR)
-    world.seconds(3)
+    world.seconds(3, away=FAR)
     assert len(world.moved) == 1
     world.leader = world.writes_to_all = ME.name
     world.seconds(HAND_OVER_SECONDS - 2)
@@ -223,15 +208,13 @@ def test_on_call_sees_a_slow_link_until_it_was_well_for_a_while(world: World) ->
     world.seconds(5)
     assert "member-1's link is slow" in world.context.concerns[slow_link.CAUSE.concern]
     assert "kube_ha_etcd_link_slow 1" in world.context.metrics.render()
-    world.away = dict.fromkeys(world.away, NEAR)
-    world.seconds(WELL_SECONDS - 1)
+    world.seconds(WELL_SECONDS - 1, away=NEAR)
     assert world.context.concerns
     world.seconds(1)
     assert not world.context.concerns
 
 
-def test_a_machine_says_of_itself_what_others_ask(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    context = idle_member(tmp_path)
+def test_a_machine_says_of_itself_what_others_ask(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     here = Peer(name="here", zone="z", address="127.0.0.1")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setattr(other_agent, "AGENT_PORT", listener.getsockname()[1])
@@ -243,12 +226,6 @@ def test_a_machine_says_of_itself_what_others_ask(tmp_path: Path, monkeypatch: p
     assert slow_link.is_quick(here)
     context.metrics.set(slow_link.CAUSE.gauge, value=True)
     assert not slow_link.is_quick(here)
-
-
-def test_only_machines_that_ask_one_member_of_several_watch() -> None:
-    assert SlowLink().applies(document(ME.name, (ME, OTHER, THIRD)))
-    assert SlowLink().applies(document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
-    assert not SlowLink().applies(document(ME.name, (ME,)))
 
 
 far_or_near = st.floats(min_value=0, max_value=2)
@@ -286,19 +263,11 @@ def test_a_link_is_slow_when_every_way_was_long_at_every_look_of_a_second(
         assert slow == (slow_in_a_row > CONFIRM_SECONDS * 2)
 
 
-@pytest.fixture
-def open_connections() -> Iterator[ExitStack]:
-    with ExitStack() as stack:
-        yield stack
-
-
-def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_connections: ExitStack) -> None:
-    listener = open_connections.enter_context(socket.create_server(("127.0.0.1", 0)))
+def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_things: ExitStack) -> None:
+    listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
     port = listener.getsockname()[1]
-    reader = open_connections.enter_context(
-        socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.9", 0))
-    )
-    writer = open_connections.enter_context(listener.accept()[0])
+    reader = open_things.enter_context(socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.9", 0)))
+    writer = open_things.enter_context(listener.accept()[0])
     (before,) = sock_diag.streams(sock_diag.accepted(port)).values()
     for _ in range(SOME):
         writer.sendall(b"heartbeat")

@@ -2,7 +2,9 @@
 
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,22 +25,6 @@ STATIC = Static(
 DATA = Data("u1", 1, 7)
 
 
-class Unit:
-    """`Services` of one unit, which does something when it is started."""
-
-    def __init__(self, begin: Callable[[], object]) -> None:
-        self._begin = begin
-
-    def install(self, unit: str, content: str) -> bool:
-        return True
-
-    def active(self, unit: str) -> bool:
-        return False
-
-    def start(self, unit: str, *, wait: bool = True) -> None:
-        self._begin()
-
-
 @pytest.fixture
 def folders(tmp_path: Path) -> Folders:
     volume = tmp_path / "var/lib/etcd"
@@ -47,9 +33,9 @@ def folders(tmp_path: Path) -> Folders:
 
 
 def member(folder: Path, begin: Callable[[], object]) -> EtcdCluster:
-    context = idle_member(folder)
-    context.services = Unit(begin)  # type: ignore[assignment]
-    return cluster(context)
+    """One whose unit does something when it is started."""
+    unit = Mock(install=lambda *_: True, active=lambda _: False, start=lambda *_, **__: begin())
+    return cluster(replace(idle_member(folder), services=unit))
 
 
 def write_log(folders: Folders) -> None:

@@ -5,7 +5,7 @@ import ssl
 import threading
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +17,7 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, issue
 from tests.agent.authorities import authority_secret
 from tests.agent.conftest import idle_member
+from tests.agent.nodes import node
 
 HOSTS = {"signed": "127.0.0.1", "of-its-own": "127.0.0.2", "silent": "127.0.0.3"}
 
@@ -46,8 +47,7 @@ def test_a_cluster_with_older_machines_insists_once_the_last_of_them_is_gone(
 
 
 def test_a_silent_cloud_changes_nothing(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    def silent(_: Context) -> bool:
-        raise CloudError("no answer")
+    silent = Mock(side_effect=CloudError("no answer"))
 
     monkeypatch.setattr(verified_kubelets, "known", silent)
     assert not insists(context)
@@ -90,12 +90,5 @@ def test_only_a_kubelet_with_a_certificate_of_the_ca_counts(
 ) -> None:
     monkeypatch.setattr(verified_kubelets, "PORT", port)
 
-    class Nodes:
-        def items(self, _: str) -> list[dict[str, Any]]:
-            return [
-                {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": host}]}}
-                for name, host in HOSTS.items()
-            ]
-
-    reader: Any = Nodes()
+    reader = Mock(items=lambda _: [node(name, address=host) for name, host in HOSTS.items()])
     assert unverified(context, reader) == ["of-its-own", "silent"]

@@ -6,14 +6,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kube_ha.node.agent.etcd import wal
-
-
-def varint(value: int) -> bytes:
-    out = bytearray()
-    while value > 0x7F:
-        out.append(value & 0x7F | 0x80)
-        value >>= 7
-    return bytes([*out, value])
+from kube_ha.node.etcd.protobuf import field
 
 
 def frame(record: bytes) -> bytes:
@@ -25,8 +18,8 @@ def frame(record: bytes) -> bytes:
 
 def log(member: int, cluster: int) -> bytes:
     """The first two records: a checksum, the metadata."""
-    metadata = b"\x08" + varint(member) + b"\x10" + varint(cluster)
-    return frame(b"\x08\x04\x10\x00") + frame(b"\x08\x01\x10\x07\x1a" + varint(len(metadata)) + metadata)
+    metadata = field(1, member) + field(2, cluster)
+    return frame(field(1, 4) + field(2, 0)) + frame(field(1, 1) + field(2, 7) + field(3, metadata))
 
 
 ids = st.integers(1, 2**64 - 1)

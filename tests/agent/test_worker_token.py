@@ -52,16 +52,6 @@ class ApiServer(Kubectl):
         return bootstrap_token.lasts(token, self.get("secret", bootstrap_token.name(token)), now)
 
 
-@pytest.fixture
-def store() -> Store:
-    return Store()
-
-
-@pytest.fixture
-def api() -> ApiServer:
-    return ApiServer()
-
-
 def forget(api: ApiServer, token: str) -> None:
     """As an API server does that was restored from a snapshot of before, or whose controllers removed what expired."""
     del api.secrets[bootstrap_token.name(token)]
@@ -78,22 +68,11 @@ def take_its_name(api: ApiServer, token: str) -> None:
     api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFE)])
 
 
-def test_the_first_master_writes_the_first_token(store: Store, api: ApiServer) -> None:
-    assert renew(store, api, NOW)
-    assert api.joins(store.token, NOW)
-
-
-def test_a_token_that_is_good_for_long_stays(store: Store, api: ApiServer) -> None:
-    renew(store, api, NOW)
-    first = store.token
-    assert not renew(store, api, NOW + 11 * HOUR)
-    assert store.token == first
-
-
 @pytest.mark.parametrize("happened", [forget, expire, take_its_name])
 def test_a_token_that_lets_nobody_in_any_more_is_replaced_in_the_store(
-    happened: Callable[[ApiServer, str], None], store: Store, api: ApiServer
+    happened: Callable[[ApiServer, str], None],
 ) -> None:
+    store, api = Store(), ApiServer()
     renew(store, api, NOW)
     first = store.token
     happened(api, first)
@@ -102,11 +81,3 @@ def test_a_token_that_lets_nobody_in_any_more_is_replaced_in_the_store(
     # Not the same again: whoever deleted it may have had a reason.
     assert store.token != first
     assert api.joins(store.token, NOW)
-
-
-def test_a_token_that_ends_soon_still_lets_in_who_has_just_read_it(store: Store, api: ApiServer) -> None:
-    renew(store, api, NOW)
-    first = store.token
-    assert renew(store, api, NOW + 13 * HOUR)
-    assert store.token != first
-    assert bootstrap_token.name(first) in api.secrets

@@ -21,10 +21,8 @@ def _impatient() -> Iterator[None]:
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
     """Three machines that the tests of a module break in turn."""
-    made = Machines(tmp_path_factory.mktemp("machines"))
-    made.boot()
-    yield made
-    made.end()
+    with Machines(tmp_path_factory.mktemp("machines")).running() as made:
+        yield made
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Writes to etcd over one kept connection per member: the four messages that tests need, encoded by hand."""
+"""Writes to etcd over one kept connection per member: the few messages that tests need."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -7,46 +7,11 @@ import grpc
 
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.etcd import CLIENT_PORT, Files
+from kube_ha.node.etcd.protobuf import field, fields
 
 PUT = "/etcdserverpb.KV/Put"
 ALARM = "/etcdserverpb.Maintenance/Alarm"
 ACTIVATE = 1
-
-
-def field(number: int, value: bytes | int) -> bytes:
-    """A protobuf field: bytes, or a varint."""
-    if isinstance(value, int):
-        return varint(number << 3) + varint(value)
-    return varint(number << 3 | 2) + varint(len(value)) + value
-
-
-def varint(value: int) -> bytes:
-    """A protobuf varint."""
-    encoded = b""
-    while value > 0x7F:
-        encoded += bytes([value & 0x7F | 0x80])
-        value >>= 7
-    return encoded + bytes([value])
-
-
-def fields(message: bytes) -> dict[int, int | bytes]:
-    """A protobuf message's fields that are varints or bytes, the last of each number."""
-    found: dict[int, int | bytes] = {}
-    rest = message
-    while rest:
-        tag, rest = unvaried(rest)
-        value, rest = unvaried(rest)
-        if tag & 7 == 2:
-            found[tag >> 3], rest = rest[:value], rest[value:]
-        else:
-            found[tag >> 3] = value
-    return found
-
-
-def unvaried(encoded: bytes) -> tuple[int, bytes]:
-    """The varint that `encoded` begins with, and what follows it."""
-    length = next(index for index, byte in enumerate(encoded, start=1) if byte < 0x80)
-    return sum((byte & 0x7F) << 7 * index for index, byte in enumerate(encoded[:length])), encoded[length:]
 
 
 @dataclass(frozen=True)
@@ -78,9 +43,7 @@ class Kv:
         answer = self._call(PUT, field(1, key.encode()) + field(2, value), timeout)
         if answer is None:
             return None
-        header = fields(answer)[1]
-        assert isinstance(header, bytes)
-        said = fields(header)
+        said = dict(fields(dict(fields(answer))[1]))
         return Acknowledged(int(said[1]), int(said[3]))
 
     def fill(self, prefix: str, count: int, value: bytes, at_once: int = 200) -> None:

@@ -1,14 +1,15 @@
 """Machines whose agents look after real etcd processes by themselves."""
 
 import os
-import shutil
 import signal
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from typing import Self
 
 from kube_ha.node.agent.etcd.cluster import SERVING, answers
 from kube_ha.node.agent.etcd.etcdctl import EndpointStatus, EtcdctlError
@@ -17,8 +18,10 @@ from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
+from kube_ha.waiting import comes_true
 from tests.agent.conftest import World
 from tests.agent.processes import eventually
+from tests.healing.kv import Kv
 
 TICK_SECONDS = 0.3
 SLOW = 90.0
@@ -58,10 +61,7 @@ class Machines(World):
     """Machines that boot, die, lose disks, and heal by themselves."""
 
     def __init__(self, folder: Path, count: int = 3) -> None:
-        super().__init__(folder)
-        network = self.members[0].address.rsplit(".", 1)[0]
-        self.members = tuple(Peer(name=f"member-{i}", zone=f"zone-{i}", address=f"{network}.{i}")
-                             for i in range(1, count + 1))  # fmt: skip
+        super().__init__(folder, count)
         self.agents: dict[str, Agent] = {}
         self.quota: int | None = None
 
@@ -96,8 +96,17 @@ class Machines(World):
     def volume(self, name: str) -> Path:
         return self.machines[name].paths.etcd_volume
 
-    def empty(self, name: str) -> None:
-        shutil.rmtree(self.volume(name))
+    def lose_disk(self, name: str) -> None:
+        """The machine is replaced, without its disk."""
+        self.die(name)
+        self.wipe(name)
+        self.boot(name)
+
+    def client(self, name: str = "member-1") -> closing[Kv]:
+        return closing(Kv(self.machines[name], self.machines[name].machine.address))
+
+    def await_said(self, name: str, words: str) -> None:
+        eventually(lambda: words in self.agents[name].said, SLOW, f"{name} says {words!r}")
 
     def data(self, name: str) -> Path:
         """etcd's data folder."""
@@ -120,29 +129,26 @@ class Machines(World):
         found: list[str] = []
 
         def leads() -> bool:
-            found.extend(self._leaders())
+            for name in self.names:
+                with suppress(EtcdctlError):
+                    if (status := self.status(name)).leader_id == status.member_id:
+                        found.append(name)
             return bool(found)
 
         eventually(leads, SLOW, "somebody leads")
         return found[0]
 
-    def _leaders(self) -> Iterator[str]:
-        for name in self.names:
-            try:
-                if (status := self.status(name)).leader_id == status.member_id:
-                    yield name
-            except EtcdctlError:
-                continue
+    def follower(self) -> str:
+        leader = self.leader()
+        return next(name for name in self.names if name != leader)
 
     def serving(self, name: str) -> bool:
         return answers(metrics_url(self.machines[name].machine.address, SERVING), timeout=2)
 
     def voters(self) -> set[str]:
         for name in self.names:
-            try:
+            with suppress(EtcdctlError):
                 return set(self.listed(name))
-            except EtcdctlError:
-                continue
         return set()
 
     def whole(self, names: Sequence[str] = ()) -> bool:
@@ -160,10 +166,7 @@ class Machines(World):
 
     def heal(self, seconds: float = SLOW) -> None:
         """Wait until all is well, with no hand on it."""
-        until = time.monotonic() + seconds
-        while not self.whole():
-            assert time.monotonic() < until, f"not whole within {seconds:g} s: {self.words()}"
-            time.sleep(0.1)
+        assert comes_true(self.whole, seconds, 0.1), f"not whole within {seconds:g} s: {self.words()}"
 
     def words(self) -> str:
         """What there is to say of each machine."""
@@ -179,3 +182,13 @@ class Machines(World):
         for agent in self.agents.values():
             agent.thread.join(30)
         super().end()
+
+    @contextmanager
+    def running(self) -> Iterator[Self]:
+        """All have booted and are whole; they end with the context."""
+        try:
+            self.boot()
+            self.heal()
+            yield self
+        finally:
+            self.end()

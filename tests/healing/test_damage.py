@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
-from functools import partial
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -19,8 +19,7 @@ from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
 from tests.agent import processes
 from tests.agent.processes import eventually
 from tests.healing.case import case
-from tests.healing.kv import Kv
-from tests.healing.machines import SLOW, Agent, Machines
+from tests.healing.machines import SLOW, Machines
 
 pytestmark = pytest.mark.timeout(240)
 
@@ -43,26 +42,15 @@ def _frequent_checks() -> Iterator[None]:
         yield
 
 
-def follower(machines: Machines) -> str:
-    leader = machines.leader()
-    return next(name for name in machines.names if name != leader)
-
-
-def run(machines: Machines, name: str, *arguments: str) -> str:
-    context = machines.machines[name]
-    return cluster(context).etcdctl._run((client_url(context.machine.address),), *arguments, timeout=30)
-
-
 def database(machines: Machines, name: str) -> Path:
     return machines.data(name) / "member/snap/db"
 
 
 def mark(machines: Machines, name: str) -> None:
     """Write the value, and so much after it that its page is not the one that every commit copies from memory."""
-    client = Kv(machines.machines[name], machines.machines[name].machine.address)
-    assert client.put("marker", MARKER, timeout=10)
-    assert all(client.put(f"after{number}", b"x" * 100, timeout=10) for number in range(300))
-    client.close()
+    with machines.client(name) as client:
+        assert client.put("marker", MARKER, timeout=10)
+        assert all(client.put(f"after{number}", b"x" * 100, timeout=10) for number in range(300))
     eventually(lambda: MARKER in database(machines, name).read_bytes(), SLOW, "the value is in the file")
     time.sleep(1)
 
@@ -82,7 +70,7 @@ def alter(path: Path) -> None:
 def compared(machines: Machines, name: str, before: int) -> bool:
     """Compact, as API servers do every five minutes; whether a member is not `before` any more."""
     try:
-        run(machines, machines.leader(), "compact", str(machines.status(name).revision))
+        machines.etcdctl(machines.leader(), "compact", str(machines.status(name).revision))
         time.sleep(4)
         return machines.listed(machines.leader()).get(name, before) != before
     except EtcdctlError:
@@ -96,7 +84,7 @@ def rebuilt(machines: Machines, name: str, before: int) -> None:
 
 
 def test_a_value_changed_under_a_running_member_is_found_and_the_member_rebuilt(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     before = three.listed(name)[name]
     mark(three, name)
     with case(
@@ -106,11 +94,11 @@ def test_a_value_changed_under_a_running_member_is_found_and_the_member_rebuilt(
         eventually(lambda: compared(three, name, before), SLOW, "the member is another")
         rebuilt(three, name, before)
     assert not cluster(three.machines[name]).etcdctl.alarms((client_url(three.machines[name].machine.address),))
-    assert run(three, name, "get", "marker", "--print-value-only").strip() == MARKER.decode()
+    assert three.value("marker", by=name) == MARKER.decode()
 
 
 def test_data_that_differs_is_found_at_the_start_and_rebuilt(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     before = three.listed(name)[name]
     mark(three, name)
     with case(three, "three voters", "a value changes on a dead member's disk", "refused at its start, rebuilt"):
@@ -118,11 +106,11 @@ def test_data_that_differs_is_found_at_the_start_and_rebuilt(three: Machines) ->
         alter(database(three, name))
         three.boot(name)
         rebuilt(three, name, before)
-    assert run(three, name, "get", "marker", "--print-value-only").strip() == MARKER.decode()
+    assert three.value("marker", by=name) == MARKER.decode()
 
 
 def test_a_database_file_of_garbage_is_rebuilt(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     before = three.listed(name)[name]
     with case(three, "three voters", "a dead member's database is garbage", "etcd cannot open it, rebuilt"):
         three.die(name)
@@ -132,7 +120,7 @@ def test_a_database_file_of_garbage_is_rebuilt(three: Machines) -> None:
 
 
 def test_a_damaged_log_is_rebuilt(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     before = three.listed(name)[name]
     with case(three, "three voters", "a dead member's log has changed bytes", "checksum fails, rebuilt"):
         three.die(name)
@@ -145,59 +133,51 @@ def test_a_damaged_log_is_rebuilt(three: Machines) -> None:
 
 
 def test_a_corrupt_member_is_not_removed_while_the_others_need_it(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     other = next(one for one in three.names if one not in {name, three.leader()})
     before = three.listed(name)[name]
     with case(three, "a corrupt member, one away", "it cannot start", "kept until the other is back, then rebuilt"):
         three.die(name, other)
         database(three, name).write_bytes(os.urandom(1024**2))
         three.boot(name)
-        eventually(lambda: "no quorum without it" in three.agents[name].said, SLOW, "it waits")
+        three.await_said(name, "no quorum without it")
         assert not (three.volume(name) / "set-aside").exists() or three.data(name).exists()
         three.boot(other)
         rebuilt(three, name, before)
 
 
 def test_a_corrupt_member_that_is_half_of_a_quorum_goes_on_until_the_other_is_back(three: Machines) -> None:
-    name = follower(three)
+    name = three.follower()
     other = next(one for one in three.names if one not in {name, three.leader()})
     before = three.listed(name)[name]
     with case(three, "CORRUPT of a member, one away", "its repair would end the quorum", "serves, rebuilt when it may"):
         three.die(other)
-        client = Kv(three.machines[name], three.machines[name].machine.address)
-        eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), SLOW, "the two that are left have a quorum")
-        client.close()
-        eventually(lambda: "no quorum without it" in three.agents[name].said, SLOW, "it waits")
+        with three.client(name) as client:
+            eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), SLOW, "the two left have a quorum")
+        three.await_said(name, "no quorum without it")
         assert three.serving(name)
         assert three.data(name).exists()
         three.boot(other)
         rebuilt(three, name, before)
 
 
-def says_what_to_do(agent: Agent) -> bool:
-    return "make restore" in agent.said
-
-
 def test_a_corruption_that_nobody_can_be_blamed_for_is_left_to_people(three: Machines) -> None:
     with case(three, "three voters", "CORRUPT without a majority that agrees", "said, nobody rebuilt, cleared by hand"):
         before = three.listed("member-1")
-        client = Kv(three.machines["member-1"], three.members[0].address)
-        assert client.raise_alarm(0, AlarmKind.CORRUPT)
-        client.close()
+        with three.client() as client:
+            assert client.raise_alarm(0, AlarmKind.CORRUPT)
         for name in three.names:
-            agent = three.agents[name]
-            eventually(partial(says_what_to_do, agent), SLOW, f"{name} says what to do")
+            three.await_said(name, "make restore")
         assert three.listed("member-1") == before
-        run(three, "member-1", "alarm", "disarm")
+        three.etcdctl("member-1", "alarm", "disarm")
         three.heal()
 
 
 def test_the_alarm_of_a_removed_member_is_cleared(three: Machines) -> None:
     etcdctl, endpoint = cluster(three.machines["member-1"]).etcdctl, client_url(three.members[0].address)
     with case(three, "three voters", "CORRUPT of a member that was removed", "cleared, writes go on") as writer:
-        client = Kv(three.machines["member-1"], three.members[0].address)
-        assert client.raise_alarm(7, AlarmKind.CORRUPT)
-        client.close()
+        with three.client() as client:
+            assert client.raise_alarm(7, AlarmKind.CORRUPT)
         eventually(lambda: not etcdctl.alarms((endpoint,)), SLOW, "the alarm is gone")
         served = len(writer.acknowledged)
         eventually(lambda: len(writer.acknowledged) > served, SLOW, "writes are taken")
@@ -213,13 +193,12 @@ def test_defragmentation_takes_the_leader_last(three: Machines, monkeypatch: pyt
         defragment(etcdctl, endpoint)  # type: ignore[arg-type]
 
     monkeypatch.setattr("kube_ha.node.agent.etcd.etcdctl.Etcdctl.defragment", recorded)
-    client = Kv(three.machines["member-1"], three.members[0].address)
-    # The alarm of the test before is disarmed at every member a moment after it is at one.
-    eventually(lambda: client.put("first", b"x", timeout=10), SLOW, "writes are taken")
-    assert all(client.put(f"bulk{number}", b"x" * 400_000, timeout=10) for number in range(60))
-    client.close()
-    run(three, "member-1", "del", "--prefix", "bulk")
-    run(three, "member-1", "compact", "--physical", str(three.status("member-1").revision))
+    with three.client() as client:
+        # The alarm of the test before is disarmed at every member a moment after it is at one.
+        eventually(lambda: client.put("first", b"x", timeout=10), SLOW, "writes are taken")
+        assert all(client.put(f"bulk{number}", b"x" * 400_000, timeout=10) for number in range(60))
+    three.etcdctl("member-1", "del", "--prefix", "bulk")
+    three.etcdctl("member-1", "compact", "--physical", str(three.status("member-1").revision))
     with case(three, "three voters, fragmented", "members look at their files", "defragmented, no leader among them"):
         monkeypatch.setattr(defragmentation, "MINIMUM_BYTES", 8 * 1024**2)
         monkeypatch.setattr(defragmentation, "CHECK_SECONDS", 1.0)
@@ -233,21 +212,18 @@ def small(tmp_path: Path) -> Iterator[Machines]:
     """Three members whose databases may have 16 MiB."""
     made = Machines(tmp_path)
     made.quota = 16 * 1024**2
-    made.boot()
-    made.heal()
-    yield made
-    made.end()
+    with made.running():
+        yield made
 
 
 def fill(machines: Machines, keys: int) -> None:
     """Write until etcd refuses; 10 keys again and again, or ever new ones."""
     name = machines.leader()
-    client = Kv(machines.machines[name], machines.machines[name].machine.address)
-    number = 0
-    while client.put(f"fill{number % keys}", b"x" * 400_000, timeout=10):
-        number += 1
-        assert number < 500
-    client.close()
+    with machines.client(name) as client:
+        number = 0
+        while client.put(f"fill{number % keys}", b"x" * 400_000, timeout=10):
+            number += 1
+            assert number < 500
 
 
 def test_a_database_full_of_history_makes_room_by_itself(small: Machines) -> None:
@@ -265,7 +241,7 @@ def test_a_database_full_of_objects_says_so_and_takes_deletions(small: Machines)
         eventually(
             lambda: any("delete objects" in small.agents[name].said for name in small.names), SLOW, "it says what to do"
         )
-        run(small, "member-1", "del", "--prefix", "fill")
+        small.etcdctl("member-1", "del", "--prefix", "fill")
         small.heal()
 
 
@@ -280,8 +256,9 @@ def test_a_full_disk_stops_one_member_until_there_is_space(tmp_path: Path) -> No
         machines.heal()
         with case(machines, "three voters", "one disk is full", "the others serve; back when there is space") as writer:
             filler = disk / "filler"
-            with filler.open("wb") as file:
-                file_full(file.fileno())
+            with filler.open("wb", buffering=0) as file, suppress(OSError):
+                while True:
+                    file.write(bytes(1024**2))
             machines.signal("member-3", signal.SIGKILL)
             eventually(lambda: not machines.processes("member-3").active(UNIT), SLOW, "etcd ended")
             served = len(writer.acknowledged)
@@ -291,15 +268,6 @@ def test_a_full_disk_stops_one_member_until_there_is_space(tmp_path: Path) -> No
     finally:
         machines.end()
         subprocess.run(["umount", str(disk)], check=False)
-
-
-def file_full(descriptor: int) -> None:
-    """Write until nothing fits any more."""
-    try:
-        while True:
-            os.write(descriptor, b"\0" * 1024**2)
-    except OSError:
-        return
 
 
 @pytest.mark.parametrize(
@@ -333,10 +301,9 @@ def test_what_a_rebuild_would_not_repair_is_no_damage(line: str) -> None:
 
 def test_health_without_alarms_is_what_quorums_are_counted_by(three: Machines) -> None:
     """Else an alarm, which all members have at once, would keep each of them from being repaired."""
-    client = Kv(three.machines["member-1"], three.members[0].address)
-    client.raise_alarm(0, AlarmKind.CORRUPT)
-    client.close()
+    with three.client() as client:
+        client.raise_alarm(0, AlarmKind.CORRUPT)
     address = three.members[1].address
     eventually(lambda: not answers(metrics_url(address, "/health"), 2), SLOW, "the alarm is seen")
     assert three.serving("member-2")
-    run(three, "member-1", "alarm", "disarm")
+    three.etcdctl("member-1", "alarm", "disarm")

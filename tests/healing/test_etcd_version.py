@@ -61,7 +61,7 @@ def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) ->
     machines.steps[name].leave(context)
     machines.die(name)
     if empty:
-        machines.empty(name)
+        machines.wipe(name)
     boot(machines, etcd, name)
     machines.heal()
 
@@ -112,7 +112,7 @@ def test_a_machine_dies_before_the_members_were_told_to_go_back(disk: str, machi
         tell(machines, OLD)
         machines.die("member-1")
         if disk == "is lost":
-            machines.empty("member-1")
+            machines.wipe("member-1")
         boot(machines, OLD, "member-1")
         machines.heal()
         for name in machines.names[1:]:
@@ -137,9 +137,7 @@ def test_a_version_that_cannot_open_the_data_leaves_it_alone(machines: Machines)
         before = machines.listed("member-2")
         machines.die("member-1")
         boot(machines, OLD, "member-1")
-        eventually(
-            lambda: "does not answer" in machines.agents["member-1"].said, SLOW, "it says that it does not start"
-        )
+        machines.await_said("member-1", "does not answer")
         assert machines.serving("member-2")
         machines.die("member-1")
         boot(machines, NEW, "member-1")

@@ -3,26 +3,24 @@
 import signal
 import threading
 import time
+from collections.abc import Callable, Iterator
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.etcd.cluster import SERVING, EtcdCluster, answers
+from kube_ha.node.agent.etcd.cluster import EtcdCluster
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.boot.machine import Peer
-from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
-from kube_ha.node.etcd.record import Keys, Record, State
+from kube_ha.node.etcd.etcd import UNIT, client_url
+from kube_ha.node.etcd.record import State
 from tests.agent.processes import eventually
 from tests.healing.case import case
 from tests.healing.machines import SLOW, Machines
 
 pytestmark = pytest.mark.timeout(240)
-
-
-def says(machines: Machines, name: str, words: str) -> None:
-    eventually(lambda: words in machines.agents[name].said, SLOW, f"{name} says {words!r}")
 
 
 def test_empty_disks_form_one_cluster(tmp_path_factory: pytest.TempPathFactory) -> None:
@@ -31,24 +29,15 @@ def test_empty_disks_form_one_cluster(tmp_path_factory: pytest.TempPathFactory) 
     try:
         with case(machines, "three empty disks", "boot at once", "one cluster, formed"):
             machines.heal()
-            eventually(lambda: record(machines).state is State.FORMED, SLOW, "the record says formed")
+            eventually(lambda: machines.record().state is State.FORMED, SLOW, "the record says formed")
     finally:
         machines.end()
 
 
-def test_a_follower_that_dies_comes_back_as_itself(three: Machines) -> None:
-    before, leader = three.listed("member-1"), three.leader()
-    name = next(name for name in three.names if name != leader)
-    with case(three, "three voters", "a follower's machine dies", "same member, same ID"):
-        three.die(name)
-        three.boot(name)
-        three.heal()
-    assert three.listed("member-1") == before
-
-
-def test_a_leader_that_dies_comes_back_as_itself(three: Machines) -> None:
-    before, name = three.listed("member-1"), three.leader()
-    with case(three, "three voters", "the leader's machine dies", "same member, same ID"):
+@pytest.mark.parametrize(("whose", "find"), [("a follower's", Machines.follower), ("the leader's", Machines.leader)])
+def test_a_machine_that_dies_comes_back_as_itself(three: Machines, whose: str, find: Callable[[Machines], str]) -> None:
+    before, name = three.listed("member-1"), find(three)
+    with case(three, "three voters", f"{whose} machine dies", "same member, same ID"):
         three.die(name)
         three.boot(name)
         three.heal()
@@ -77,9 +66,7 @@ def test_a_member_that_hangs_is_carried_and_catches_up(three: Machines) -> None:
 def test_a_dead_machine_with_a_blank_volume_is_replaced(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "a machine and its disk are lost", "new ID, three voters"):
-        three.die("member-3")
-        three.empty("member-3")
-        three.boot("member-3")
+        three.lose_disk("member-3")
         three.heal()
     after = three.listed("member-1")
     assert after["member-3"] != before["member-3"]
@@ -89,16 +76,14 @@ def test_a_dead_machine_with_a_blank_volume_is_replaced(three: Machines) -> None
 def test_the_leaders_blank_volume_is_replaced(three: Machines) -> None:
     name = three.leader()
     with case(three, "three voters", "the leader and its disk are lost", "new ID, three voters"):
-        three.die(name)
-        three.empty(name)
-        three.boot(name)
+        three.lose_disk(name)
         three.heal()
 
 
 def test_a_disk_wiped_under_a_running_member_never_votes_again(three: Machines) -> None:
     before = three.listed("member-1")
     with case(three, "three voters", "a disk is wiped under its etcd", "process ended, joined under a new ID"):
-        three.empty("member-2")
+        three.wipe("member-2")
         three.volume("member-2").mkdir()
         three.kill("member-2")
         three.heal()
@@ -109,7 +94,7 @@ def test_a_disk_emptied_under_a_running_member_is_noticed_while_it_runs(three: M
     """Its process goes on without its files until it ends, and two of those would be a quorum lost."""
     before, name = three.listed("member-1"), three.leader()
     with case(three, "three voters", "the leader's disk is emptied, etcd runs on", "joined under a new ID"):
-        three.empty(name)
+        three.wipe(name)
         three.volume(name).mkdir()
         assert three.serving(name)
         three.heal()
@@ -137,7 +122,7 @@ def test_a_member_replaced_while_it_was_away_comes_back_as_nobody(three: Machine
         three.boot("member-3")
         three.heal()
         three.die("member-3")
-        three.empty("member-3")
+        three.wipe("member-3")
         old.rename(three.volume("member-3"))
         three.boot("member-3")
         three.heal()
@@ -146,15 +131,11 @@ def test_a_member_replaced_while_it_was_away_comes_back_as_nobody(three: Machine
 
 def test_a_learner_that_dies_before_it_caught_up_is_replaced_by_the_next(three: Machines) -> None:
     with case(three, "three voters", "blank machine dies as a learner, blank again", "three voters, no learner left"):
-        three.die("member-3")
-        three.empty("member-3")
-        three.boot("member-3")
+        three.lose_disk("member-3")
         eventually(lambda: three.processes("member-3").active(UNIT), SLOW, "the learner starts")
-        three.die("member-3")
-        three.empty("member-3")
-        three.boot("member-3")
+        three.lose_disk("member-3")
         three.heal()
-    assert len(members(three)) == 3
+    assert len(three.etcdctl("member-1", "member", "list").splitlines()) == 3
 
 
 def test_a_learner_whose_join_was_cut_short_is_promoted(three: Machines, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -168,9 +149,7 @@ def test_a_learner_whose_join_was_cut_short_is_promoted(three: Machines, monkeyp
 
     monkeypatch.setattr(EtcdCluster, "promote", silent_store)
     with case(three, "three voters", "a blank machine's join ends before its promotion", "three voters"):
-        three.die("member-3")
-        three.empty("member-3")
-        three.boot("member-3")
+        three.lose_disk("member-3")
         eventually(cut.is_set, SLOW, "it is a learner")
         three.heal()
 
@@ -181,9 +160,7 @@ def test_a_machine_that_died_in_the_middle_of_a_change_keeps_nobody_waiting(thre
         dead = three.machine("member-2")
         dead.lock.acquire("repair", SLOW * 2)
         three.boot("member-2")
-        three.die("member-3")
-        three.empty("member-3")
-        three.boot("member-3")
+        three.lose_disk("member-3")
         three.heal()
 
 
@@ -202,9 +179,7 @@ def test_a_learner_of_a_machine_that_never_comes_keeps_nobody_out(three: Machine
             return True
 
         eventually(added, SLOW, "etcd takes a change: members have known each other for 5 s")
-        three.die("member-2")
-        three.empty("member-2")
-        three.boot("member-2")
+        three.lose_disk("member-2")
         three.heal()
     etcdctl.remove((endpoint,), learners[0])
 
@@ -215,7 +190,7 @@ def test_quorum_lost_is_regained_with_the_data(three: Machines) -> None:
         eventually(lambda: not three.serving("member-3"), SLOW, "no quorum")
         three.boot("member-1", "member-2")
         three.heal()
-    assert record(three).generation == 1
+    assert three.record().generation == 1
 
 
 def test_all_machines_restarted_at_once_go_on(three: Machines) -> None:
@@ -230,9 +205,9 @@ def test_all_machines_restarted_at_once_go_on(three: Machines) -> None:
 def test_a_blank_disk_without_a_quorum_waits_for_one(three: Machines) -> None:
     with case(three, "three voters", "all die, one disk is lost, it boots first", "forms nothing, then is replaced"):
         three.die(*three.names)
-        three.empty("member-1")
+        three.wipe("member-1")
         three.boot("member-1")
-        says(three, "member-1", "never form a second cluster")
+        three.await_said("member-1", "never form a second cluster")
         assert not three.processes("member-1").active(UNIT)
         three.boot("member-2", "member-3")
         three.heal()
@@ -241,9 +216,9 @@ def test_a_blank_disk_without_a_quorum_waits_for_one(three: Machines) -> None:
 def test_a_disk_lost_while_another_member_is_away_waits_for_it(three: Machines) -> None:
     with case(three, "three voters", "one disk lost while another is away", "removed only when a quorum is left"):
         three.die("member-1", "member-2")
-        three.empty("member-1")
+        three.wipe("member-1")
         three.boot("member-1")
-        says(three, "member-1", "never form a second cluster")
+        three.await_said("member-1", "never form a second cluster")
         three.boot("member-2")
         three.heal()
 
@@ -253,8 +228,7 @@ def test_without_the_object_store_a_member_starts_with_its_data(three: Machines)
         three.die("member-3")
         three.boot("member-3")
         three.machines["member-3"].cloud.down = True  # type: ignore[attr-defined]
-        address = three.machines["member-3"].machine.address
-        eventually(lambda: answers(metrics_url(address, SERVING), 2), SLOW, "member-3 serves")
+        eventually(lambda: three.serving("member-3"), SLOW, "member-3 serves")
         three.machines["member-3"].cloud.down = False  # type: ignore[attr-defined]
         three.heal()
 
@@ -262,14 +236,11 @@ def test_without_the_object_store_a_member_starts_with_its_data(three: Machines)
 def test_without_the_object_store_a_blank_disk_waits(three: Machines) -> None:
     with case(three, "three voters, store away", "a machine and its disk are lost", "waits, then is replaced"):
         three.die("member-3")
-        three.empty("member-3")
+        three.wipe("member-3")
         cloud = three.cloud
-        three.cloud = lambda instance: unreadable(cloud(instance))  # type: ignore[method-assign]
-        try:
+        with patch.object(three, "cloud", lambda instance: unreadable(cloud(instance))):
             three.boot("member-3")
-        finally:
-            three.cloud = cloud  # type: ignore[method-assign]
-        says(three, "member-3", "cannot be read")
+        three.await_said("member-3", "cannot be read")
         three.machines["member-3"].cloud.down = False  # type: ignore[attr-defined]
         three.heal()
 
@@ -286,11 +257,9 @@ def test_a_new_member_joins_as_a_learner_and_is_promoted(three: Machines) -> Non
 
 
 @pytest.fixture(scope="module")
-def five(tmp_path_factory: pytest.TempPathFactory) -> Machines:
-    made = Machines(tmp_path_factory.mktemp("five"), 5)
-    made.boot()
-    made.heal()
-    return made
+def five(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("five"), 5).running() as made:
+        yield made
 
 
 def test_two_of_five_die_at_once_and_come_back(five: Machines) -> None:
@@ -303,27 +272,13 @@ def test_two_of_five_die_at_once_and_come_back(five: Machines) -> None:
 
 def test_two_of_five_lose_their_disks_at_once(five: Machines) -> None:
     before = five.listed("member-1")
-    try:
-        with case(five, "five voters", "two machines and their disks are lost", "replaced one at a time, five voters"):
-            five.die("member-2", "member-5")
-            five.empty("member-2")
-            five.empty("member-5")
-            five.boot("member-2", "member-5")
-            five.heal(SLOW * 2)
-        assert {name for name, one in five.listed("member-1").items() if one != before[name]} == {
-            "member-2", "member-5"
-        }  # fmt: skip
-    finally:
-        five.end()
-
-
-def record(machines: Machines) -> Record:
-    return Record.model_validate_json(machines.objects[Keys("u1").record][0])
-
-
-def members(machines: Machines) -> list[int]:
-    answer = cluster(machines.machines["member-1"]).etcdctl.member_list((client_url(machines.members[0].address),))
-    return [member.id for member in answer.members]
+    with case(five, "five voters", "two machines and their disks are lost", "replaced one at a time, five voters"):
+        five.die("member-2", "member-5")
+        five.wipe("member-2")
+        five.wipe("member-5")
+        five.boot("member-2", "member-5")
+        five.heal(SLOW * 2)
+    assert {name for name, one in five.listed("member-1").items() if one != before[name]} == {"member-2", "member-5"}
 
 
 def unreadable(cloud: Any) -> Any:

@@ -1,11 +1,9 @@
 """The local etcd proxy in front of real members."""
 
-import shutil
-import socket
-import subprocess
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -17,9 +15,9 @@ from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.etcd import passthrough
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.health import PASSTHROUGH
+from tests.agent.front import start_passthrough
 from tests.agent.processes import eventually
 from tests.healing.machines import SLOW, Machines
-from tests.rendering.conftest import scripted
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -29,17 +27,8 @@ OWN = "member-3"
 @pytest.fixture
 def endpoint(three: Machines, tmp_path: Path) -> Iterator[str]:
     """Of a proxy that prefers `OWN`."""
-    binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
-    if binary is None:
-        pytest.skip("haproxy is not installed")
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        address = f"127.0.0.1:{listener.getsockname()[1]}"
-    text = passthrough.render(three.machines[OWN].machine)
-    text = text.replace(passthrough.SOCKET, str(tmp_path / "admin.sock")).replace("127.0.0.1:2379", address)
-    (tmp_path / "cfg").write_text(scripted(text, tmp_path, passthrough.BACKEND))
-    with subprocess.Popen([binary, "-db", "-f", tmp_path / "cfg"], stderr=subprocess.DEVNULL) as process:
-        yield f"https://{address}"
-        process.terminate()
+    with ExitStack() as stack:
+        yield f"https://127.0.0.1:{start_passthrough(three.machines[OWN].machine, tmp_path, stack)}"
 
 
 def test_a_learner_gets_no_client_until_it_is_promoted(
@@ -59,9 +48,7 @@ def test_a_learner_gets_no_client_until_it_is_promoted(
 
     with monkeypatch.context() as patch:
         patch.setattr(EtcdCluster, "promote", hold)
-        three.die(OWN)
-        three.empty(OWN)
-        three.boot(OWN)
+        three.lose_disk(OWN)
         eventually(lambda: held.is_set() and three.serving(OWN), SLOW, "the learner has caught up")
         time.sleep(2 * PASSTHROUGH.rise * PASSTHROUGH.downinter / 1000)
         assert three.status(OWN).learner

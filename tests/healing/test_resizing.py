@@ -8,7 +8,6 @@ from kube_ha.node.agent.etcd import member
 from kube_ha.node.agent.health import rolling
 from kube_ha.node.agent.health.rolling import Rolling
 from kube_ha.node.boot import size
-from kube_ha.node.etcd.record import Keys, Record
 from tests.agent.processes import eventually
 from tests.healing.case import case
 from tests.healing.machines import SLOW, Machines
@@ -27,10 +26,8 @@ def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 def machines(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
     made = Machines(tmp_path_factory.mktemp("resized"), request.param)
     resize(made, request.param)
-    made.boot()
-    made.heal()
-    yield made
-    made.end()
+    with made.running():
+        yield made
 
 
 def resize(machines: Machines, members: int) -> tuple[str, ...]:
@@ -52,7 +49,7 @@ def leave(machines: Machines, name: str, left: list[str]) -> None:
     agent, context, step = machines.agents[name], machines.machines[name], machines.steps[name]
 
     def leaving() -> None:
-        assert name not in record(machines), "as long as etcd lists it the quorum may need it"
+        assert name not in machines.record().members, "as long as etcd lists it the quorum may need it"
         step.leave(context)
         left.append(name)
 
@@ -70,10 +67,6 @@ def leave(machines: Machines, name: str, left: list[str]) -> None:
     context.cloud.is_ending = True  # type: ignore[attr-defined]
 
 
-def record(machines: Machines) -> set[str]:
-    return set(Record.model_validate_json(machines.objects[Keys("u1").record][0]).members)
-
-
 @pytest.mark.parametrize("machines", [3], indirect=True)
 def test_two_of_three_are_ended_at_once_and_two_new_ones_join(machines: Machines) -> None:
     others = machines.names[1:]
@@ -84,14 +77,14 @@ def test_two_of_three_are_ended_at_once_and_two_new_ones_join(machines: Machines
         eventually(lambda: len(left) == len(others), SLOW, "both have left")
         machines.die(*others)
         eventually(lambda: machines.whole(kept), SLOW, "one voter")
-    assert record(machines) == set(kept)
+    assert set(machines.record().members) == set(kept)
     with case(machines, "one voter", "the stack has three again", "two joined, under new IDs"):
         resize(machines, 3)
         for name in others:
-            machines.empty(name)
+            machines.wipe(name)
         machines.boot(*others)
         machines.heal()
-        eventually(lambda: record(machines) == set(machines.names), SLOW, "the record says so")
+        eventually(lambda: set(machines.record().members) == set(machines.names), SLOW, "the record says so")
     after = machines.listed("member-1")
     assert {name for name in after if after[name] != before[name]} == set(others)
 
@@ -103,5 +96,5 @@ def test_one_that_died_before_it_left_is_taken_out_by_the_others(machines: Machi
         kept = resize(machines, 3)
         eventually(lambda: machines.voters() == set(kept), SLOW, "three voters")
         eventually(lambda: machines.whole(kept), SLOW, "all three are well")
-    assert record(machines) == set(kept)
-    eventually(lambda: "the stack has no member-4 any more" in machines.agents["member-4"].said, SLOW, "it says so")
+    assert set(machines.record().members) == set(kept)
+    machines.await_said("member-4", "the stack has no member-4 any more")

@@ -4,8 +4,6 @@ import itertools
 import threading
 import time
 
-from kube_ha.node.agent.etcd.member import cluster
-from kube_ha.node.etcd.etcd import client_url
 from tests.healing.kv import Acknowledged, Kv
 from tests.healing.machines import Machines
 
@@ -51,8 +49,6 @@ class Writer:
 
     def lost(self) -> set[int]:
         """Acknowledged writes that are not there any more."""
-        context = next(self.machines.machines[name] for name in self.machines.names if self.machines.serving(name))
-        answer = cluster(context).etcdctl._run(
-            (client_url(context.machine.address),), "get", "--prefix", self.prefix, "--keys-only", timeout=10
-        )
+        name = next(name for name in self.machines.names if self.machines.serving(name))
+        answer = self.machines.etcdctl(name, "get", "--prefix", self.prefix, "--keys-only")
         return self.acknowledged.keys() - {int(key.removeprefix(self.prefix)) for key in answer.split()}

@@ -7,7 +7,8 @@ import pytest
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.record import Keys
-from tests.membership.world import UID, Disk, Etcd, World
+from tests.membership.test_world import formed
+from tests.membership.world import UID, Etcd, World
 
 
 def refuses(patch: pytest.MonkeyPatch, error: Exception, times: int) -> Callable[[], int]:
@@ -27,13 +28,9 @@ def refuses(patch: pytest.MonkeyPatch, error: Exception, times: int) -> Callable
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> World:
     """Three members, of which the last lost its disk, came in as a learner, and lost the store before its promotion."""
-    made = World(3)
-    for _ in range(2):
-        for name in made.urls:
-            made.settle(name)
+    made = formed()
     made.joining("m0").finish_forming()
-    made.kill("m2")
-    made.disks["m2"] = Disk(made, "m2")
+    made.wipe("m2")
     with monkeypatch.context() as patch:
         refuses(patch, CloudError("the store fell silent"), times=1)
         assert made.settle("m2") == "CloudError"

@@ -8,9 +8,9 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd.resizing import Resizing
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.membership import Quorum, Voter
-from kube_ha.node.etcd.record import Keys, Record, State
+from kube_ha.node.etcd.record import State
 from tests.membership.test_world import formed
-from tests.membership.world import UID, Disk, Etcd, World, Write
+from tests.membership.world import Etcd, World, Write
 
 members = st.builds(
     lambda number, learner, healthy: Voter(number, f"https://10.0.0.{number}:2380", learner, healthy, f"m{number}"),
@@ -34,13 +34,9 @@ def test_only_those_that_the_stack_has_no_more_go_and_the_others_keep_a_quorum(
     assert all(not Quorum(tuple(listed)).survives_removal(other.member_id) for other in left)
 
 
-def record(world: World) -> Record:
-    return Record.model_validate_json(world.objects[Keys(UID).record][0])
-
-
 def listed(world: World) -> set[str]:
     """Names of the members that m0 knows."""
-    found = world.joining("m0").cluster.own_quorum(record(world))
+    found = world.joining("m0").cluster.own_quorum(world.record())
     assert found is not None
     return {one.name for one in found.members if not one.learner}
 
@@ -48,22 +44,21 @@ def listed(world: World) -> set[str]:
 @pytest.mark.parametrize(("before", "after"), [(5, 3), (3, 1), (5, 1)])
 def test_members_leave_and_the_record_follows_and_later_they_are_new_ones(before: int, after: int) -> None:
     world = formed(before)
-    was, names = record(world), list(world.urls)
+    was, names = world.record(), list(world.urls)
     assert world.commit(1, world.group("m0", 1), Write((1,)))
     world.resize(after)
     for name in reversed(names):
         Resizing().tick(world.joining(name))
-    assert listed(world) == set(names[:after]) == record(world).members.keys()
-    assert (record(world).cluster_id, record(world).state) == (was.cluster_id, State.FORMED)
+    assert listed(world) == set(names[:after]) == world.record().members.keys()
+    assert (world.record().cluster_id, world.record().state) == (was.cluster_id, State.FORMED)
     for name in names[after:]:
         assert world.settle(name) == "NotYetError", "its data is of nobody, and it has no place to come back to"
-        world.kill(name)
-        world.disks[name] = Disk(world, name)
+        world.wipe(name)
         assert world.settle(name) == "NotYetError"
     world.resize(before)
     assert [world.settle(name) for name in names[after:]] == ["JOIN"] * (before - after)
     Resizing().tick(world.joining("m0"))
-    assert listed(world) == set(names) == record(world).members.keys()
+    assert listed(world) == set(names) == world.record().members.keys()
     assert world.commit(1, world.group("m0", 1), Write((2,)))
 
 
@@ -81,7 +76,7 @@ def test_nobody_leaves_whom_the_quorum_needs() -> None:
     world.kill("m0")
     world.kill("m1")
     Resizing().tick(world.joining("m2"))
-    assert record(world).members.keys() == world.urls.keys()
+    assert world.record().members.keys() == world.urls.keys()
     assert world.commit(1, world.group("m2", 1), Write((1,)))
 
 
@@ -111,10 +106,10 @@ def test_two_changes_are_never_made_at_once() -> None:
 def test_a_blank_disk_never_forms_the_cluster_with_those_that_once_began_it(monkeypatch: pytest.MonkeyPatch) -> None:
     """m1 and m2 began it, and serve by the time that they leave; nobody had said yet that it is formed."""
     world, remove = formed(3), Etcd.remove
-    assert record(world).state is State.FORMING
+    assert world.record().state is State.FORMING
 
     def removed(self: Etcd, member_id: int) -> None:
-        assert record(world).state is State.FORMED, "whoever removes them may die right afterwards"
+        assert world.record().state is State.FORMED, "whoever removes them may die right afterwards"
         remove(self, member_id)
 
     monkeypatch.setattr(Etcd, "remove", removed)
@@ -122,8 +117,7 @@ def test_a_blank_disk_never_forms_the_cluster_with_those_that_once_began_it(monk
     Resizing().tick(world.joining("m0"))
     world.kill("m0")
     for name in ("m1", "m2"):
-        world.kill(name)
-        world.disks[name] = Disk(world, name)
+        world.wipe(name)
     world.resize(3)
     assert [world.settle(name) for name in ("m1", "m2", "m1")] == ["NotYetError"] * 3
 
@@ -136,4 +130,4 @@ def test_a_cluster_that_has_not_begun_waits_for_nobody_who_is_no_more() -> None:
     assert [world.settle(name) for name in ("m4", "m0", "m1", "m2")] == ["NotYetError"] * 3 + ["FORM"]
     assert [world.settle(name) for name in ("m0", "m1")] == ["FORM"] * 2
     assert world.commit(1, world.group("m0", 1), Write((1,)))
-    assert record(world).members.keys() == {"m0", "m1", "m2"}
+    assert world.record().members.keys() == {"m0", "m1", "m2"}

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from kube_ha.node.agent.etcd.resizing import Resizing
 from kube_ha.node.etcd.membership import UNREADABLE
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder, State
-from tests.membership.world import EXPECTED, UID, Disk, World, Write
+from tests.membership.world import EXPECTED, UID, World, Write
 
 names = st.integers(0, 4)
 touches = st.one_of(st.none(), st.integers(1, 25))
@@ -62,9 +62,8 @@ class Membership(RuleBasedStateMachine):
     @rule(number=names)
     def wipe(self, number: int) -> None:
         name = self.name(number)
-        self.world.kill(name)
         self.world.old_disks[name].append(self.world.disks[name])
-        self.world.disks[name] = Disk(self.world, name)
+        self.world.wipe(name)
 
     @rule(number=names)
     def an_old_disk_comes_back(self, number: int) -> None:
@@ -124,15 +123,12 @@ class Membership(RuleBasedStateMachine):
         if self.world.stack is None or name in self.world.stack or said is None:
             return
         if name not in Record.model_validate_json(said[0]).members:
-            self.world.kill(name)
-            self.world.disks[name] = Disk(self.world, name)
+            self.world.wipe(name)
 
     @rule(cut=st.booleans())
     def write(self, cut: bool) -> None:
         for generation in {data.generation for data in self.world.running.values()}:
-            side = {
-                n for n, d in self.world.running.items() if d.generation == generation and (n in self.world.cut) is cut
-            }
+            side = self.world.sides(generation)[cut]
             if side and self.world.commit(generation, side, Write((self.writes,))):
                 self.world.acknowledged.setdefault(generation, []).append(self.writes)
                 self.writes += 1
@@ -140,7 +136,7 @@ class Membership(RuleBasedStateMachine):
     @precondition(lambda self: Keys(UID).record in self.world.objects)
     @rule()
     def an_operator_orders_a_restore(self) -> None:
-        record = Record.model_validate_json(self.world.objects[Keys(UID).record][0])
+        record = self.world.record()
         newest = max([record.generation, *self.world.cluster_ids])
         self.world.order_restore(newest + 1, tuple(self.world.acknowledged.get(record.generation, ())))
 
@@ -159,12 +155,7 @@ class Membership(RuleBasedStateMachine):
 
 
 TestMembership = Membership.TestCase
-TestMembership.settings = settings(
-    max_examples=150,
-    stateful_step_count=40,
-    deadline=None,
-    suppress_health_check=list(HealthCheck),
-)
+TestMembership.settings = settings(max_examples=150, stateful_step_count=40, suppress_health_check=list(HealthCheck))
 
 
 def formed(members: int = 3) -> World:
@@ -181,13 +172,11 @@ def test_a_world_left_alone_forms_and_serves_and_repairs_itself() -> None:
     world = formed()
     assert world.commit(1, world.group("m0", 1), Write((1,)))
     assert world.joining("m0").finish_forming()
-    world.kill("m2")
-    world.disks["m2"] = Disk(world, "m2")
+    world.wipe("m2")
     assert world.settle("m2") == "REPLACE"
     assert world.commit(1, world.group("m2", 1), Write((2,)))
     for name in ("m0", "m1"):
-        world.kill(name)
-        world.disks[name] = Disk(world, name)
+        world.wipe(name)
     assert [world.settle(name) for name in ("m0", "m1")] == ["NotYetError", "NotYetError"]
 
 
@@ -197,8 +186,7 @@ def test_a_disk_lost_after_a_restore_is_not_restored_again() -> None:
     world.order_restore(2, (1,))
     assert [world.settle(name) for name in world.urls] == ["RESTORE", "RESTORE", "RESTORE"]
     assert world.commit(2, world.group("m0", 2), Write((2,)))
-    world.kill("m2")
-    world.disks["m2"] = Disk(world, "m2")
+    world.wipe("m2")
     assert world.settle("m2") == "REPLACE"
 
 
@@ -212,8 +200,7 @@ def test_what_an_earlier_version_put_down_about_a_restore_still_holds() -> None:
     for name, nonce in said.restored.items():
         world.objects[Keys(UID).restored(2, name)] = (json.dumps({"nonce": nonce}).encode(), "e")
     world.objects[Keys(UID).restore] = (said.model_copy(update={"restored": {}}).encode(), etag)
-    world.kill("m2")
-    world.disks["m2"] = Disk(world, "m2")
+    world.wipe("m2")
     assert world.settle("m2") == "REPLACE"
 
 
@@ -225,7 +212,7 @@ def test_a_cluster_begins_when_all_are_blank_and_is_formed_when_all_serve() -> N
     assert not world.joining("m0").finish_forming()
     assert world.settle("m1") == "FORM"
     assert world.joining("m0").finish_forming()
-    assert Record.model_validate_json(world.objects[Keys(UID).record][0]).state is State.FORMED
+    assert world.record().state is State.FORMED
 
 
 def test_blank_disks_do_not_begin_a_second_cluster_where_the_record_was_deleted() -> None:
@@ -237,8 +224,7 @@ def test_blank_disks_do_not_begin_a_second_cluster_where_the_record_was_deleted(
         assert isinstance(before, Record)
         world.objects.clear()
         for name in lost:
-            world.kill(name)
-            world.disks[name] = Disk(world, name)
+            world.wipe(name)
             assert world.settle(name) == "NotYetError"
         world.joining("m0").keep_record(serves=serves)
         after = world.joining("m0").observe().record

@@ -14,7 +14,7 @@ from kube_ha.node.agent.etcd.joining import Joining
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.lock import ClusterLock, LockLostError
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
-from kube_ha.node.etcd.record import Keys, RestoreOrder, Static
+from kube_ha.node.etcd.record import Keys, Record, RestoreOrder, Static
 
 UID = "u"
 EXPECTED = (NotYetError, CloudError, EtcdctlError, LockLostError)
@@ -268,6 +268,9 @@ class World:
             stack=lambda: self._stack(name), sleep=self._sleep, patience=2,
         )  # fmt: skip
 
+    def record(self) -> Record:
+        return Record.model_validate_json(self.objects[Keys(UID).record][0])
+
     def _stack(self, name: str) -> dict[str, str] | None:
         if self.store_down or name in self.cut:
             raise CloudError("the store does not answer")
@@ -280,6 +283,10 @@ class World:
     def kill(self, name: str) -> None:
         self.running.pop(name, None)
         self.locks[name] = self._lock(name)
+
+    def wipe(self, name: str) -> None:
+        self.kill(name)
+        self.disks[name] = Disk(self, name)
 
     def touch(self, name: str) -> None:
         self._touched += 1
@@ -331,11 +338,7 @@ class World:
 
     def group(self, name: str, generation: int) -> set[str]:
         """Who runs this generation and reaches `name`; two sides at most, and cut ones reach each other."""
-        return {
-            other
-            for other, data in self.running.items()
-            if data.generation == generation and (other in self.cut) == (name in self.cut)
-        }
+        return self.sides(generation)[name in self.cut]
 
     def leader(self, generation: int, group: set[str]) -> str | None:
         """Any that can lead the group; all that can must have everything that was committed."""
@@ -352,30 +355,31 @@ class World:
         leader = self.leader(generation, group)
         if leader is None:
             return False
-        log, now = (*self._log(leader), entry), self.configuration(leader)
-        for name in group:
-            if self.running[name].member_id in now.voters | now.learners:
-                self.disks[name].logs[self.running[name]] = log
+        log = (*self._log(leader), entry)
+        self._spread(leader, group, log)
         self.committed[generation] = log
         return True
 
     def replicate(self) -> None:
         """Leaders bring everybody that they reach up to date."""
         for generation in {data.generation for data in self.running.values()}:
-            for side in (True, False):
-                group = {n for n, d in self.running.items() if d.generation == generation and (n in self.cut) is side}
-                leader = self.leader(generation, group)
-                if leader is None:
-                    continue
-                now = self.configuration(leader)
-                for name in group:
-                    if self.running[name].member_id in now.voters | now.learners:
-                        self.disks[name].logs[self.running[name]] = self._log(leader)
+            for group in self.sides(generation):
+                if leader := self.leader(generation, group):
+                    self._spread(leader, group, self._log(leader))
+
+    def sides(self, generation: int) -> list[set[str]]:
+        """Who runs this generation: those that are not cut, and those that are."""
+        running = {name for name, data in self.running.items() if data.generation == generation}
+        return [running - self.cut, running & self.cut]
 
     def leading_sides(self, generation: int) -> list[str]:
-        sides = [{n for n in self.running if (n in self.cut) is cut} for cut in (True, False)]
-        groups = [{n for n in side if self.running[n].generation == generation} for side in sides]
-        return [leader for group in groups if (leader := self.leader(generation, group))]
+        return [leader for group in self.sides(generation) if (leader := self.leader(generation, group))]
+
+    def _spread(self, leader: str, group: set[str], log: Log) -> None:
+        now = self.configuration(leader)
+        for name in group:
+            if self.running[name].member_id in now.voters | now.learners:
+                self.disks[name].logs[self.running[name]] = log
 
     def _log(self, name: str) -> Log:
         return self.disks[name].logs[self.running[name]]

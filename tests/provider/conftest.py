@@ -121,8 +121,10 @@ class Engine:
         assert (process.returncode != 0) == fails, output
         return output
 
-    def up(self, *, fails: bool = False) -> str:
-        """`pulumi up`; what it prints."""
+    def up(self, program: str | None = None, *, fails: bool = False) -> str:
+        """`pulumi up`, with another program if one is given; what it prints."""
+        if program is not None:
+            self.program(program)
         return self.run("up", "--yes", "--skip-preview", fails=fails)
 
     def restore(self, state: str) -> None:

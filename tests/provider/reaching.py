@@ -2,7 +2,8 @@
 
 import subprocess
 import sys
-import time
+
+from kube_ha.waiting import comes_true
 
 REACHED_SECONDS = 15
 
@@ -27,7 +28,4 @@ def answers(address: str, namespace: str = "") -> bool:
 
 def reached(address: str, namespace: str = "") -> bool:
     """Whether it answers soon: a cable that was just plugged in may lose what comes first."""
-    deadline = time.monotonic() + REACHED_SECONDS
-    while not (reaches := answers(address, namespace)) and time.monotonic() < deadline:
-        time.sleep(0.1)
-    return reaches
+    return comes_true(lambda: answers(address, namespace), REACHED_SECONDS, 0.1)

@@ -1,26 +1,21 @@
 """A balancer reaches the objects that its agent needs, and no others: the machine API on a loopback port."""
 
-import socket
 from collections.abc import Iterator
 from pathlib import Path
-from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.local.provider import netns, specs
-from kube_ha.local.provider.machine_api import MachineApi
 from kube_ha.local.provider.objects import Bucket
-from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.cloud import AccessDeniedError, Instance
 from kube_ha.node.agent.clouds.local import Local
 from kube_ha.node.agent.health import rolling
-from kube_ha.node.agent.step import Context, Paths
 from kube_ha.node.boot import size
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.etcd.snapshots import SnapshotKeys
-from tests.agent.conftest import document
+from tests.agent.conftest import context_of, document
+from tests.provider.loopback import machine_api
 
 NAME = "balancer-1"
 MASTER = document("master-1", (Peer(name="master-1", zone="z", address="127.0.0.1"),), role=Role.MASTER)
@@ -39,17 +34,9 @@ def role() -> str:
 
 
 @pytest.fixture
-def cloud(bucket: Bucket, role: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Local]:
-    """As the only machine of a network sees it."""
-    listening = socket.create_server(("127.0.0.1", 0))
-    monkeypatch.setattr(netns, "inside", lambda *_: listening)
-    slot = SimpleNamespace(machine=NAME, address="127.0.0.1")
-    around = Mock(buckets={"b": bucket}, keepers={("n", NAME): Mock()})
-    around.groups.return_value = [SimpleNamespace(role=role, slots=[slot])]
-    around.state.of_kind.return_value = [SimpleNamespace(network="n", spec=specs.Bucket(name="b", network="n"))]
-    api = MachineApi(around, "n")
-    yield Local("b", *listening.getsockname())
-    api.close()
+def cloud(bucket: Bucket, role: str) -> Iterator[Local]:
+    with machine_api(NAME, role, bucket, Mock()) as reached:
+        yield reached
 
 
 def test_a_balancer_takes_its_turn_in_a_roll(
@@ -62,10 +49,8 @@ def test_a_balancer_takes_its_turn_in_a_roll(
     monkeypatch.setattr(cloud, "instance", lambda: instance)
     monkeypatch.setattr(rolling, "votes", lambda _: True)
     monkeypatch.setattr(rolling, "END_SECONDS", 0)
-    context = Context(
-        machine=MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), cloud=cloud, instance=instance,
-        log=Log(console=None), services=Mock(), paths=Paths(tmp_path),
-    )  # fmt: skip
+    context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
+    context.instance = instance
     with pytest.raises(SystemExit, match="of being asked to"):
         rolling.Rolling(context, lambda: None).tick(whole=True)
     assert {entry.key for entry in bucket.list()} == {size.KEY, KEYS.lock, KEYS.presence(NAME)}

@@ -6,7 +6,6 @@ import re
 import shutil
 import signal
 import subprocess
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ import pytest
 from kube_ha.local.provider import processes
 from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.purge import purge
+from kube_ha.waiting import comes_true
 from tests.provider.conftest import CIDR, STACK, Engine, owner
 
 pytestmark = [pytest.mark.engine, pytest.mark.machines, pytest.mark.timeout(300)]
@@ -65,35 +65,29 @@ def test_create_then_no_change_then_destroy(engine: Engine, image: Path, client:
 
 
 def test_a_secret_is_nowhere_in_the_state_in_clear(engine: Engine, image: Path) -> None:
-    engine.program(program(image))
-    output = engine.up()
+    output = engine.up(program(image))
     assert "hush-hush" not in output
     assert "hush-hush" not in engine.state()
 
 
 def test_new_user_data_updates_the_group_and_restarts_no_machine(engine: Engine, image: Path, client: Client) -> None:
-    engine.program(program(image, "one"))
-    engine.up()
+    engine.up(program(image, "one"))
     before = {view.machine: view.instance for view in client.machines(stack=STACK)}
-    engine.program(program(image, "two"))
-    assert "1 updated" in engine.up()
+    assert "1 updated" in engine.up(program(image, "two"))
     after = client.machines(stack=STACK)
     assert {view.machine: view.instance for view in after} == before
     assert all(view.template != view.desired_template for view in after)
 
 
 def test_a_change_of_what_cannot_change_replaces(engine: Engine, image: Path, client: Client) -> None:
-    engine.program(program(image))
-    engine.up()
-    engine.program(program(image).replace("10.199.", "10.198."))
-    output = engine.up()
+    engine.up(program(image))
+    output = engine.up(program(image).replace("10.199.", "10.198."))
     assert "replaced" in output
     assert {view.address for view in client.machines(stack=STACK)} == {"10.198.1.21", "10.198.2.21"}
 
 
 def test_refresh_sees_what_vanished_and_up_makes_it_anew(engine: Engine, image: Path, client: Client) -> None:
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     (group,) = (resource for resource in client.resources() if resource["kind"] == "MachineGroup")
     client.remove(group["id"])
     assert "1 deleted" in engine.run("refresh", "--yes", "--skip-preview")
@@ -102,8 +96,7 @@ def test_refresh_sees_what_vanished_and_up_makes_it_anew(engine: Engine, image: 
 
 
 def test_refresh_of_what_is_as_it_was_changes_nothing(engine: Engine, image: Path) -> None:
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     engine.run("refresh", "--yes", "--skip-preview", "--expect-no-changes")
     engine.run("up", "--yes", "--skip-preview", "--expect-no-changes")
 
@@ -126,16 +119,14 @@ def test_a_failed_create_says_why_and_leaves_nothing(
     broken = tmp_path / "broken"
     shutil.copytree(image / "root", broken / "root", symlinks=True)
     (broken / "root/sbin/init").write_text("#!/bin/sh\necho cannot find my disk\nexit 3\n")
-    engine.program(program(broken))
-    output = engine.up(fails=True)
+    output = engine.up(program(broken), fails=True)
     assert "cannot find my disk" in output
     kinds = {resource["kind"] for resource in client.resources()}
     assert "MachineGroup" not in kinds
 
 
 def test_readiness_fails_with_what_each_machine_said_last(engine: Engine, image: Path) -> None:
-    engine.program(program(image) + awaiting(2))
-    output = engine.up(fails=True)
+    output = engine.up(program(image) + awaiting(2), fails=True)
     assert re.search(r"2 machines are not ready after \d+ s", output), output
     assert "m1: running" in output
     assert "up: one" in output, "the console is missing"
@@ -143,16 +134,13 @@ def test_readiness_fails_with_what_each_machine_said_last(engine: Engine, image:
 
 def up_until_something_exists(engine: Engine, client: Client) -> subprocess.Popen[str]:
     process = engine.start("up", "--yes", "--skip-preview")
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline and not (client.socket.exists() and client.resources()):
-        time.sleep(0.02)
+    comes_true(lambda: client.socket.exists() and client.resources(), 60, 0.02)
     return process
 
 
 def test_what_an_interrupted_engine_never_wrote_down_is_taken_over(engine: Engine, image: Path, client: Client) -> None:
     nothing = engine.state()
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     before = {view.machine: view.instance for view in client.machines(stack=STACK)}
     engine.restore(nothing)
     engine.up()
@@ -162,21 +150,18 @@ def test_what_an_interrupted_engine_never_wrote_down_is_taken_over(engine: Engin
 
 def test_what_an_engine_knew_and_forgot_is_not_taken_over(engine: Engine, image: Path) -> None:
     nothing = engine.state()
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     engine.up()
     engine.restore(nothing)
     assert "kube_ha.local.provider purge --stack" in engine.up(fails=True)
 
 
 def test_what_another_backend_made_is_not_taken_over(engine: Engine, image: Path, tmp_path: Path) -> None:
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
     stranger = Engine(elsewhere, engine.root, engine.pulumi)
-    stranger.program(program(image))
-    assert "Two clones cannot have the same stack" in stranger.up(fails=True)
+    assert "Two clones cannot have the same stack" in stranger.up(program(image), fails=True)
 
 
 def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path, client: Client) -> None:
@@ -186,8 +171,7 @@ def test_after_an_interrupted_up_the_next_one_works(engine: Engine, image: Path,
     os.killpg(process.pid, signal.SIGINT)
     process.communicate(timeout=60)
     assert process.returncode != 0
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     assert len(client.machines(stack=STACK)) == 2
 
 
@@ -200,25 +184,18 @@ def test_a_provider_that_is_killed_while_it_creates_leaves_nothing(
         born = processes.process(creator.pid).model_dump()
         client.put("vol", {"kind": "Volume", "owner": owner("vol"), "spec": spec, "creator": born})
         creator.kill()
-    deadline = time.monotonic() + 60
-    while client.read("vol") and time.monotonic() < deadline:
-        time.sleep(0.05)
-    assert client.read("vol") is None
+    assert comes_true(lambda: client.read("vol") is None, 60, 0.05)
     assert client.read("net") is not None
 
 
 def test_destroy_of_what_was_purged_works(engine: Engine, image: Path, client: Client) -> None:
-    engine.program(program(image))
-    engine.up()
+    engine.up(program(image))
     purge(client, STACK)
     engine.run("destroy", "--yes", "--skip-preview")
     assert json.loads(engine.state())["deployment"].get("resources", []) == []
 
 
 def test_a_volume_grows_and_never_shrinks(engine: Engine, image: Path) -> None:
-    engine.program(program(image, size=64))
-    engine.up()
-    engine.program(program(image, size=128))
-    assert "1 updated" in engine.up()
-    engine.program(program(image, size=64))
-    assert "a volume can only grow" in engine.up(fails=True)
+    engine.up(program(image, size=64))
+    assert "1 updated" in engine.up(program(image, size=128))
+    assert "a volume can only grow" in engine.up(program(image, size=64), fails=True)

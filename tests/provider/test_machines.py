@@ -166,14 +166,14 @@ def test_a_cut_outlives_the_machine_and_the_supervisor(stack: Stack) -> None:
     stack.faults.kill("m2")
     stack.until(lambda views: views["m2"].incarnation == 2)
     assert not answers("10.199.2.21")
-    restart_supervisor(stack.client, signal.SIGKILL)
+    end_supervisor(stack.client, signal.SIGKILL)
     assert not answers("10.199.2.21")
     assert stack.views()["m2"].cuts == ("silent",)
     stack.faults.heal()
     assert reached("10.199.2.21")
 
 
-def restart_supervisor(client: Client, number: signal.Signals) -> None:
+def end_supervisor(client: Client, number: signal.Signals) -> None:
     supervisor = process(int((client.root / "supervisor.lock").read_text()))
     supervisor.send(number)
     assert supervisor.wait(30)
@@ -183,7 +183,7 @@ def restart_supervisor(client: Client, number: signal.Signals) -> None:
 def test_a_new_supervisor_adopts_what_runs_and_keeps_it(stack: Stack, number: signal.Signals) -> None:
     stack.ask("m1", "PUT", "/instance/status", {"ready": True, "phase": "up", "message": "fine"})
     before = stack.views()
-    restart_supervisor(stack.client, number)
+    end_supervisor(stack.client, number)
     after = stack.until(lambda views: all(view.started for view in views.values()))
     assert {name: view.init_pid for name, view in after.items()} == {n: v.init_pid for n, v in before.items()}
     assert after["m1"].ready
@@ -193,9 +193,7 @@ def test_a_new_supervisor_adopts_what_runs_and_keeps_it(stack: Stack, number: si
 
 
 def test_what_vanished_with_the_host_is_made_anew(stack: Stack) -> None:
-    supervisor = process(int((stack.client.root / "supervisor.lock").read_text()))
-    supervisor.send(signal.SIGKILL)
-    supervisor.wait(30)
+    end_supervisor(stack.client, signal.SIGKILL)
     for pid in containers():
         # One may take another with it.
         with suppress(ProcessLookupError):
@@ -272,9 +270,7 @@ def test_purge_leaves_nothing_even_of_what_no_record_has(stack: Stack) -> None:
     stack.ask("m1", "POST", "/instance/volume")
     stack.faults.cut("zone-a", CutKind.ONE_WAY)
     root = stack.client.root
-    supervisor = process(int((root / "supervisor.lock").read_text()))
-    supervisor.send(signal.SIGKILL)
-    supervisor.wait(30)
+    end_supervisor(stack.client, signal.SIGKILL)
     (root / "state.json").unlink()
     purge(stack.client, STACK)
     assert netns.names(f"kha-{NETWORK}.") == []

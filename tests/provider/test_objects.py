@@ -4,6 +4,7 @@ import shutil
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -87,28 +88,28 @@ TestBucket = BucketMachine.TestCase
 TestBucket.settings = settings(max_examples=30, stateful_step_count=15, deadline=None)
 
 
-def test_of_many_creators_exactly_one_wins(tmp_path: Path) -> None:
-    bucket, winners, barrier = Bucket(tmp_path), [], threading.Barrier(16)
+@pytest.fixture
+def bucket(tmp_path: Path) -> Bucket:
+    return Bucket(tmp_path)
 
-    def create(number: int) -> None:
+
+def test_of_many_creators_exactly_one_wins(bucket: Bucket) -> None:
+    barrier = threading.Barrier(16)
+
+    def wins(number: int) -> bool:
         barrier.wait()
         try:
             bucket.put("record", iter([str(number).encode()]), Condition(absent=True))
         except PreconditionError:
-            return
-        winners.append(number)
+            return False
+        return True
 
-    threads = [threading.Thread(target=create, args=(number,)) for number in range(16)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    assert len(winners) == 1
-    assert read(bucket, "record") == str(winners[0]).encode()
+    with ThreadPoolExecutor(16) as pool:
+        (winner,) = (number for number, won in enumerate(pool.map(wins, range(16))) if won)
+    assert read(bucket, "record") == str(winner).encode()
 
 
-def test_a_locked_object_is_neither_deleted_nor_overwritten(tmp_path: Path) -> None:
-    bucket = Bucket(tmp_path)
+def test_a_locked_object_is_neither_deleted_nor_overwritten(bucket: Bucket, tmp_path: Path) -> None:
     bucket.put("snapshot", iter([b"x"]), retain_until=time.time() + 60)
     for attempt in (lambda: bucket.delete("snapshot"), lambda: bucket.put("snapshot", iter([b"y"]))):
         with pytest.raises(RetainedError, match="locked until"):
@@ -117,15 +118,13 @@ def test_a_locked_object_is_neither_deleted_nor_overwritten(tmp_path: Path) -> N
     assert read(Bucket(tmp_path), "snapshot") == b"x"
 
 
-def test_a_lock_ends(tmp_path: Path) -> None:
-    bucket = Bucket(tmp_path)
+def test_a_lock_ends(bucket: Bucket) -> None:
     bucket.put("snapshot", iter([b"x"]), retain_until=time.time() - 1)
     bucket.delete("snapshot")
     assert bucket.list() == []
 
 
-def test_a_write_that_breaks_off_leaves_the_old_object(tmp_path: Path) -> None:
-    bucket = Bucket(tmp_path)
+def test_a_write_that_breaks_off_leaves_the_old_object(bucket: Bucket, tmp_path: Path) -> None:
     bucket.put("a", iter([b"old"]))
 
     def broken() -> object:
@@ -138,8 +137,7 @@ def test_a_write_that_breaks_off_leaves_the_old_object(tmp_path: Path) -> None:
     assert len(list((tmp_path / "contents").iterdir())) == 1
 
 
-def test_a_reader_keeps_what_it_opened(tmp_path: Path) -> None:
-    bucket = Bucket(tmp_path)
+def test_a_reader_keeps_what_it_opened(bucket: Bucket) -> None:
     bucket.put("a", iter([b"old"]))
     _, file = bucket.open("a")
     bucket.put("a", iter([b"new"]))
@@ -158,8 +156,7 @@ def test_a_file_is_in_the_bucket_without_a_second_copy(tmp_path: Path) -> None:
     assert source.exists()
 
 
-def test_an_object_whose_files_are_gone_can_still_be_deleted(tmp_path: Path) -> None:
-    bucket = Bucket(tmp_path)
+def test_an_object_whose_files_are_gone_can_still_be_deleted(bucket: Bucket, tmp_path: Path) -> None:
     bucket.put("a", iter([b"x"]))
     for file in [*(tmp_path / "entries").iterdir(), *(tmp_path / "contents").iterdir()]:
         file.unlink()

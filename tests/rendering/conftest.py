@@ -5,11 +5,13 @@ import shutil
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from kube_ha.node.balancers import dead_sessions, haproxy
 from kube_ha.node.boot.machine import Artifact, Balancing, Etcd, Kubernetes, Machine, Peer, Retention, Role, Snapshots
+from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.toolchain import artifacts, cache
 
 ZONES = ("zone-a", "zone-b", "zone-c")
@@ -22,7 +24,13 @@ BALANCERS = (
     Peer(name="balancer-1", zone="zone-a", address="10.77.0.11"),
     Peer(name="balancer-2", zone="zone-b", address="10.77.0.12"),
 )
+LOCAL = Host(container=True, cgroup_v1=True, swap=False)
+CLOUD = Host(container=False, cgroup_v1=False, swap=False)
 BALANCING = Balancing(virtual_address="10.77.0.10/24", masters=MASTERS, balancers=BALANCERS)
+
+
+Judge = Callable[..., subprocess.CompletedProcess[str]]
+Tool = Callable[[str], str]
 
 
 def document(role: Role, peer: Peer, *, external: bool = False, development: bool = False) -> Machine:
@@ -58,6 +66,11 @@ def document(role: Role, peer: Peer, *, external: bool = False, development: boo
     )  # fmt: skip
 
 
+def with_kubernetes(machine: Machine, **changes: Any) -> Machine:
+    """The same machine, with other settings of its Kubernetes."""
+    return machine.model_copy(update={"kubernetes": machine.kubernetes.model_copy(update=changes)})
+
+
 @pytest.fixture
 def master() -> Machine:
     """The second master of production, which carries a member."""
@@ -85,6 +98,12 @@ def scripted(configuration: str, folder: Path, backend: str = haproxy.BACKEND) -
     return configuration.replace(dead_sessions.SCRIPT, str(script))
 
 
+def program(file: Path, script: str) -> None:
+    """A shell script in the place of a program."""
+    file.write_text(f"#!/bin/sh\n{script}\n")
+    file.chmod(0o755)
+
+
 CLOUD_INIT = """\
 #!/bin/sh -e
 # cloud-init schema --config-file FILE: what is in the file's folder is seen at /mnt.
@@ -95,7 +114,7 @@ exec chroot "IMAGE" cloud-init "$1" "$2" "/mnt/$(basename "$3")"
 
 
 @pytest.fixture
-def tool(tmp_path: Path) -> Callable[[str], str]:
+def tool(tmp_path: Path) -> Tool:
     """The path of a tool that judges what we rendered; a test without its judge is skipped and says which."""
 
     def find(name: str) -> str:
@@ -125,7 +144,7 @@ def machines_cloud_init(folder: Path) -> str | None:
 
 
 @pytest.fixture
-def accepted(tmp_path: Path) -> Callable[..., subprocess.CompletedProcess[str]]:
+def accepted(tmp_path: Path) -> Judge:
     """Run a judge over a file with this content; its complaint is the failure's message."""
 
     def judge(content: str, *command: str, name: str = "file") -> subprocess.CompletedProcess[str]:

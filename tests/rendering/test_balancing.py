@@ -2,7 +2,6 @@
 
 import re
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -13,13 +12,10 @@ from kube_ha.node.balancers import envoy, haproxy, keepalived, nginx
 from kube_ha.node.boot.machine import Etcd, Machine, Peer, Role
 from kube_ha.node.etcd import passthrough
 from kube_ha.node.health import ETCD_READY_SECONDS, FRONT, PASSTHROUGH, VRRP_ADVERTISEMENT_SECONDS
-from tests.rendering.conftest import BALANCERS, MASTERS, STACKS, ZONES, document, scripted
+from tests.rendering.conftest import BALANCERS, MASTERS, STACKS, ZONES, Judge, Tool, document, scripted
 
 LONGEST_ELECTION_MS = 2 * 500
 """Members wait one to two election timeouts for a heartbeat."""
-
-Judge = Callable[..., object]
-Tool = Callable[[str], str]
 
 
 def options(configuration: str, keyword: str) -> list[list[str]]:
@@ -53,12 +49,6 @@ def test_every_master_is_behind_the_front_and_asked_for_readiness(balancer: Mach
     assert "check-ssl" in options(configuration, "default-server")[0]
 
 
-@pytest.mark.parametrize("configuration", ["front", "passthrough"])
-def test_retries_go_elsewhere(configuration: str, balancer: Machine) -> None:
-    text = haproxy.render(balancer) if configuration == "front" else passthrough.render(STACKS["production"])
-    assert "option redispatch 1" in text
-
-
 def test_a_master_that_takes_no_connections_is_down_before_a_check_finds_out(balancer: Machine) -> None:
     words, _ = options(haproxy.render(balancer), "default-server")
     assert " ".join(words).endswith("observe layer4 error-limit 3 on-error mark-down")
@@ -66,8 +56,9 @@ def test_a_master_that_takes_no_connections_is_down_before_a_check_finds_out(bal
 
 
 @pytest.mark.parametrize("configuration", ["front", "passthrough"])
-def test_where_no_check_is_well_every_server_is_still_tried(configuration: str, balancer: Machine) -> None:
+def test_retries_go_elsewhere_and_where_no_check_is_well_to_every_server(configuration: str, balancer: Machine) -> None:
     text = haproxy.render(balancer) if configuration == "front" else passthrough.render(STACKS["production"])
+    assert "option redispatch 1" in text
     lines = options(text, "server")
     backups = {words[2] for words in lines if "backup" in words and "no-check" in words}
     assert backups == {words[2] for words in lines if "backup" not in words}
@@ -121,11 +112,12 @@ def test_a_silent_balancer_is_replaced_within_the_time_that_one_listens_before_i
     assert 3 * VRRP_ADVERTISEMENT_SECONDS + skew < keepalived.TAKEOVER_SECONDS < 1
 
 
-def test_a_balancer_that_returns_does_not_take_the_address_back() -> None:
-    for peer in BALANCERS:
-        text = keepalived.render(document(Role.BALANCER, peer))
-        assert options(text, "nopreempt")
-        assert options(text, "state") == [["state", "BACKUP"]]
+@pytest.mark.parametrize("peer", BALANCERS, ids=lambda peer: peer.name)
+def test_a_balancer_that_returns_does_not_take_the_address_back_and_the_other_announces_it_again(peer: Peer) -> None:
+    text = keepalived.render(document(Role.BALANCER, peer))
+    assert options(text, "nopreempt")
+    assert options(text, "state") == [["state", "BACKUP"]]
+    assert options(text, "vrrp_higher_prio_send_advert") == [["vrrp_higher_prio_send_advert", "true"]]
 
 
 def test_a_balancer_that_was_cut_off_silently_leaves_the_address_where_it_is_when_it_returns() -> None:
@@ -137,12 +129,6 @@ def test_a_balancer_that_was_cut_off_silently_leaves_the_address_where_it_is_whe
         assert keepalived.REACHES_NONE in text
     assert max(priorities) - keepalived.LESS < min(priorities)
     assert min(priorities) - keepalived.LESS > 0
-
-
-def test_the_balancer_that_keeps_the_address_announces_it_again() -> None:
-    for peer in BALANCERS:
-        text = keepalived.render(document(Role.BALANCER, peer))
-        assert options(text, "vrrp_higher_prio_send_advert") == [["vrrp_higher_prio_send_advert", "true"]]
 
 
 def test_a_balancer_without_haproxy_gives_the_address_away(balancer: Machine) -> None:

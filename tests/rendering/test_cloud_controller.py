@@ -1,18 +1,15 @@
 """The cloud's controller manager, and what kubelets say for it: where a cloud has one, as its project has it."""
 
-from collections.abc import Callable
 from typing import Any
 
 import pytest
 
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cloud_controller, kubeadm, kubelet
-from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.offline.images.cloud_controller import REPOSITORIES
 from kube_ha.releases import RELEASES, Release
-from tests.rendering.conftest import MASTERS, STACKS, document
+from tests.rendering.conftest import CLOUD, MASTERS, STACKS, Judge, Tool, document
 
-HOST = Host(container=False, cgroup_v1=False, swap=False)
 MASTER = document(Role.MASTER, MASTERS[0]).model_copy(
     update={"cloud": "aws", "zone": "eu-west-1a", "provider_id": "aws:///eu-west-1a/i-0abc"}
 )
@@ -30,7 +27,7 @@ def pod() -> dict[str, Any]:
 @pytest.mark.parametrize("machine", STACKS.values(), ids=STACKS)
 def test_local_stacks_have_none_and_their_kubelets_wait_for_none(machine: Machine) -> None:
     assert cloud_controller.manifests(machine) == []
-    assert "cloud-provider" not in kubeadm.render(machine, HOST)
+    assert "cloud-provider" not in kubeadm.render(machine, CLOUD)
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.kubernetes)
@@ -40,14 +37,12 @@ def test_its_image_is_the_one_that_the_toolchain_makes_and_fits_the_clusters_ver
     assert version.startswith(f"{release.minor}.")
 
 
-def test_the_program_knows_its_flags(tool: Callable[[str], str], accepted: Callable[..., Any]) -> None:
+def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
     flags = [f"--{name}={value}" for name, value in cloud_controller.flags(MASTER).items()]
     accepted("", tool("aws-cloud-controller-manager"), *flags, "--version=raw")
 
 
-def test_the_kubelet_knows_what_it_says_of_its_machine(
-    tool: Callable[[str], str], accepted: Callable[..., Any]
-) -> None:
+def test_the_kubelet_knows_what_it_says_of_its_machine(tool: Tool, accepted: Judge) -> None:
     flags = [f"--{name}={value}" for name, value in kubelet.cloud_flags(MASTER.provider_id).items()]
     assert len(flags) == 2
     accepted("", tool("kubelet"), *flags, "--version=raw")

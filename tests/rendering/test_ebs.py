@@ -1,6 +1,5 @@
 """Volumes of pods on AWS: the driver and its sidecars know the options that they get."""
 
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -9,7 +8,7 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import ebs
 from kube_ha.offline.images.ebs import DRIVER, PACKAGES, TOOL
 from kube_ha.toolchain import cache
-from tests.rendering.conftest import MASTERS, document
+from tests.rendering.conftest import MASTERS, Judge, document
 
 MASTER = document(Role.MASTER, MASTERS[0]).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
 PODS = {
@@ -20,7 +19,7 @@ CONTAINERS = [container for pod in PODS.values() for container in pod["container
 
 
 @pytest.mark.parametrize("container", CONTAINERS, ids=lambda one: "-".join([*one["args"][:1], one["name"]])[:30])
-def test_the_program_knows_its_flags(container: dict[str, Any], accepted: Callable[..., Any]) -> None:
+def test_the_program_knows_its_flags(container: dict[str, Any], accepted: Judge) -> None:
     name = next((one for one in PACKAGES if f"/{one}:" in container["image"]), "")
     program = cache.folder(TOOL) / name
     if not program.exists():

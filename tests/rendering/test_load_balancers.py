@@ -4,7 +4,6 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
@@ -20,6 +19,7 @@ from kube_ha.load_balancers import citrix, f5
 from kube_ha.node.health import ETCD_READY_SECONDS, shutdown_delay_seconds
 from kube_ha.settings.stack import Settings
 from tests.program.stacks import settings_of
+from tests.rendering.conftest import Judge, Tool
 
 PUBLISHED = Path(__file__).parent / "published"
 F5_MODULE = "github.com/F5Networks/k8s-bigip-ctlr/v2@v2.20.2"
@@ -27,9 +27,6 @@ F5_MODULE = "github.com/F5Networks/k8s-bigip-ctlr/v2@v2.20.2"
 F5_SUM = "h1:QyEs7el2INrys40wwF5jIW5+q5uBa7rNsNEsUtroRvw="
 ADDRESS = "192.0.2.10"
 NODES = ["10.77.1.21", "10.77.2.21", "10.77.3.21"]
-
-Judge = Callable[..., Any]
-Tool = Callable[[str], str]
 
 
 def own(endpoint: str = ADDRESS, **said: Any) -> Settings:

@@ -1,15 +1,14 @@
 """Volumes of local stacks: what makes them runs where its image is, and takes what it is given."""
 
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from kube_ha.node.kubernetes import local_storage
 from kube_ha.node.kubernetes.storage_class import defaults
 from kube_ha.toolchain import add_ons
+from tests.rendering.conftest import Judge, Tool
 
 
 def test_its_version_is_the_one_that_is_built() -> None:
@@ -28,7 +27,7 @@ def test_no_registry_is_asked_for_its_image() -> None:
     assert {(one["image"], one["imagePullPolicy"]) for one in (container, helper)} == {(local_storage.IMAGE, "Never")}
 
 
-def test_the_program_knows_its_flags(tool: Callable[[str], str], accepted: Callable[..., Any]) -> None:
+def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
     (container,) = local_storage.deployment()["spec"]["template"]["spec"]["containers"]
     command, *flags = container["args"]
     known = accepted("", tool("local-path-provisioner"), command, "--help").stdout

@@ -7,7 +7,6 @@ import json
 import re
 import subprocess
 import tarfile
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -21,7 +20,7 @@ from kube_ha.node.boot.machine import Artifact, Machine, Role
 from kube_ha.node.etcd import etcd, passthrough
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
-from tests.rendering.conftest import BALANCERS, STACKS, document
+from tests.rendering.conftest import BALANCERS, STACKS, Judge, Tool, document
 
 AGENT = AgentSource(
     bundle_key="agent/bundle.tar.gz",
@@ -41,9 +40,7 @@ UNITS = {
 
 
 @pytest.mark.parametrize("kind", MACHINES)
-def test_cloud_init_accepts_the_user_data(
-    kind: str, accepted: Callable[..., object], tool: Callable[[str], str]
-) -> None:
+def test_cloud_init_accepts_the_user_data(kind: str, accepted: Judge, tool: Tool) -> None:
     accepted(cloud_init.render(MACHINES[kind], AGENT), tool("cloud-init"), "schema", "--config-file", "{}")
 
 
@@ -67,7 +64,7 @@ def test_a_cloud_that_nothing_can_be_fetched_from_is_refused_by_name(master: Mac
 
 
 @pytest.mark.parametrize("unit", UNITS)
-def test_systemd_accepts_the_unit(unit: str, accepted: Callable[..., object], tool: Callable[[str], str]) -> None:
+def test_systemd_accepts_the_unit(unit: str, accepted: Judge, tool: Tool) -> None:
     # systemd also looks whether the programs are there; ours are on the machine.
     content = re.sub(r"(/opt/kube-ha/bin/[\w-]+|/usr/local/sbin/kube-ha-\w+|/usr/sbin/\w+)", "/bin/true", UNITS[unit])
     accepted(content, tool("systemd-analyze"), "verify", "--man=no", "{}", name=unit)
@@ -96,10 +93,7 @@ def test_etcd_and_its_proxy_get_the_processor_before_an_api_server() -> None:
 
 
 @pytest.mark.parametrize(("container", "cgroup_v1"), list(itertools.product((True, False), repeat=2)))
-def test_containerd_accepts_its_configuration(
-    container: bool, cgroup_v1: bool, accepted: Callable[..., subprocess.CompletedProcess[str]],
-    tool: Callable[[str], str],
-) -> None:  # fmt: skip
+def test_containerd_accepts_its_configuration(container: bool, cgroup_v1: bool, accepted: Judge, tool: Tool) -> None:
     host = Host(container=container, cgroup_v1=cgroup_v1, swap=False)
     configuration = containerd.render(host, images=["registry.k8s.io/coredns/coredns:v1.14.6"])
     dump = accepted(configuration, tool("containerd"), "--config", "{}", "config", "dump").stdout
@@ -109,13 +103,22 @@ def test_containerd_accepts_its_configuration(
     assert "= 'registry.k8s.io/coredns/coredns:v1.14.6'" in dump.partition(".pinned_images]")[2].partition("[")[0]
 
 
+def archive(file: str, text: str, mode: str = "w:gz") -> bytes:
+    """Of one file."""
+    content, info = io.BytesIO(), tarfile.TarInfo(file)
+    info.size = len(text)
+    with tarfile.open(fileobj=content, mode=mode) as tar:
+        tar.addfile(info, io.BytesIO(text.encode()))
+    return content.getvalue()
+
+
 class Bootstrap:
     """The bootstrap script in a folder of its own, with a bucket that is a folder."""
 
     def __init__(self, folder: Path, machine: Machine) -> None:
         self.root, self.bucket = folder / "root", folder / "bucket"
         self.bucket.mkdir()
-        archives = {name: self.archive(name) for name in ("bundle", "libraries")}
+        archives = {name: archive("hello.txt", name) for name in ("bundle", "libraries")}
         self.sha256 = {name: hashlib.sha256(content).hexdigest() for name, content in archives.items()}
         for name, content in archives.items():
             (self.bucket / name).write_bytes(content)
@@ -127,15 +130,6 @@ class Bootstrap:
         )
         script = cloud_init.bootstrap(machine, agent).replace("/opt/kube-ha", str(self.root))
         self.script = script.replace(cloud_init.FETCH["local"], f'cp "{self.bucket}/$KEY" "$FILE"')
-
-    @staticmethod
-    def archive(name: str) -> bytes:
-        content = io.BytesIO()
-        with tarfile.open(fileobj=content, mode="w:gz") as tar:
-            info = tarfile.TarInfo("hello.txt")
-            info.size = len(name)
-            tar.addfile(info, io.BytesIO(name.encode()))
-        return content.getvalue()
 
     def run(self) -> subprocess.CompletedProcess[str]:
         return subprocess.run(["sh", "-c", self.script], capture_output=True, text=True, check=False, timeout=30)
@@ -160,7 +154,7 @@ def test_what_the_image_has_already_is_not_fetched(bootstrap: Bootstrap) -> None
 
 
 def test_an_archive_of_another_content_is_not_unpacked(bootstrap: Bootstrap) -> None:
-    (bootstrap.bucket / "bundle").write_bytes(bootstrap.archive("other"))
+    (bootstrap.bucket / "bundle").write_bytes(archive("hello.txt", "other"))
     assert bootstrap.run().returncode != 0
     assert not (bootstrap.root / "agent").exists()
 
@@ -199,16 +193,13 @@ def test_what_kind_of_machine_it_is_is_found_on_the_machine(tmp_path: Path) -> N
 
 
 def test_an_image_archive_says_which_images_it_has_and_another_file_is_refused(tmp_path: Path) -> None:
-    archive = tmp_path / "pause.tar"
+    file = tmp_path / "pause.tar"
     index = json.dumps({"manifests": [{"annotations": {"io.containerd.image.name": "registry.k8s.io/pause:3"}}]})
-    with tarfile.open(archive, "w") as tar:
-        info = tarfile.TarInfo("index.json")
-        info.size = len(index)
-        tar.addfile(info, io.BytesIO(index.encode()))
-    assert images.names(archive) == {"registry.k8s.io/pause:3"}
-    archive.write_text("no archive")
+    file.write_bytes(archive("index.json", index, "w"))
+    assert images.names(file) == {"registry.k8s.io/pause:3"}
+    file.write_text("no archive")
     with pytest.raises(StepError, match=r"pause\.tar: not an OCI archive"):
-        images.names(archive)
+        images.names(file)
 
 
 def test_a_kubelet_notices_that_nobody_is_behind_its_connection_long_before_its_node_is_taken_for_dead() -> None:

@@ -1,6 +1,5 @@
 """metrics-server: where it runs, what it may do, and what its program takes."""
 
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -9,7 +8,7 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import metrics_server
 from kube_ha.offline.images import container_images
 from kube_ha.toolchain import cloud_images
-from tests.rendering.conftest import STACKS
+from tests.rendering.conftest import STACKS, Judge, Tool
 
 MASTER = STACKS["production"]
 
@@ -24,7 +23,7 @@ def test_its_image_is_the_one_that_masters_bring_and_official_where_a_registry_i
     assert metrics_server.IMAGE in cloud_images.DIGESTS
 
 
-def test_the_program_knows_its_flags(tool: Callable[[str], str], accepted: Callable[..., Any]) -> None:
+def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
     (container,) = pod()["containers"]
     answer = accepted("", tool("metrics-server"), *container["args"], "--version")
     assert metrics_server.VERSION in answer.stdout

@@ -1,13 +1,10 @@
 """The rules for pods, with packets: a machine, a pod on it, and what is outside, each a network namespace."""
 
-import os
-import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from kube_ha.node.kubernetes import cni
+from tests.agent.processes import in_namespaces
 
 PODS, SERVICES = "10.244.0.0/16", "10.96.0.0/16"
 KUBE_PROXY = """
@@ -47,32 +44,24 @@ done
 """
 
 
-@pytest.fixture
-def reached(tmp_path: Path, request: pytest.FixtureRequest) -> set[str]:
+def reached(folder: Path, rules: str) -> set[str]:
     """Who reaches what."""
-    if os.geteuid() != 0:
-        pytest.skip("needs root")
-    rules = tmp_path / "rules.nft"
-    rules.write_text(request.param)
-    # With a /proc of its own: by this machine's, nsenter would enter whatever has the same process ID here.
-    own = ["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    command = [*own, "bash", "-c", WORLD, "-", sys.executable, rules]
-    answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
-    assert answer.returncode == 0, answer.stderr
-    return set(answer.stdout.splitlines())
+    (folder / "rules.nft").write_text(rules)
+    return set(in_namespaces("bash", "-c", WORLD, "-", sys.executable, folder / "rules.nft"))
 
 
-@pytest.mark.parametrize("reached", [cni.rules(PODS, SERVICES)], indirect=True, ids=["rules"])
-def test_pods_reach_what_is_outside_with_their_machines_address_but_not_its_metadata(reached: set[str]) -> None:
+def test_pods_reach_what_is_outside_with_their_machines_address_but_not_its_metadata(tmp_path: Path) -> None:
     """Nor does anybody reach the stranger who has the address of a Service that kube-proxy does not know yet."""
-    assert reached == {"machine 10.77.0.1", "pod 10.77.0.1", "machine 169.254.169.254"}
+    assert reached(tmp_path, cni.rules(PODS, SERVICES)) == {
+        "machine 10.77.0.1",
+        "pod 10.77.0.1",
+        "machine 169.254.169.254",
+    }
 
 
-@pytest.mark.parametrize("reached", [cni.rules(None, SERVICES)], indirect=True, ids=["rules"])
-def test_where_the_user_brings_a_network_plugin_no_address_is_translated(reached: set[str]) -> None:
-    assert reached == {"machine 10.77.0.1", "machine 169.254.169.254"}
+def test_where_the_user_brings_a_network_plugin_no_address_is_translated(tmp_path: Path) -> None:
+    assert reached(tmp_path, cni.rules(None, SERVICES)) == {"machine 10.77.0.1", "machine 169.254.169.254"}
 
 
-@pytest.mark.parametrize("reached", [cni.rules(PODS, SERVICES) + KUBE_PROXY], indirect=True, ids=["rules"])
-def test_a_service_that_kube_proxy_knows_leads_to_another_machine(reached: set[str]) -> None:
-    assert {"machine 10.96.0.1", "pod 10.96.0.1"} <= reached
+def test_a_service_that_kube_proxy_knows_leads_to_another_machine(tmp_path: Path) -> None:
+    assert {"machine 10.96.0.1", "pod 10.96.0.1"} <= reached(tmp_path, cni.rules(PODS, SERVICES) + KUBE_PROXY)

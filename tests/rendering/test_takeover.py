@@ -3,13 +3,12 @@
 import os
 import signal
 import subprocess
-from collections.abc import Callable
 from pathlib import Path
 
 from kube_ha.node.balancers import keepalived
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.health import VRRP_ADVERTISEMENT_SECONDS
-from tests.rendering.conftest import BALANCERS, BALANCING, document
+from tests.rendering.conftest import BALANCERS, BALANCING, Tool, document
 
 SILENCE_MS = 3 * VRRP_ADVERTISEMENT_SECONDS * 1000
 """A balancer that hears nothing takes the address no sooner."""
@@ -44,7 +43,7 @@ echo $(($(date +%s%3N) - begin))
 """
 
 
-def given_away(tool: Callable[[str], str], folder: Path) -> tuple[str, int]:
+def given_away(tool: Tool, folder: Path) -> tuple[str, int]:
     """The kernel's list of raw sockets where the second balancer has just started; and how many ms after the first has
     been told to end, when both have long run, the second has the address."""
     for name, peer in zip(("first", "second"), BALANCERS, strict=True):
@@ -68,9 +67,7 @@ def given_away(tool: Callable[[str], str], folder: Path) -> tuple[str, int]:
     return "\n".join(raw), int(milliseconds)
 
 
-def test_a_balancer_that_listens_is_given_the_address_and_does_not_wait_for_silence(
-    tool: Callable[[str], str], tmp_path: Path
-) -> None:
+def test_a_balancer_that_listens_is_given_the_address_and_does_not_wait_for_silence(tool: Tool, tmp_path: Path) -> None:
     raw_sockets, milliseconds = given_away(tool, tmp_path)
     assert keepalived.listening(raw_sockets)
     assert milliseconds < SILENCE_MS

@@ -8,7 +8,6 @@ import os
 import re
 import subprocess
 import tomllib
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -18,9 +17,9 @@ from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import cni, containerd, failover, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
+from tests.agent.processes import needs_root
+from tests.rendering.conftest import CLOUD, LOCAL, Judge, Tool, program
 
-LOCAL = Host(container=True, cgroup_v1=True, swap=False)
-CLOUD = Host(container=False, cgroup_v1=False, swap=False)
 TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 nobody's
 
 
@@ -36,21 +35,23 @@ def described(host: Host = CLOUD, **own: Any) -> worker.Worker:
     )
 
 
+def config(host: Host = CLOUD, **own: Any) -> dict[str, Any]:
+    return json.loads(worker.render(described(host, **own)).removeprefix("#cloud-config\n"))
+
+
 def files(host: Host = CLOUD, **own: Any) -> dict[str, str]:
-    config: dict[str, Any] = json.loads(worker.render(described(host, **own)).removeprefix("#cloud-config\n"))
-    return {file["path"]: file["content"] for file in config["write_files"]}
+    return {file["path"]: file["content"] for file in config(host, **own)["write_files"]}
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_kubeadm_accepts_how_it_joins(host: Host, accepted: Callable[..., object], tool: Callable[[str], str]) -> None:
+def test_kubeadm_accepts_how_it_joins(host: Host, accepted: Judge, tool: Tool) -> None:
     accepted(files(host)[worker.JOIN], tool("kubeadm"), "config", "validate", "--config", "{}")
 
 
 def test_the_token_is_in_one_file_that_only_root_reads_and_in_no_message() -> None:
-    config = json.loads(worker.render(described()).removeprefix("#cloud-config\n"))
-    holding = [file for file in config["write_files"] if TOKEN in file["content"]]
+    holding = [file for file in config()["write_files"] if TOKEN in file["content"]]
     assert [(file["path"], file["permissions"]) for file in holding] == [(worker.JOIN, "0600")]
-    assert TOKEN not in json.dumps(config["runcmd"])
+    assert TOKEN not in json.dumps(config()["runcmd"])
     assert TOKEN not in repr(described())
 
 
@@ -82,20 +83,19 @@ def test_only_a_container_remounts_and_only_cgroup_v1_is_overlooked() -> None:
 
 
 @pytest.mark.parametrize("host", [LOCAL, CLOUD], ids=str)
-def test_a_shell_accepts_the_preparation(host: Host, accepted: Callable[..., object]) -> None:
+def test_a_shell_accepts_the_preparation(host: Host, accepted: Judge) -> None:
     accepted(files(host)[worker.PREPARE], "sh", "-n", "{}")
 
 
 @pytest.mark.parametrize("unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT])
-def test_systemd_accepts_the_units(unit: str, accepted: Callable[..., object], tool: Callable[[str], str]) -> None:
+def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> None:
     # What it starts is the worker's, not this machine's.
     text = re.sub(r"(?m)^(ExecStart=)\S+", r"\1/bin/true", files()[f"/etc/systemd/system/{unit}"])
     accepted(text, tool("systemd-analyze"), "verify", "--recursive-errors=no", "{}", name=unit)
 
 
 def test_the_program_that_clients_in_pods_need_is_packed_as_cloud_init_unpacks_it() -> None:
-    config = json.loads(worker.render(described()).removeprefix("#cloud-config\n"))
-    packed = next(file for file in config["write_files"] if file["path"] == failover.PROGRAM)
+    packed = next(file for file in config()["write_files"] if file["path"] == failover.PROGRAM)
     assert packed["encoding"] == "gz+b64"
     assert gzip.decompress(base64.b64decode(packed["content"])).decode() == failover.program()
 
@@ -117,15 +117,13 @@ kubeadm join phase preflight --config {{}} 2>&1 | grep -c FileAvailable || true
 """
 
 
+@needs_root
 @pytest.mark.parametrize("cleaned", [False, True])
 def test_kubeadm_begins_anew_where_its_first_join_failed_half_way(
-    tmp_path: Path, accepted: Callable[..., Any], tool: Callable[[str], str], *, cleaned: bool
+    tmp_path: Path, accepted: Judge, tool: Tool, *, cleaned: bool
 ) -> None:
     """It writes these files, asks for the Node once, and from then on refuses because of them."""
-    if os.geteuid() != 0:
-        pytest.skip("has an /etc of its own: needs root")
-    (tmp_path / "systemctl").write_text('#!/bin/sh\necho "$*" >> "$0.asked"\n')
-    (tmp_path / "systemctl").chmod(0o755)
+    program(tmp_path / "systemctl", 'echo "$*" >> "$0.asked"')
     own = files()
     before = re.findall(r"(?m)^ExecStartPre=(.*)$", own[f"/etc/systemd/system/{worker.JOIN_UNIT}"])
     script = JOIN.format(before="\n".join(before) if cleaned else "").replace("kubeadm", tool("kubeadm"))
@@ -139,7 +137,7 @@ ON_AWS: dict[str, Any] = {"token": "", "cloud": "aws", "secret": "kube-ha/0123/w
 
 
 def test_a_worker_on_aws_reads_the_token_as_it_joins_and_no_user_data_holds_one(
-    tmp_path: Path, accepted: Callable[..., object], tool: Callable[[str], str]
+    tmp_path: Path, accepted: Judge, tool: Tool
 ) -> None:
     own = files(**ON_AWS)
     assert worker.JOIN not in own
@@ -149,8 +147,7 @@ def test_a_worker_on_aws_reads_the_token_as_it_joins_and_no_user_data_holds_one(
         "cloud-init": "case $2 in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; *) echo i-0abc;; esac",
     }
     for name, answer in stock.items():
-        (tmp_path / name).write_text(f"#!/bin/sh\n{answer}\n")
-        (tmp_path / name).chmod(0o755)
+        program(tmp_path / name, answer)
     # A stock image has no folder of Kubernetes' own.
     join = tmp_path / "kubernetes" / "join.json"
     script = own[worker.COMPLETE].replace(worker.JOIN, str(join))
@@ -191,8 +188,7 @@ def bucket(tmp_path: Path) -> Path:
     copied = f"[ -e {tmp_path}/asked ] || {{ touch {tmp_path}/asked; exit 1; }}; cp {tmp_path}/s3:/${{8#s3://}} $9"
     stock = {"aws": copied, "cloud-init": "echo eu-west-1", "sleep": ":"}
     for name, does in stock.items():
-        (tmp_path / name).write_text(f"#!/bin/sh\n{does}\n")
-        (tmp_path / name).chmod(0o755)
+        program(tmp_path / name, does)
     return folder
 
 
@@ -237,7 +233,7 @@ def test_a_file_of_another_content_is_not_put_in_place(tmp_path: Path, bucket: P
 
 
 def test_a_worker_that_fetches_nothing_installs_nothing() -> None:
-    assert "packages" not in json.loads(worker.render(described()).removeprefix("#cloud-config\n"))
+    assert "packages" not in config()
     assert worker_files.OBTAIN not in files()
 
 
@@ -258,10 +254,5 @@ def test_a_worker_of_a_local_stack_reads_its_token_and_has_no_taint_that_nobody_
     rendered = files(LOCAL, token="", secret=worker.SECRET, cloud="local")
     assert worker.JOIN not in rendered
     assert "/v1/secrets/$SECRET" in rendered[worker.COMPLETE]
-    flags = {
-        flag["name"]
-        for flag in worker.join(described(LOCAL, token="", secret=worker.SECRET))["nodeRegistration"][
-            "kubeletExtraArgs"
-        ]
-    }
-    assert flags == {"node-labels", "provider-id"}
+    registration = worker.join(described(LOCAL, token="", secret=worker.SECRET))["nodeRegistration"]
+    assert {flag["name"] for flag in registration["kubeletExtraArgs"]} == {"node-labels", "provider-id"}

@@ -3,6 +3,7 @@
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -149,17 +150,14 @@ def test_a_hook_that_begins_after_the_node_is_ready_is_completed_too(monkeypatch
 
 
 def test_the_group_is_told_until_it_takes_it_since_it_may_not_wait_yet(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[list[str]] = []
-
-    def run(command: list[str], *, check: bool) -> SimpleNamespace:
-        asked.append(command)
-        return SimpleNamespace(returncode=0 if len(asked) == 3 else 255)
+    run = Mock(side_effect=[SimpleNamespace(returncode=code) for code in (255, 255, 0)])
 
     monkeypatch.setattr("kube_ha.node.kubernetes.worker_drain.subprocess.run", run)
     monkeypatch.setattr(worker_drain, "metadata", lambda _: '{"instanceId": "i-1", "region": "eu-west-1"}')
     worker_drain.let_go("small-aws-workers-general")
-    assert len(asked) == 3
-    words = dict(zip(asked[0][5::2], asked[0][6::2], strict=True))
+    assert run.call_count == 3
+    (command,) = run.mock_calls[0].args
+    words = dict(zip(command[5::2], command[6::2], strict=True))
     assert words == {
         "--auto-scaling-group-name": "small-aws-workers-general",
         "--lifecycle-hook-name": "small-aws-workers-general",

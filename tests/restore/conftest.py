@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.cli import restore as command
 from kube_ha.node.agent.backup import restore
 from kube_ha.node.agent.etcd import cluster, member
 from tests.restore.machines import Restorable
@@ -17,12 +16,5 @@ def machines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Restor
     monkeypatch.setattr(member, "RECONSIDER_SECONDS", 4.0)
     monkeypatch.setattr(cluster, "LIST_SECONDS", 0.7)
     monkeypatch.setattr(restore, "ORDER_SECONDS", 0.3)
-    made = Restorable(tmp_path)
-    monkeypatch.setattr(command, "memory", lambda engine: made.memory)
-    # There is no API server here.
-    monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
-    made.boot()
-    made.heal()
-    made.present()
-    yield made
-    made.end()
+    with Restorable(tmp_path).owned(monkeypatch) as made:
+        yield made

@@ -3,9 +3,13 @@
 import json
 import secrets
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, Self
+
+import pytest
 
 from kube_ha.cli import restore as command
 from kube_ha.cli import restore_plan as plan
@@ -13,13 +17,11 @@ from kube_ha.cli.object_store import Memory
 from kube_ha.cli.restore import Wanted, progress_of
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.node.agent.backup.take_snapshot import PURPOSE, lock_of, lock_seconds, take
 from kube_ha.node.agent.cloud import Instance
-from kube_ha.node.agent.etcd.member import cluster
-from kube_ha.node.etcd.etcd import client_url
-from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
+from kube_ha.node.etcd.record import Keys, RestoreOrder
 from kube_ha.node.etcd.restore import Progress
-from kube_ha.node.etcd.snapshots import Reason, Snapshot, SnapshotKeys
+from kube_ha.node.etcd.snapshots import Snapshot, SnapshotKeys
+from tests.agent.memory_cloud import SOMEWHERE
 from tests.agent.processes import eventually
 from tests.healing.machines import SLOW, Machines
 from tests.snapshots.bucket_cloud import BucketCloud
@@ -34,7 +36,7 @@ class Restorable(Machines):
     def __init__(self, folder: Path, count: int = 3) -> None:
         super().__init__(folder, count)
         self.bucket = Bucket(folder / "bucket")
-        self.store = self.cloud(Instance("owner", "", "", "", "", "", ""))
+        self.store = self.cloud(SOMEWHERE)
 
     def cloud(self, instance: Instance) -> BucketCloud:
         return BucketCloud(instance, self.bucket, self.secrets)
@@ -43,30 +45,28 @@ class Restorable(Machines):
     def memory(self) -> Memory:
         return Memory(UID, self.store)  # type: ignore[arg-type]
 
-    def present(self, **roles: str) -> None:
+    def present(self) -> None:
         """Machines say that they are there, as their step `rolling` does."""
         for member in self.members:
-            said = {"machine": member.name, "role": roles.get(member.name, "member"), "address": member.address}
+            said = {"machine": member.name, "role": "member", "address": member.address}
             self.store.put(Keys(UID).presence(member.name), json.dumps(said).encode())
 
-    def etcdctl(self, name: str, *words: str) -> str:
-        """What etcdctl prints, asked of one member."""
-        context = self.machines[name]
-        endpoint = (client_url(context.machine.address),)
-        return cluster(context).etcdctl._run(endpoint, *words, timeout=20).strip()
+    @contextmanager
+    def owned(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[Self]:
+        """They run, and the command line knows their object store."""
+        monkeypatch.setattr(command, "memory", lambda engine: self.memory)
+        # There is no API server here.
+        monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
+        with self.running():
+            self.present()
+            yield self
 
-    def put(self, key: str, value: str = "x", by: str = "member-1") -> None:
-        self.etcdctl(by, "put", key, value)
+    def content(self, snapshot: Snapshot) -> bytes:
+        return self.store.get(SnapshotKeys(UID).database(snapshot.name))[0]
 
-    def value(self, key: str, by: str = "member-1") -> str:
-        return self.etcdctl(by, "get", key, "--print-value-only")
-
-    def snapshot(self) -> Snapshot:
-        """Take one as a member does."""
-        context = self.machines["member-1"]
-        held = lock_of(context)
-        with held.hold(PURPOSE, lock_seconds(context.machine.address)):
-            return take(context, held, context.machine.address, Reason.REQUEST)
+    def values(self, key: str) -> set[str]:
+        """What all members have."""
+        return {self.value(key, by=name) for name in self.names}
 
     def damage(self, snapshot: Snapshot, content: bytes | None) -> None:
         """Put something else where the snapshot's content was; None: nothing."""
@@ -74,9 +74,6 @@ class Restorable(Machines):
         self.store.delete(key)
         if content is not None:
             self.store.put(key, content)
-
-    def record(self) -> Record:
-        return Record.model_validate_json(self.store.get(Keys(UID).record)[0])
 
     def order(self, snapshot: Snapshot) -> RestoreOrder:
         """Order a restore and leave: the machines do it by themselves."""

@@ -121,8 +121,7 @@ class Run:
 
     def check(self, writer: Writer) -> None:
         """Exactly the writes of the history that is are there, among those that were acknowledged."""
-        found = self.machines.etcdctl("member-1", "get", "--prefix", writer.prefix, "--keys-only").split()
-        present = {int(key.removeprefix(writer.prefix)) for key in found}
+        present = writer.acknowledged.keys() - writer.lost()
         wanted = {number for number, write in writer.acknowledged.items() if self.history.holds(write)}
         assert not wanted - present, f"acknowledged writes are lost: {sorted(wanted - present)}"
         foreign = (writer.acknowledged.keys() - wanted) & present
@@ -132,7 +131,7 @@ class Run:
 FAULTS: dict[str, Callable[[Run, str], None]] = {
     "restart": lambda run, name: run.machines.restart(name),
     "power off": lambda run, name: run.machines.die(name),
-    "kill etcd": lambda run, name: run.machines.kill_etcd(name),
+    "kill etcd": lambda run, name: run.machines.kill(name),
     "lose disk": lambda run, name: run.lose(name, run.machines.lose_disk),
     "wipe running": lambda run, name: run.lose(name, run.machines.wipe_running),
     "find old disk": lambda run, name: run.lose(name, run.machines.find_disk),

@@ -2,17 +2,16 @@
 
 import itertools
 import shutil
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
+from kube_ha.local.provider.commands import run
 from kube_ha.node.agent.etcd.cluster import EtcdCluster
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.etcd.membership import Quorum
 from kube_ha.node.etcd.record import PEER_PORT, Static
-from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.recorded import cloud_of
 from tests.restore.machines import Restorable
 
 TCP_RETRIES = "net.ipv4.tcp_retries2=4"
@@ -49,10 +48,6 @@ class Rough(Restorable):
         if not self.agents[name].dead:
             self.die(name)
         self.boot(name)
-
-    def kill_etcd(self, name: str) -> None:
-        """etcd alone ends, and its agent is there."""
-        self.kill(name)
 
     def lose_disk(self, name: str) -> None:
         """The machine is replaced, without its disk."""
@@ -110,26 +105,13 @@ class Rough(Restorable):
         self.old_disks[name].insert(0, away)
 
     def _let_reach(self, name: str) -> None:
-        cloud = self.machines[name].cloud
-        assert isinstance(cloud, MemoryCloud)
-        cloud.down = self.silent or name in self.cuts or self.agents[name].dead
+        cloud_of(self.machines[name]).down = self.silent or name in self.cuts or self.agents[name].dead
 
     def _filter(self, how: str, name: str) -> None:
         address = next(member.address for member in self.members if member.name == name)
+        dropped = ("--protocol", "tcp", "--dport", str(PEER_PORT), "--jump", "DROP")
         for side in ("--source", "--destination"):
-            run(
-                "iptables",
-                how,
-                "INPUT",
-                side,
-                address,
-                "--protocol",
-                "tcp",
-                "--dport",
-                str(PEER_PORT),
-                "--jump",
-                "DROP",
-            )
+            run("iptables", how, "INPUT", side, address, *dropped)
 
     def _hide_others_from_cut_ones(self) -> None:
         """Agents share one process and its addresses: the network cannot cut them, so this does."""
@@ -140,9 +122,3 @@ class Rough(Restorable):
             return None if self.me.name in cuts else original(self, static)
 
         EtcdCluster.quorum = quorum  # type: ignore[method-assign]
-
-
-def run(*command: str) -> Any:
-    """Run a command, or fail with what it said."""
-    ran = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert ran.returncode == 0, f"{' '.join(command)}: {ran.stderr}"

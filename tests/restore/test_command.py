@@ -3,6 +3,7 @@
 import re
 import time
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -72,7 +73,7 @@ def test_a_snapshot_that_no_majority_can_restore_ends_the_command_and_nothing_el
 ) -> None:
     machines.put("k", "v")
     snapshot = machines.snapshot()
-    content, _ = machines.store.get(SnapshotKeys(UID).database(snapshot.name))
+    content = machines.content(snapshot)
     machines.damage(snapshot, content[:5000] + b"?" + content[5001:])
     assert machines.restore(yes=True) == 1
     assert "nothing was stopped, nothing is lost" in said(capsys)
@@ -100,9 +101,9 @@ def test_what_is_wrong_is_said_before_anything_is_ordered(
         patch.setattr(time, "time", lambda: snapshot.time - 3600.0)
         refused("a clock jumped")
     with monkeypatch.context() as patch:
-        patch.setattr(machines.store, "put", raises(AccessDeniedError("403: not yours to write")))
+        patch.setattr(machines.store, "put", Mock(side_effect=AccessDeniedError("403: not yours to write")))
         refused("403: not yours to write", AccessDeniedError)
-        patch.setattr(machines.store, "put", raises(CloudError("507: the store is full")))
+        patch.setattr(machines.store, "put", Mock(side_effect=CloudError("507: the store is full")))
         refused("507: the store is full", CloudError)
         machines.store.down = True
         refused("does not answer", CloudError)
@@ -119,10 +120,3 @@ def test_what_is_wrong_is_said_before_anything_is_ordered(
     refused("is of cluster u2, not of u1")
     rewritten(bytes=metadata.bytes + 1)
     refused("bytes were written, the object store has")
-
-
-def raises(error: Exception) -> Any:
-    def put(*arguments: Any, **named: Any) -> str:
-        raise error
-
-    return put

@@ -69,7 +69,7 @@ def survives(machines: Restorable, names: set[str], step: str, monkeypatch: pyte
             machines.boot(name)
         machines.await_finished(order)
         machines.heal()
-    assert {machines.value("k", by=name) for name in machines.names} == {"before"}
+    assert machines.values("k") == {"before"}
     assert machines.record().generation == order.generation
 
 

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock, call
 
 import pytest
 
@@ -11,6 +12,7 @@ from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.membership import Action, decide
 from kube_ha.node.etcd.record import RestoreOrder, Static
 from tests.agent.conftest import ME, OTHER, idle_member
+from tests.membership.test_world import formed
 from tests.membership.world import Etcd as WorldEtcd
 from tests.membership.world import World
 
@@ -36,33 +38,23 @@ def asked(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 @pytest.fixture
 def world() -> World:
     """Three members of whom one is dead, and an order."""
-    made = World(3)
-    for _ in range(2):
-        for name in made.urls:
-            made.settle(name)
+    made = formed()
     made.kill("m2")
     made.order_restore(2, ())
     return made
 
 
 def test_an_order_is_looked_at_before_etcd_is_asked_how_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    context, done = idle_member(tmp_path), []
+    context, steps = idle_member(tmp_path), Mock()
     context.paths.etcd_volume.mkdir(parents=True)
     context.cloud.put("clusters/u1/restore.json", ORDER.encode())
 
-    class Way:
-        def observe(self) -> None:
-            done.append("order")
-            raise NotYetError("1 of 2 members have the snapshot")
-
-    def answers(url: str, timeout: float) -> bool:
-        done.append("health")
-        return False
-
-    monkeypatch.setattr(module, "joining", lambda *_: Way())
-    monkeypatch.setattr(module, "answers", answers)
+    steps.observe.side_effect = NotYetError("1 of 2 members have the snapshot")
+    steps.answers.return_value = False
+    monkeypatch.setattr(module, "joining", lambda *_: steps)
+    monkeypatch.setattr(module, "answers", steps.answers)
     assert Etcd().tick(context) == "1 of 2 members have the snapshot"
-    assert done[0] == "order"
+    assert steps.mock_calls[0] == call.observe()
 
 
 def test_the_first_and_the_second_member_ask_for_no_quorum(world: World, asked: list[int]) -> None:

@@ -1,26 +1,23 @@
 """A master during a restore: it stops when it must, not before, and comes back by itself."""
 
-from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.agent.backup import restore as module
 from kube_ha.node.agent.backup.restore import ASIDE, MemberRestore, Restore, withdraw
 from kube_ha.node.agent.base.common_objects import read_order
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
-from kube_ha.node.agent.step import Context, NotYetError, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context, NotYetError
+from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys, RestoreOrder
 from kube_ha.node.etcd.restore import Finished, Preparation, RestoreKeys
 from kube_ha.node.kubernetes import kubelet
 from tests.agent.conftest import document
-from tests.agent.memory_cloud import MemoryCloud
+from tests.agent.recorded import MEMBERS, first_master
 
-MEMBERS = tuple(Peer(name=f"master-{i}", zone="z", address=f"10.0.{i}.21") for i in (1, 2, 3))
 KEYS = RestoreKeys("u1", 2)
 ORDER = RestoreOrder(
     generation=2,
@@ -32,26 +29,10 @@ ORDER = RestoreOrder(
 )
 
 
-class Kubelet:
-    """`Services` that only count."""
-
-    restarts = 0
-
-    def active(self, unit: str) -> bool:
-        return unit == kubelet.UNIT
-
-    def restart(self, unit: str, *, wait: bool = True) -> None:
-        self.restarts += 1
-
-
 @pytest.fixture
-def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]:
+def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     """A stacked master whose API server runs while its manifest is there."""
-    instance = Instance("i", "g", "master-1", "z", "10.0.1.21", "t", "t")
-    made = Context(
-        machine=document("master-1", MEMBERS, role=Role.MASTER), cloud=MemoryCloud(instance, {}, {}), instance=instance,
-        log=Log(console=None), services=Kubelet(), paths=Paths(tmp_path),  # type: ignore[arg-type]
-    )  # fmt: skip
+    made = replace(first_master(tmp_path), services=Mock(active=lambda unit: unit == kubelet.UNIT))
     manifest = tmp_path / MANIFESTS / "kube-apiserver.yaml"
     manifest.parent.mkdir(parents=True)
     manifest.write_text("{}")
@@ -59,7 +40,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]
     monkeypatch.setattr(module, "terminate", lambda component: None)
     monkeypatch.setattr(module, "ORDER_SECONDS", 0)
     monkeypatch.setattr(module, "QUIET_SECONDS", 0)
-    yield made
+    return made
 
 
 def order(master: Context, prepared: int) -> None:
@@ -91,9 +72,9 @@ def test_it_starts_again_with_its_kubelet_when_the_new_generation_serves(master:
     assert step.tick(master) is None
     assert running(master)
     assert not (master.paths.root / ASIDE).exists()
-    assert master.services.restarts == 1  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 1
     step.tick(master)
-    assert master.services.restarts == 1  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 1
 
 
 def test_one_that_was_cut_off_meanwhile_restarts_too(master: Context) -> None:
@@ -101,7 +82,7 @@ def test_one_that_was_cut_off_meanwhile_restarts_too(master: Context) -> None:
     master.cloud.put(KEYS.finished, Finished(member="master-2").encode())
     Restore().tick(master)
     assert running(master)
-    assert master.services.restarts == 1  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 1
 
 
 def test_one_whose_disk_is_full_restarts_once_and_says_so(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -110,19 +91,16 @@ def test_one_whose_disk_is_full_restarts_once_and_says_so(master: Context, monke
     step.tick(master)
     master.cloud.put(KEYS.finished, Finished(member="master-2").encode())
 
-    def full(path: Path, content: bytes) -> bool:
-        raise OSError(28, "No space left on device")
-
     with monkeypatch.context() as patch:
-        patch.setattr(module, "write", full)
+        patch.setattr(module, "write", Mock(side_effect=OSError(28, "No space left on device")))
         for _ in range(3):
             with pytest.raises(OSError, match="No space left"):
                 step.tick(master)
     assert running(master)
-    assert master.services.restarts == 1  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 1
     assert step.tick(master) is None
     Restore().tick(master)
-    assert master.services.restarts == 1, "the mark is there by now"  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 1, "the mark is there by now"
 
 
 def test_it_stays_stopped_while_the_store_is_silent(master: Context) -> None:
@@ -159,8 +137,7 @@ def test_an_order_that_an_earlier_version_finished_is_closed(master: Context, mo
     monkeypatch.setattr("kube_ha.node.agent.backup.restore.answers", lambda url, timeout: True)
     order(master, prepared=3)
     master.cloud.put(KEYS.finished, Finished(member="member-1").encode())
-    etcdctl: Any = None
-    MemberRestore().finish(master, etcdctl, ORDER.generation)
+    MemberRestore().finish(master, None, ORDER.generation)
     now = read_order(master.cloud, "u1")
     assert now is not None
     assert (now.finished, set(now.restored)) == (True, {member.name for member in MEMBERS})
@@ -179,4 +156,4 @@ def test_a_master_without_etcd_that_boots_meanwhile_waits(master: Context) -> No
 def test_a_machine_without_an_order_touches_nothing(master: Context) -> None:
     assert Restore().tick(master) is None
     assert running(master)
-    assert master.services.restarts == 0  # type: ignore[attr-defined]
+    assert master.services.restart.call_count == 0

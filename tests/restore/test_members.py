@@ -1,13 +1,13 @@
 """Restores of real etcd clusters by machines that look after themselves."""
 
 import shutil
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.node.agent.etcd.cluster import SPARE_BYTES
 from kube_ha.node.etcd.etcd import UNIT
-from kube_ha.node.etcd.record import Keys, RestoreOrder
-from kube_ha.node.etcd.snapshots import SnapshotKeys
+from kube_ha.node.etcd.record import Keys, RestoreOrder, State
 from tests.agent.processes import eventually
 from tests.healing.machines import SLOW
 from tests.restore.case import restoring
@@ -23,11 +23,13 @@ def test_etcd_becomes_what_the_snapshot_holds_and_nothing_is_deleted(machines: R
         machines.put("k", "after")
         machines.await_finished(machines.order(snapshot))
         machines.heal()
-    assert {machines.value("k", by=name) for name in machines.names} == {"before"}
+    assert machines.values("k") == {"before"}
     assert machines.value("/registry/masterleases/10.0.0.1") == "", "it says where API servers of another time are"
     assert int(machines.status("member-1").revision) > 1_000_000_000, "watches of before must not go on"
+    assert (machines.record().generation, machines.record().state) == (2, State.FORMED)
     for name in machines.names:
-        assert list((machines.volume(name) / "set-aside").glob(f"*-{UID}-1-*"))
+        (kept,) = (machines.volume(name) / "set-aside").iterdir()
+        assert f"-{UID}-1-" in kept.name
         said = machines.processes(name).output_end(UNIT, 0)
         assert "initial corruption check" not in said, "all have the same, and would wait for each other"
 
@@ -48,7 +50,7 @@ def test_members_whose_databases_are_all_damaged_say_so_and_are_restored(machine
     eventually(all_said_so, SLOW, "each names the damage")
     assert machines.restore(yes=True) == 0
     machines.heal()
-    assert {machines.value("k", by=name) for name in machines.names} == {"before"}
+    assert machines.values("k") == {"before"}
 
 
 def test_the_same_snapshot_restored_twice_gives_no_revision_twice(machines: Restorable) -> None:
@@ -79,13 +81,13 @@ def test_a_member_that_comes_late_rewinds_nothing(machines: Restorable) -> None:
 def test_a_snapshot_that_was_damaged_stops_nobody(machines: Restorable, damage: str) -> None:
     machines.put("k", "v")
     before = machines.listed("member-1"), [machines.pid(name) for name in machines.names]
-    another, _ = machines.store.get(SnapshotKeys(UID).database(machines.snapshot().name))
+    another = machines.content(machines.snapshot())
 
     def is_void() -> bool:
         return bool(RestoreOrder.model_validate_json(machines.store.get(Keys(UID).restore)[0]).withdrawn)
 
     with restoring(machines, f"three voters, snapshot {damage}", "restore", "refused, nobody stopped") as snapshot:
-        content, _ = machines.store.get(SnapshotKeys(UID).database(snapshot.name))
+        content = machines.content(snapshot)
         # Before anybody can fetch it.
         machines.damage(snapshot, {
             "changed": content[:5000] + b"?" + content[5001:], "truncated": content[: len(content) // 2], "gone": None,
@@ -105,10 +107,10 @@ def test_when_every_disk_is_lost_a_restore_brings_all_back(machines: Restorable)
     with restoring(machines, "three voters", "every disk is lost; restore", "three voters again") as snapshot:
         machines.die(*machines.names)
         for name in machines.names:
-            machines.empty(name)
+            machines.wipe(name)
         machines.boot()
         for name in machines.names:
-            eventually(lambda name=name: "never form" in machines.agents[name].said, SLOW, f"{name} waits")  # type: ignore[misc]
+            machines.await_said(name, "never form")
         machines.await_finished(machines.order(snapshot))
         machines.heal()
     assert machines.value("k", by="member-3") == "v"
@@ -129,7 +131,7 @@ def test_a_store_that_falls_silent_in_the_middle_delays_a_restore(machines: Rest
             cloud.down = False  # type: ignore[attr-defined]
         machines.await_finished(order)
         machines.heal()
-    assert {machines.value("k", by=name) for name in machines.names} == {"before"}
+    assert machines.values("k") == {"before"}
 
 
 @pytest.mark.parametrize("copies", [0.5, 1.5])
@@ -137,7 +139,7 @@ def test_a_volume_needs_room_for_one_copy_and_says_so(
     machines: Restorable, monkeypatch: pytest.MonkeyPatch, copies: float
 ) -> None:
     snapshot = machines.snapshot()
-    size = len(machines.store.get(SnapshotKeys(UID).database(snapshot.name))[0])
+    size = len(machines.content(snapshot))
     volumes, usage = {one.paths.etcd_volume for one in machines.machines.values()}, shutil.disk_usage
 
     def tight(path):
@@ -155,11 +157,8 @@ def test_a_volume_needs_room_for_one_copy_and_says_so(
 def test_a_full_disk_is_said_and_stops_nobody(machines: Restorable, monkeypatch: pytest.MonkeyPatch) -> None:
     machines.put("k", "v")
 
-    def full(self: object, key: str, path: str) -> None:
-        raise OSError(28, "No space left on device")
-
     with restoring(machines, "three voters, disks full", "restore", "refused, nobody stopped") as snapshot:
-        monkeypatch.setattr(type(machines.store), "download", full)
+        monkeypatch.setattr(type(machines.store), "download", Mock(side_effect=OSError(28, "No space left on device")))
         order = machines.order(snapshot)
         eventually(lambda: machines.progress(order).is_impossible, SLOW, "they say that they cannot")
         assert all("No space left on device" in why for why in machines.progress(order).failed.values())

@@ -6,7 +6,8 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -52,13 +53,13 @@ def test_a_file_is_restored_where_its_cluster_never_was(machines: Restorable, tm
         assert not machines.store.list(Keys(UID).restore)
         assert machines.restore(source=file, yes=True) == 0
         machines.heal()
-    assert {machines.value("k", by=name) for name in machines.names} == {"of the old stack"}
+    assert machines.values("k") == {"of the old stack"}
 
 
 def test_a_damaged_file_and_a_damaged_snapshot_are_refused(machines: Restorable, tmp_path: Path) -> None:
     file = tmp_path / "brought.db"
     snapshot = machines.snapshot()
-    content, _ = machines.store.get(SnapshotKeys(UID).database(snapshot.name))
+    content = machines.content(snapshot)
     file.write_bytes(content[:5000] + b"?" + content[5001:])
     with pytest.raises(RefusedError, match="bytes are missing or were changed"):
         machines.restore(source=file, yes=True)
@@ -137,53 +138,26 @@ def test_keys_that_are_not_whole_are_refused_without_being_told(name: str) -> No
         recovery.parse("secret" + json.dumps(KEYS))
 
 
-class Store:
-    """An object store with recovery keys of two moments."""
-
-    def list(self, prefix: str) -> list[Any]:
-        return [SimpleNamespace(key="new", modified=2), SimpleNamespace(key="old", modified=1)]
-
-    def get(self, key: str) -> tuple[bytes, str]:
-        return key.encode(), "etag"
-
-    def unwrap(self, wrapped: bytes) -> bytes:
-        return b"unwrapped " + wrapped
-
-
 def test_the_newest_keys_go_into_a_file_of_their_owners_and_over_no_other(tmp_path: Path) -> None:
-    file, memory = tmp_path / "keys.json", Memory(UID, cast(Any, Store()))
+    store = Mock(get=lambda key: (key.encode(), "etag"), unwrap=lambda wrapped: b"unwrapped " + wrapped)
+    store.list.return_value = [SimpleNamespace(key="new", modified=2), SimpleNamespace(key="old", modified=1)]
+    file, memory = tmp_path / "keys.json", Memory(UID, store)
     assert recovery_keys.write(memory, file) == 0
     assert (file.read_text(), file.stat().st_mode & 0o777) == ("unwrapped new", 0o600)
     with pytest.raises(RefusedError, match="already exists; choose another file name"):
         recovery_keys.write(memory, file)
 
 
-class Engine:
-    """`Engine` of a stack with these resources; what was set in it."""
-
-    stack = "new"
-
-    def __init__(self, *resources: Any) -> None:
-        self.found = list(resources)
-        self.set: list[tuple[str, ...]] = []
-        self.typed: str | None = None
-
-    def select(self) -> None: ...
-
-    def resources(self) -> list[Any]:
-        return self.found
-
-    def read(self, *arguments: str, typed: str | None = None) -> str:
-        self.set.append(arguments)
-        self.typed = typed
-        return ""
+def stack_with(*resources: object) -> Mock:
+    """Its `Engine`."""
+    return Mock(stack="new", resources=lambda: list(resources), read=Mock(return_value=""))
 
 
 def test_a_stack_goes_on_at_the_generation_of_the_keys_that_it_adopts(tmp_path: Path) -> None:
-    file, engine = tmp_path / "keys.json", cast(Any, Engine())
+    file, engine = tmp_path / "keys.json", stack_with()
     file.write_text(json.dumps({**KEYS, "encryption-at-rest": {"key": "b", "key1": "a", "key2": "b"}}))
     assert recovery_keys.adopt(engine, file) == 0
-    settings = [" ".join(arguments[:-2]) for arguments in engine.set if "recovery:keys" not in arguments]
+    settings = [" ".join(one.args[:-2]) for one in engine.read.mock_calls if "recovery:keys" not in one.args]
     assert settings == [
         "config rm kube-ha:keys",
         "config set --path kube-ha:keys.signing 2",
@@ -194,13 +168,13 @@ def test_a_stack_goes_on_at_the_generation_of_the_keys_that_it_adopts(tmp_path: 
 def test_a_stack_adopts_keys_only_before_it_is_up(tmp_path: Path) -> None:
     file = tmp_path / "keys.json"
     file.write_text(json.dumps(KEYS))
-    engine: Any = Engine()
+    engine = stack_with()
     assert recovery_keys.adopt(engine, file) == 0
-    assert engine.set == [("config", "set", "--secret", "recovery:keys", "--stack", "new")], "no key among arguments"
-    assert json.loads(str(engine.typed)) == KEYS
-    running: Any = Engine(SimpleNamespace())
+    (said,) = engine.read.mock_calls
+    assert said.args == ("config", "set", "--secret", "recovery:keys", "--stack", "new"), "no key among arguments"
+    assert json.loads(said.kwargs["typed"]) == KEYS
     with pytest.raises(RefusedError, match="has its own keys already"):
-        recovery_keys.adopt(running, file)
+        recovery_keys.adopt(stack_with(SimpleNamespace()), file)
     file.write_text("{}")
     with pytest.raises(RefusedError, match=r"kubernetes-ca\.certificate"):
         recovery_keys.adopt(engine, file)

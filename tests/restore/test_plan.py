@@ -2,9 +2,10 @@
 
 import re
 from contextlib import nullcontext
+from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
-from typing import cast
+from typing import Any, cast
 
 import pytest
 from hypothesis import given
@@ -17,7 +18,6 @@ from kube_ha.cli.etcd_file import Entry
 from kube_ha.cli.object_store import Memory
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_file import Contents
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.boot.size import KEY, Size
 from kube_ha.node.etcd.protobuf import field
 from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder, State
@@ -56,7 +56,6 @@ def test_the_newest_is_restored_unless_another_is_named() -> None:
 
 @given(st.integers(0, 400))
 def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
-    from datetime import UTC, datetime
 
     at = datetime.fromtimestamp(NOW - ago, UTC).isoformat()
     fitting = [one for one in SNAPSHOTS if one.time <= NOW - ago]
@@ -87,24 +86,28 @@ def test_without_snapshots_there_is_nothing_to_restore() -> None:
         plan.chosen((), None, None, NOW)
 
 
-def check(metadata: Metadata = METADATA, size: int = 10, etcd: str = "3.7.3", now: float = NOW) -> None:
-    plan.check(NEWEST, metadata, size=size, uids=("u",), etcd=etcd, now=now)
+def check(size: int = 10, now: float = NOW, **written: str) -> None:
+    plan.check(NEWEST, METADATA.model_copy(update=written), size=size, uids=("u",), etcd="3.7.3", now=now)
 
 
 def test_a_good_snapshot_is_accepted() -> None:
     check()
-    check(METADATA.model_copy(update={"etcd": "3.6.5"}))
-    check(METADATA.model_copy(update={"etcd": ""}))
+    check(etcd="3.6.5")
+    check(etcd="")
 
 
-def test_a_snapshot_of_another_cluster_is_refused() -> None:
-    with pytest.raises(RefusedError, match="is of cluster v, not of u"):
-        check(METADATA.model_copy(update={"uid": "v"}))
-
-
-def test_a_snapshot_of_a_newer_etcd_is_refused() -> None:
-    with pytest.raises(RefusedError, match=r"was written by etcd 3\.10\.0, this stack runs 3\.7\.3"):
-        check(METADATA.model_copy(update={"etcd": "3.10.0"}))
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"uid": "v"}, "is of cluster v, not of u"),
+        ({"etcd": "3.10.0"}, r"was written by etcd 3\.10\.0, this stack runs 3\.7\.3"),
+        ({"size": 9}, "10 bytes were written, the object store has 9"),
+        ({"now": NEWEST.time - 61}, "a clock jumped"),
+    ],
+)
+def test_a_snapshot_that_does_not_fit_is_refused(wrong: dict[str, Any], words: str) -> None:
+    with pytest.raises(RefusedError, match=words):
+        check(**wrong)
 
 
 @pytest.mark.parametrize(
@@ -113,24 +116,13 @@ def test_a_snapshot_of_a_newer_etcd_is_refused() -> None:
 def test_the_etcd_that_the_stack_was_told_to_run_decides(
     told: Size | None, runs: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    instance = Instance("i", "g", "m", "z", "10.0.1.21", "t", "t")
-    store = MemoryCloud(instance, {KEY: (told.encode(), "e")} if told else {}, {})
+    store = MemoryCloud(objects={KEY: (told.encode(), "e")} if told else {})
     written = SimpleNamespace(etcd="3.8.0")
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: written)
     monkeypatch.setattr(restore_source, "summary", lambda _: None)
     monkeypatch.setattr(restore_source, "binary", Path)
     with pytest.raises(RefusedError, match=rf"was written by etcd 3\.8\.0, this stack runs {re.escape(ETCD[runs])}:"):
         restore_source.brought(Memory("u", store), tmp_path)
-
-
-def test_a_snapshot_of_another_size_is_refused() -> None:
-    with pytest.raises(RefusedError, match="10 bytes were written, the object store has 9"):
-        check(size=9)
-
-
-def test_a_clock_that_jumped_is_refused() -> None:
-    with pytest.raises(RefusedError, match="a clock jumped"):
-        check(now=NEWEST.time - 61)
 
 
 @given(st.integers(0, 10**6), st.integers(-100, 10**6))
@@ -158,6 +150,10 @@ def begun(revision: int, before: RestoreOrder | None) -> RestoreOrder:
     """A restore of the snapshot with this revision."""
     bump = plan.bump(revision, before)
     return ORDER.model_copy(update={"begins_at": revision + bump, "bump": bump})
+
+
+def test_an_order_that_names_no_bump_raises_revisions_as_a_first_restore_does() -> None:
+    assert ORDER.bump == plan.bump(METADATA.revision, None)
 
 
 def test_an_unknown_revision_is_not_taken_for_no_loss() -> None:
@@ -195,7 +191,7 @@ def test_a_file_whose_services_are_in_another_range_is_refused(
     service = PROTOBUF + field(2, field(1, field(1, b"kubernetes")) + field(2, field(3, address.encode())))
     file = tmp_path / "db"
     file.write_bytes(database([Entry(b"/registry/services/specs/default/kubernetes", service, deleted=False)]))
-    known = Memory("u", MemoryCloud(Instance("i", "g", "m", "z", "10.0.1.21", "t", "t"), {}, {}))
+    known = Memory("u", MemoryCloud())
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
     monkeypatch.setattr(restore_source, "binary", Path)
     stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}

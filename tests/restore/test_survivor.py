@@ -29,7 +29,7 @@ def test_a_restore_takes_what_the_member_that_is_left_has(
     time.sleep(0.5)
     machines.die(*machines.names)
     for name in ("member-2", "member-3"):
-        machines.empty(name)
+        machines.wipe(name)
     machines.boot()
     step, context = Snapshots(), machines.machines["member-1"]
 

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.cli import restore as command
 from kube_ha.node.etcd.record import REVISIONS
 from kube_ha.node.etcd.restore import RestoreKeys
 from kube_ha.node.etcd.snapshots import SnapshotKeys
@@ -40,19 +39,13 @@ def machines(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest
     monkeypatch.setattr(healing, "TICK_SECONDS", AGENT_TICK_SECONDS)
     made = Restorable(tmp_path, getattr(request, "param", 3))
     made.quota = 12 * 1024**3
-    monkeypatch.setattr(command, "memory", lambda engine: made.memory)
-    monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
-    made.boot()
-    made.heal()
-    made.present()
-    yield made
-    made.end()
+    with made.owned(monkeypatch):
+        yield made
 
 
 def fill(machines: Restorable, objects: int) -> None:
-    client = Kv(machines.machines["member-1"], machines.members[0].address)
-    client.fill("/registry/configmaps/filling/", objects, os.urandom(OBJECT_BYTES))
-    client.close()
+    with machines.client() as client:
+        client.fill("/registry/configmaps/filling/", objects, os.urandom(OBJECT_BYTES))
 
 
 def alone(machines: Restorable, name: str) -> float:
@@ -110,9 +103,8 @@ def test_agents_need_no_more_memory_for_more_data(
 ) -> None:
     if shutil.disk_usage(machines.folder).free >> 20 < (needed := mib * (3 * len(machines.members) + 2)):
         pytest.skip(f"needs {needed} MiB of disk")
-    client = Kv(machines.machines["member-1"], machines.members[0].address)
-    client.fill("/registry/configmaps/filling/", mib, os.urandom(1024**2), at_once=10)
-    client.close()
+    with machines.client() as client:
+        client.fill("/registry/configmaps/filling/", mib, os.urandom(1024**2), at_once=10)
     Path("/proc/self/clear_refs").write_text("5")  # The peak is counted from now on.
     before, begun = memory("VmRSS"), time.monotonic()
     machines.snapshot()
@@ -139,9 +131,7 @@ def test_a_blank_volume_is_a_voting_member_again(
     writer = Writer(machines)
     eventually(lambda: len(writer.times) > 20, 30, "load runs")
     begun = time.monotonic()
-    machines.die(leader)
-    machines.empty(leader)
-    machines.boot(leader)
+    machines.lose_disk(leader)
     machines.heal(300)
     seconds = time.monotonic() - begun
     writer.stop()

@@ -5,8 +5,9 @@ import time
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
+from typing import IO
 
-from kube_ha.local.provider.objects import Bucket, Condition, PreconditionError, RetainedError
+from kube_ha.local.provider.objects import Bucket, Condition, Entry, PreconditionError, RetainedError
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, Instance, NotFoundError, StoredObject
 from kube_ha.node.etcd.snapshots import Snapshot, SnapshotKeys
 from tests.agent.memory_cloud import MemoryCloud
@@ -17,17 +18,13 @@ CHUNK = 1024**2
 class BucketCloud(MemoryCloud):
     """`Cloud` for tests. Several machines may share `bucket`."""
 
-    def __init__(self, instance: Instance, bucket: Bucket, secrets: dict[str, bytes]) -> None:
+    def __init__(self, instance: Instance, bucket: Bucket, secrets: dict[str, bytes] | None = None) -> None:
         super().__init__(instance, {}, secrets)
         self.bucket = bucket
         self.full = False
 
     def get(self, key: str) -> tuple[bytes, str]:
-        self._answer()
-        try:
-            entry, file = self.bucket.open(key)
-        except KeyError:
-            raise NotFoundError(key) from None
+        entry, file = self._open(key)
         with file:
             return file.read(), entry.etag
 
@@ -55,13 +52,15 @@ class BucketCloud(MemoryCloud):
             self._write(key, iter(partial(file.read, CHUNK), b""), Condition(), retain_until)
 
     def download(self, key: str, path: str) -> None:
+        with self._open(key)[1] as file, Path(path).open("wb") as target:
+            shutil.copyfileobj(file, target, CHUNK)
+
+    def _open(self, key: str) -> tuple[Entry, IO[bytes]]:
         self._answer()
         try:
-            _, file = self.bucket.open(key)
+            return self.bucket.open(key)
         except KeyError:
             raise NotFoundError(key) from None
-        with file, Path(path).open("wb") as target:
-            shutil.copyfileobj(file, target, CHUNK)
 
     def _write(self, key: str, content: Iterator[bytes], condition: Condition, retain_until: float | None) -> str:
         self._answer()

@@ -1,7 +1,6 @@
 """Three members with real etcd and an object store that knows dates and locks."""
 
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -10,12 +9,9 @@ from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup import snapshots
 from kube_ha.node.agent.backup.snapshots import Snapshots as SnapshotStep
 from kube_ha.node.agent.cloud import Instance
-from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.step import Context
-from kube_ha.node.boot.machine import Retention, Snapshots
-from kube_ha.node.etcd.etcd import client_url
+from kube_ha.node.boot.machine import Peer, Retention, Snapshots
 from tests.agent.conftest import World
-from tests.agent.processes import eventually
 from tests.snapshots.bucket_cloud import BucketCloud
 
 HOUR, DAY = 3600, 86400
@@ -36,16 +32,19 @@ class SnapshotWorld(World):
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
         self.bucket = Bucket(folder / "bucket")
-        self.plan = PLAN
         self.snapshots: dict[str, SnapshotStep] = {}
 
     def cloud(self, instance: Instance) -> BucketCloud:
         return BucketCloud(instance, self.bucket, self.secrets)
 
+    def machine(self, name: str, members: tuple[Peer, ...] | None = None) -> Context:
+        super().machine(name, members)
+        return self.context(name)
+
     def context(self, name: str, plan: Snapshots | None = None) -> Context:
         """A machine of the formed cluster, with its snapshot plan."""
         context = self.machines[name]
-        context.machine = context.machine.model_copy(update={"snapshots": plan or self.plan})
+        context.machine = context.machine.model_copy(update={"snapshots": plan or PLAN})
         return context
 
     def round(self, name: str, plan: Snapshots | None = None) -> None:
@@ -53,9 +52,7 @@ class SnapshotWorld(World):
         self.snapshots.setdefault(name, SnapshotStep()).round(self.context(name, plan))
 
     def store_of(self, name: str) -> BucketCloud:
-        cloud = self.machines[name].cloud
-        assert isinstance(cloud, BucketCloud)
-        return cloud
+        return self.machines[name].cloud
 
     def clear(self) -> None:
         """Forget all snapshots, as a new cluster has none."""
@@ -69,10 +66,7 @@ class SnapshotWorld(World):
 def formed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SnapshotWorld]:
     made = SnapshotWorld(tmp_path_factory.mktemp("world"))
     made.form()
-    for member in made.members:
-        eventually(partial(made.healthy, member.name), 30, f"{member.name} is healthy")
-    endpoint = client_url(made.members[0].address)
-    cluster(made.machines["member-1"]).etcdctl._run((endpoint,), "put", "k", "v", timeout=5)
+    made.put("k", "v")
     yield made
     made.end()
 

@@ -17,8 +17,7 @@ from kube_ha.node.agent.backup.change_writer import SEGMENT_SECONDS
 from kube_ha.node.agent.backup.changes import Changes
 from kube_ha.node.agent.backup.changes_proof import disproof
 from kube_ha.node.agent.backup.replay import ReplayError, Tools, hash_of, replay
-from kube_ha.node.agent.backup.take_snapshot import lock_of, store, take
-from kube_ha.node.agent.etcd.member import cluster
+from kube_ha.node.agent.backup.take_snapshot import lock_of, store
 from kube_ha.node.agent.etcd.watch import Watch, connected
 from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.changes import (
@@ -32,9 +31,9 @@ from kube_ha.node.etcd.changes import (
     reached,
     unpacked,
 )
-from kube_ha.node.etcd.etcd import Files, client_url
+from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.protobuf import field
-from kube_ha.node.etcd.snapshots import Reason, Snapshot
+from kube_ha.node.etcd.snapshots import Snapshot
 from kube_ha.toolchain.cache import binary
 from tests.agent.processes import eventually
 from tests.snapshots.conftest import SnapshotWorld
@@ -61,18 +60,11 @@ class Kept:
         (other,) = (one for one in self.world.machines.values() if one.machine.address == address)
         return other.metrics._values.get((name, ()))
 
-    def etcdctl(self, *words: str, by: str = "member-1") -> str:
-        context = self.world.machines[by]
-        return cluster(context).etcdctl._run((client_url(context.machine.address),), *words, timeout=20)
+    def etcdctl(self, *words: str) -> str:
+        return self.world.etcdctl("member-1", *words)
 
     def revision(self) -> int:
         return int(json.loads(self.etcdctl("endpoint", "status", "-w=json"))[0]["Status"]["header"]["revision"])
-
-    def snapshot(self) -> Snapshot:
-        context = self.world.context("member-1")
-        held = lock_of(context)
-        with held.hold("test", 60):
-            return take(context, held, context.machine.address, Reason.REQUEST)
 
     def written_by(self, name: str) -> AbstractContextManager[threading.Thread]:
         return uploading(self.world.context(name))
@@ -117,7 +109,7 @@ def kept(world: SnapshotWorld, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
 def test_what_is_replayed_is_what_etcd_had(kept: Kept) -> None:
     kept.etcdctl("put", "/registry/a", "before")
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
     with kept.written_by("member-1"):
         lease = kept.etcdctl("lease", "grant", "900").split()[1]
         for number in range(30):
@@ -135,7 +127,7 @@ def test_what_is_replayed_is_what_etcd_had(kept: Kept) -> None:
 def test_one_member_uploads_and_the_next_one_what_that_could_not(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 2.0)
     monkeypatch.setattr(change_writer, "TURN", 0.9)
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
 
     def uploaders() -> list[str]:
         kept.etcdctl("put", "/registry/a", "x")
@@ -154,7 +146,7 @@ def test_one_member_uploads_and_the_next_one_what_that_could_not(kept: Kept, mon
 
 def test_a_member_that_leaves_uploads_what_it_has(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 600.0)
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
     with kept.written_by("member-1"):
         kept.etcdctl("put", "/registry/a", "x")
         time.sleep(2)
@@ -163,18 +155,18 @@ def test_a_member_that_leaves_uploads_what_it_has(kept: Kept, monkeypatch: pytes
 
 
 def test_a_snapshot_between_two_writers_leaves_no_second_out(kept: Kept) -> None:
-    first = kept.snapshot()
+    first = kept.world.snapshot()
     with kept.written_by("member-1"):
         kept.etcdctl("put", "/registry/a", "kept")
         kept.await_kept(first, kept.revision())
     kept.etcdctl("put", "/registry/a", "in the snapshot alone")
-    kept.snapshot()
+    kept.world.snapshot()
     with kept.written_by("member-2"):
         kept.await_kept(first, kept.revision())
 
 
 def test_two_writers_at_once_count_once(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
     # Each begins at the snapshot, like two that looked for segments before either had stored one.
     monkeypatch.setattr(step, "reached", lambda _, covered: covered)
     monkeypatch.setattr(change_writer, "gauge", lambda *_: None)
@@ -196,7 +188,7 @@ def test_two_writers_at_once_count_once(kept: Kept, monkeypatch: pytest.MonkeyPa
 
 
 def test_a_gap_is_named_and_closed_by_a_new_snapshot(kept: Kept) -> None:
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
     for number in range(5):
         kept.etcdctl("put", "/registry/a", str(number))
     kept.etcdctl("compact", str(kept.revision()))
@@ -218,7 +210,7 @@ def test_a_gap_is_named_and_closed_by_a_new_snapshot(kept: Kept) -> None:
 
 
 def test_a_missing_revision_is_found(kept: Kept) -> None:
-    snapshot = kept.snapshot()
+    snapshot = kept.world.snapshot()
     base = kept.fetched(snapshot)
     late = Change(snapshot.revision + 2, b"/registry/a", b"x")
     with pytest.raises(ReplayError, match=f"revision {snapshot.revision + 1} is missing"):
@@ -237,7 +229,7 @@ def test_segments_go_with_the_closest_snapshots_unless_they_are_locked(kept: Kep
 
 def test_the_daily_proof_tells_good_changes_from_others(kept: Kept) -> None:
     kept.etcdctl("put", "/registry/a", "0")
-    first, context = kept.snapshot(), kept.world.context("member-1")
+    first, context = kept.world.snapshot(), kept.world.context("member-1")
     with kept.written_by("member-1"):
         for number in range(6):
             kept.etcdctl("put", "/registry/a", str(number))
@@ -247,11 +239,11 @@ def test_the_daily_proof_tells_good_changes_from_others(kept: Kept) -> None:
         kept.etcdctl("compact", str(kept.revision() - 2))
         kept.etcdctl("put", "/registry/b", "y")
         kept.await_kept(first, middle := kept.revision())
-        second = kept.snapshot()
+        second = kept.world.snapshot()
         kept.etcdctl("put", "/registry/b", "z")
         kept.await_kept(second, end := kept.revision())
         # It has forgotten as much as the one before.
-        third = kept.snapshot()
+        third = kept.world.snapshot()
     assert (second.revision, third.revision) == (middle, end)
     assert [disproof(context, one.name) for one in (first, second, third)] == [None, "", ""]
     (*_, segment) = following(kept.segments(), first.revision)
@@ -284,7 +276,7 @@ def test_a_reader_that_is_slower_than_the_writes_needs_no_more_memory(kept: Kept
 def test_the_cost_of_500_writes_a_second_and_of_their_replay(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     """90,000 of 1 KiB that cannot be packed: as many as 100 a second are in 15 minutes."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", SEGMENT_SECONDS)
-    snapshot, context, clients = kept.snapshot(), kept.world.context("member-1"), 40
+    snapshot, context, clients = kept.world.snapshot(), kept.world.context("member-1"), 40
 
     def write(client: int) -> None:
         with connected(context.machine.address, Files(context.paths.etcd_configuration)) as etcd:

@@ -14,8 +14,8 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.snapshots import asked, existing, show, span, verdict
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.etcd.snapshots import Metadata, Proof, Reason, Request, RequestKind, Response, Snapshot, SnapshotKeys
+from tests.agent.memory_cloud import SOMEWHERE
 from tests.snapshots.bucket_cloud import BucketCloud
 
 KEYS = SnapshotKeys("u1")
@@ -23,8 +23,7 @@ KEYS = SnapshotKeys("u1")
 
 @pytest.fixture
 def memory(tmp_path: Path) -> Any:
-    instance = Instance("i", "g", "m", "z", "a", "t", "t")
-    return Memory("u1", BucketCloud(instance, Bucket(tmp_path), {}))  # type: ignore[arg-type]
+    return Memory("u1", BucketCloud(SOMEWHERE, Bucket(tmp_path)))  # type: ignore[arg-type]
 
 
 def store(memory: Memory, age: int, *, locked: bool = False, proof: bool | None = None) -> str:

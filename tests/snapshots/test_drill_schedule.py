@@ -1,7 +1,9 @@
 """Which master drills which snapshot, and when."""
 
 import time
+from functools import partial
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -9,14 +11,10 @@ from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup import restore_drill
 from kube_ha.node.agent.backup.restore_drill import RestoreDrill
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
-from kube_ha.node.agent.step import Context, NotYetError, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, Response, Snapshot, SnapshotKeys
-from tests.agent.conftest import document
-from tests.agent.processes import Processes
+from tests.agent.recorded import only_master
 from tests.snapshots.bucket_cloud import BucketCloud
 
 KEYS = SnapshotKeys("u1")
@@ -25,24 +23,14 @@ HOUR, DAY = 3600, 86400
 
 @pytest.fixture
 def context(tmp_path: Path) -> Context:
-    instance = Instance("i-1", "masters", "master-1", "zone-1", "10.0.1.21", "t", "t")
-    return Context(
-        machine=document("master-1", (Peer(name="master-1", zone="z", address="10.0.1.21"),), role=Role.MASTER),
-        cloud=BucketCloud(instance, Bucket(tmp_path / "bucket"), {}), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    return only_master(tmp_path, partial(BucketCloud, bucket=Bucket(tmp_path / "bucket")))
 
 
 @pytest.fixture
 def drilled(monkeypatch: pytest.MonkeyPatch) -> list[str | None]:
     """What was drilled."""
     names: list[str | None] = []
-
-    def drill(context: Context, name: str | None) -> str:
-        names.append(name)
-        return name or "the newest"
-
-    monkeypatch.setattr(restore_drill, "drill", drill)
+    monkeypatch.setattr(restore_drill, "drill", lambda _, name: names.append(name) or name or "the newest")
     return names
 
 
@@ -104,10 +92,7 @@ def test_two_masters_do_not_drill_at_once(context: Context, drilled: list[str | 
 def test_a_machine_that_cannot_drill_says_so_and_leaves_no_verdict(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def cannot(context: Context, name: str | None) -> str:
-        raise NotYetError("the API server of this master does not run")
-
-    monkeypatch.setattr(restore_drill, "drill", cannot)
+    monkeypatch.setattr(restore_drill, "drill", Mock(side_effect=NotYetError("this API server does not run")))
     name = store(context, 2 * DAY)
     step = RestoreDrill()
     assert not Background(context, "restore-drill", lambda: step.round(context), 1).once()

@@ -4,6 +4,7 @@ import gzip
 import json
 import time
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -13,13 +14,15 @@ from kube_ha.cli.changes import Asked, Row, parts, rows, since
 from kube_ha.cli.history import deletion
 from kube_ha.cli.object_store import Memory
 from kube_ha.cli.refused import RefusedError
+from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup.cluster_inventory import day
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.protobuf import field
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.differences import differences
 from kube_ha.node.kubernetes.stored import Name, is_ending, is_kind, manager, named
-from tests.snapshots.conftest import SnapshotWorld
+from tests.agent.memory_cloud import SOMEWHERE
+from tests.snapshots.bucket_cloud import BucketCloud
 
 
 def stored(*, ending: bool = False) -> bytes:
@@ -140,8 +143,8 @@ def test_changes_name_who_made_them() -> None:
     ]
 
 
-def test_the_audit_log_is_read_as_far_as_it_goes(world: SnapshotWorld) -> None:
-    store, now = world.store_of("member-1"), time.time()
+def test_the_audit_log_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
+    store, now = BucketCloud(SOMEWHERE, Bucket(tmp_path)), time.time()
     lines = [json.dumps(event(verb, now, "deployments", "web"), separators=(",", ":")) for verb in ("get", "delete")]
     piece = gzip.compress("\n".join([*lines, lines[1][:40]]).encode())
     store.put(f"{Keys('u1').audit}{day(now)}/master-1-1.log.gz", piece)

@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -14,13 +15,9 @@ from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup import cluster_inventory, recovery_keys
 from kube_ha.node.agent.backup.keepsakes import Keepsakes
 from kube_ha.node.agent.base.kubectl import Kubectl
-from kube_ha.node.agent.base.log import Log
-from kube_ha.node.agent.cloud import Instance
-from kube_ha.node.agent.step import Context, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.snapshots import SnapshotKeys
-from tests.agent.conftest import document
-from tests.agent.processes import Processes
+from tests.agent.recorded import only_master
 from tests.snapshots.bucket_cloud import BucketCloud
 from tests.snapshots.conftest import DAY, PLAN
 
@@ -52,22 +49,13 @@ class FakeKubectl(Kubectl):
 
 @pytest.fixture
 def context(tmp_path: Path) -> Context:
-    instance = Instance("i-1", "masters", "master-1", "zone-1", "10.0.1.21", "t", "t")
-    machine = document("master-1", (Peer(name="master-1", zone="z", address="10.0.1.21"),), role=Role.MASTER)
-    return Context(
-        machine=machine.model_copy(update={"snapshots": PLAN.model_copy(update={"locked": True})}),
-        cloud=BucketCloud(instance, Bucket(tmp_path / "bucket"), dict(SECRETS)), instance=instance,
-        log=Log(console=None), services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    made = only_master(tmp_path, partial(BucketCloud, bucket=Bucket(tmp_path / "bucket"), secrets=dict(SECRETS)))
+    made.machine = made.machine.model_copy(update={"snapshots": PLAN.model_copy(update={"locked": True})})
+    return made
 
 
 def stored(context: Context, prefix: str) -> dict[str, bytes]:
     return {entry.key: context.cloud.get(entry.key)[0] for entry in context.cloud.list(prefix)}
-
-
-def bucket(context: Context) -> Bucket:
-    assert isinstance(context.cloud, BucketCloud)
-    return context.cloud.bucket
 
 
 def test_recovery_keys_are_stored_wrapped_once_a_month_and_locked(context: Context) -> None:
@@ -77,7 +65,7 @@ def test_recovery_keys_are_stored_wrapped_once_a_month_and_locked(context: Conte
     ((key, content),) = stored(context, KEYS.recovery).items()
     assert b"the kubernetes-ca" not in content
     assert b"the kubernetes-ca" in bytes(byte ^ 0xFF for byte in content.removeprefix(b"wrapped "))
-    (entry,) = bucket(context).list(key)
+    (entry,) = context.cloud.bucket.list(key)
     # For as long as the last snapshot of this month is kept.
     assert entry.retain_until >= now + 61 * DAY - 1
     recovery_keys.keep(context, now + 32 * DAY)
@@ -102,7 +90,7 @@ def test_a_master_whose_clock_is_wrong_dates_locks_and_deletes_nothing_by_it(
     monkeypatch.setattr(time, "time", lambda: NOW + ahead)
     Keepsakes().round(context)
     assert {known, KEYS.inventory(cluster_inventory.day(NOW), "settings")} <= stored(context, KEYS.inventories).keys()
-    (keys,) = bucket(context).list(KEYS.recovery)
+    (keys,) = context.cloud.bucket.list(KEYS.recovery)
     assert keys.key.removeprefix(KEYS.recovery).startswith("2026-11/")
     assert keys.retain_until == NOW + 61 * DAY
 

@@ -2,36 +2,33 @@
 
 import re
 import time
-from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.local.provider import objects
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup import restore_drill, snapshot_file, snapshots, take_snapshot
-from kube_ha.node.agent.backup.comparison import Comparison
 from kube_ha.node.agent.backup.snapshot_file import Contents, TookTooLongError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.backup.snapshots import Snapshots
 from kube_ha.node.agent.backup.take_snapshot import FRESH_SECONDS, before_change, lock_of, take
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.cloud import CloudError, Instance
 from kube_ha.node.agent.etcd.defragmentation import Size
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl
-from kube_ha.node.agent.step import Context, NotYetError, Paths
-from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.etcd.lock import ClusterLock, LockLostError
 from kube_ha.node.etcd.record import Keys, Record, State
-from kube_ha.node.etcd.snapshots import LEFTOVER_SECONDS, Metadata, Reason, Request, RequestKind, Snapshot, SnapshotKeys
-from tests.agent.conftest import document
-from tests.agent.processes import Processes
+from kube_ha.node.etcd.snapshots import LEFTOVER_SECONDS, Reason, Request, RequestKind, Snapshot, SnapshotKeys
+from tests.agent.conftest import ME, OTHER, THIRD, context_of, document
+from tests.rendering.conftest import program
 from tests.snapshots.bucket_cloud import BucketCloud, age
 from tests.snapshots.conftest import DAY, HOUR, PLAN
 
-MEMBERS = tuple(Peer(name=f"member-{i}", zone="z", address=f"10.0.{i}.21") for i in (1, 2, 3))
 KEYS = SnapshotKeys("u1")
 CONTENT = b"what etcd streams"
 
@@ -61,14 +58,10 @@ class Store(BucketCloud):
 
 
 @pytest.fixture
-def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]:
+def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
     """A follower whose etcd is well and streams `CONTENT`, before the cluster's first snapshot."""
-    instance = Instance("i", "g", "member-1", "z", MEMBERS[0].address, "t", "t")
-    made = Context(
-        machine=document("member-1", MEMBERS, role=Role.MEMBER).model_copy(update={"snapshots": PLAN}),
-        cloud=Store(instance, Bucket(tmp_path / "bucket")), instance=instance, log=Log(console=None),
-        services=Processes(tmp_path / "log"), paths=Paths(tmp_path),
-    )  # fmt: skip
+    machine = document(ME.name, (ME, OTHER, THIRD)).model_copy(update={"snapshots": PLAN})
+    made = context_of(machine, tmp_path, partial(Store, bucket=Bucket(tmp_path / "bucket")))
     record = Record(generation=3, token="t", members={"m": "https://x:2380"}, state=State.FORMED)  # noqa: S106
     made.cloud.put(Keys("u1").record, record.encode())
     streams(monkeypatch)
@@ -76,7 +69,7 @@ def member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]
         monkeypatch.setattr(module, "serves", lambda address: True)
         monkeypatch.setattr(module, "size_at", lambda address: Size(1000, 1000, leader=False))
     monkeypatch.setattr(snapshots, "FIRST_ROUNDS", 0)
-    yield made
+    return made
 
 
 def streams(monkeypatch: pytest.MonkeyPatch, meanwhile: ClusterLock | None = None) -> None:
@@ -90,11 +83,6 @@ def streams(monkeypatch: pytest.MonkeyPatch, meanwhile: ClusterLock | None = Non
     monkeypatch.setattr(Etcdctl, "save_snapshot", save)
     contents = Contents(sha256="s", bytes=len(CONTENT), revision=7, keys=5, etcd="3.7.0")
     monkeypatch.setattr(take_snapshot, "inspect", lambda etcdutl, path: contents)
-
-
-def store_of(context: Context) -> Store:
-    assert isinstance(context.cloud, Store)
-    return context.cloud
 
 
 def names(context: Context) -> list[str]:
@@ -152,7 +140,7 @@ def test_whoever_was_overtaken_while_saving_adds_nothing(member: Context, monkey
 
 
 def test_an_upload_that_the_store_did_not_keep_whole_is_no_snapshot(member: Context) -> None:
-    store_of(member).keeps = 5
+    member.cloud.keeps = 5
     with pytest.raises(BrokenSnapshotError, match=f"{len(CONTENT)} bytes were sent, the store has 5"):
         taken(member)
     assert names(member) == []
@@ -166,27 +154,27 @@ def test_metadata_says_what_a_restore_has_to_know(member: Context) -> None:
 
 def test_nobody_asks_for_the_deletion_of_what_is_locked(member: Context) -> None:
     """A store with versions would hide it and call that deleted."""
-    old = age(store_of(member).bucket, taken(member), "u1", 40 * DAY)
+    old = age(member.cloud.bucket, taken(member), "u1", 40 * DAY)
     known = SnapshotStore(member.cloud, "u1")
     locked = known.metadata(old)
     member.cloud.put(KEYS.metadata(old), locked.model_copy(update={"retain_until": locked.time + DAY}).encode())
     newest = taken(member)
     assert known.thin(PLAN, locked.time + DAY - 1) == []
-    assert store_of(member).deleted == []
+    assert member.cloud.deleted == []
     assert known.thin(PLAN, locked.time + DAY + 1) == [old]
     assert names(member) == [newest]
 
 
 def test_a_deletion_that_is_cut_short_leaves_no_snapshot_without_content(member: Context) -> None:
-    old = age(store_of(member).bucket, taken(member), "u1", 40 * DAY)
+    old = age(member.cloud.bucket, taken(member), "u1", 40 * DAY)
     newest = taken(member)
     known = SnapshotStore(member.cloud, "u1")
     now = known.metadata(newest).time
-    store_of(member).deletions = 1
+    member.cloud.deletions = 1
     with pytest.raises(CloudError):
         known.thin(PLAN, now)
     assert names(member) == [newest]
-    store_of(member).deletions = 10**6
+    member.cloud.deletions = 10**6
     assert known.thin(PLAN, now) == [old], "what is left of it goes the next time"
 
 
@@ -246,7 +234,7 @@ def test_how_old_and_large_the_newest_is_can_be_scraped(member: Context, store_c
 
 
 def test_what_is_dated_and_thinned_is_so_by_the_stores_clock(member: Context, store_clock: list[float]) -> None:
-    old = age(store_of(member).bucket, taken(member), "u1", 29 * DAY)
+    old = age(member.cloud.bucket, taken(member), "u1", 29 * DAY)
     store_clock.append(STORE_TIME + 900)
     Snapshots().round(member)
     assert names(member) == [old, Snapshot(int(store_clock[-1]), 7).name], (
@@ -265,20 +253,20 @@ def test_each_is_locked_for_its_own_life(member: Context, store_clock: list[floa
     for seconds in (0, HOUR, HOUR + 900):
         store_clock.append(STORE_TIME + seconds)
         name = taken(member)
-        retained = {entry.retain_until for entry in store_of(member).bucket.list(f"{KEYS.prefix}{name}/")}
+        retained = {entry.retain_until for entry in member.cloud.bucket.list(f"{KEYS.prefix}{name}/")}
         lives.append({until - store_clock[-1] for until in retained})
     assert lives == [{30 * DAY}, {7 * DAY}, {DAY}]
 
 
 def test_a_leader_waits_anew_each_time(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshots, "size_at", lambda address: Size(1000, 1000, leader=True))
-    age(store_of(member).bucket, taken(member), "u1", PLAN.interval_seconds)
+    age(member.cloud.bucket, taken(member), "u1", PLAN.interval_seconds)
     step = Snapshots()
     for _ in range(snapshots.LEADER_ROUNDS):
         step.round(member)
     another = taken(member)
     step.round(member)
-    age(store_of(member).bucket, another, "u1", PLAN.interval_seconds + 5)
+    age(member.cloud.bucket, another, "u1", PLAN.interval_seconds + 5)
     step._newest = None
     step._look(member)
     for _ in range(snapshots.LEADER_ROUNDS):
@@ -315,10 +303,8 @@ def test_a_drill_that_takes_too_long_says_nothing_of_the_snapshot(
 ) -> None:
     name = taken(member)
 
-    def late(context: Context, name: str, metadata: Metadata) -> Comparison:
-        raise TookTooLongError("etcdutl snapshot restore took longer than 600 s")
-
-    monkeypatch.setattr(restore_drill, "examine", late)
+    late = TookTooLongError("etcdutl snapshot restore took longer than 600 s")
+    monkeypatch.setattr(restore_drill, "examine", Mock(side_effect=late))
     with pytest.raises(NotYetError, match="says nothing of the snapshot"):
         restore_drill.drill(member, name)
     assert SnapshotStore(member.cloud, "u1").proof(name) is None
@@ -328,8 +314,7 @@ def test_a_slow_disk_is_no_damage_and_a_large_file_has_more_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     slow, file = tmp_path / "etcdutl", tmp_path / "snapshot.db"
-    slow.write_text("#!/bin/sh\nexec sleep 20\n")
-    slow.chmod(0o755)
+    program(slow, "exec sleep 20")
     file.write_bytes(bytes(512))
     snapshot_file.seal(file)
     monkeypatch.setattr(snapshot_file, "patience", lambda size: 0.1)

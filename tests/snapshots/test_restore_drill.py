@@ -7,7 +7,8 @@ import secrets
 import shutil
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -22,16 +23,16 @@ from kube_ha.cli.undelete import Deleted, meant
 from kube_ha.node.agent.backup import deleted, restore_drill, throwaway, undelete
 from kube_ha.node.agent.backup.restore_drill import drill
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.node.agent.backup.take_snapshot import lock_of, take
 from kube_ha.node.agent.backup.throwaway import HOST, Kit, api_command, free_ports, keys, kubeconfig, process, wait
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.etcd import client_url
-from kube_ha.node.etcd.snapshots import Proof, Reason, Request, RequestKind, SnapshotKeys
+from kube_ha.node.etcd.snapshots import Proof, Request, RequestKind, SnapshotKeys
 from kube_ha.node.kubernetes import encryption, secretbox
 from kube_ha.node.kubernetes.certificates import authority
 from kube_ha.toolchain import cache
 from tests.agent.authorities import authority_secret
+from tests.agent.processes import eventually
 from tests.snapshots import shop
 from tests.snapshots.conftest import SnapshotWorld
 from tests.snapshots.uploading import uploading
@@ -63,12 +64,17 @@ def made(folder: Path, world: SnapshotWorld) -> Kit:
     )  # fmt: skip
 
 
+@dataclass
 class Live:
     """A cluster whose API server runs."""
 
-    def __init__(self, world: SnapshotWorld, kit: Kit, kubectl: Kubectl, empty: str, filled: str) -> None:
-        self.world, self.kit, self.kubectl = world, kit, kubectl
-        self.empty, self.filled = empty, filled
+    world: SnapshotWorld
+    kit: Kit
+    kubectl: Kubectl
+    empty: str
+    filled: str
+    kept: dict[str, bytes]
+    """The objects of both snapshots."""
 
     @property
     def context(self) -> Context:
@@ -79,7 +85,7 @@ class Live:
         assert found is not None
         return found
 
-    def damaged(self, name: str, change: "Damage") -> str:
+    def damaged(self, name: str, change: Callable[[bytes], bytes]) -> str:
         """A copy of a snapshot with its content changed."""
         cloud, number = self.context.cloud, int(name.rpartition("-")[2])
         copy = f"20200101T{secrets.randbelow(240000):06d}Z-{number}"
@@ -89,17 +95,17 @@ class Live:
         return copy
 
 
-class Damage:
-    """A change to a file's content."""
+def flipped(content: bytes) -> bytes:
+    return content[:20000] + bytes([content[20000] ^ 1]) + content[20001:]
 
-    def __init__(self, offset: int | None = None, length: int | None = None) -> None:
-        self.offset, self.length = offset, length
 
-    def __call__(self, content: bytes) -> bytes:
-        if self.offset is not None:
-            flipped = bytes([content[self.offset] ^ 1])
-            return content[: self.offset] + flipped + content[self.offset + 1 :]
-        return content[: self.length]
+def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
+    """A snapshot that is the only one in the store."""
+    world.clear()
+    world.round("member-1")
+    (one,) = SnapshotStore(store := world.store_of("member-1"), "u1").catalogue().snapshots
+    kept.update({key(one.name): store.get(key(one.name))[0] for key in (KEYS.database, KEYS.metadata)})
+    return one.name
 
 
 @pytest.fixture(scope="module")
@@ -109,12 +115,12 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
     if shutil.disk_usage(formed.folder).free < 2 * 1024**3:
         pytest.skip("needs 2 GiB of disk")
     folder = tmp_path_factory.mktemp("live")
-    kit = made(folder / "master", formed)
+    kit, kept = made(folder / "master", formed), {}
     patch = pytest.MonkeyPatch()
     patch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", -10)
     for step in (restore_drill, undelete):
         patch.setattr(step, "kit", lambda context: kit)
-    empty = taken(formed)
+    empty = taken(formed, kept)
     keys(kit, folder)
     (port,) = free_ports(1)
     command = api_command(kit, folder, 0, port)
@@ -127,68 +133,48 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
             (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, port)))
             kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
             wait(kubectl, {"API server": server}, folder)
-            patch.setattr(restore_drill, "local", lambda context: kubectl)
-            await_namespace(kubectl)
+            for step in (restore_drill, undelete):
+                patch.setattr(step, "local", lambda context: kubectl)
+            eventually(
+                lambda: all(kubectl.get("namespace", one) for one in ("default", "kube-system")), 60, "namespaces"
+            )
             kubectl("create", "secret", "generic", "login", "--from-literal=password=v")
             kubectl("create", "configmap", "settings", "--from-literal=k=v")
             kubectl.apply([shop.METRICS])
             time.sleep(1.1)
-            filled = taken(formed)
+            filled = taken(formed, kept)
             kubectl("patch", "configmap", "settings", "--patch", '{"data": {"k": "later"}}')
-            yield Live(formed, kit, kubectl, empty, filled)
+            yield Live(formed, kit, kubectl, empty, filled, kept)
     finally:
         patch.undo()
-
-
-def taken(world: SnapshotWorld) -> str:
-    world.clear()
-    world.round("member-1")
-    (one,) = SnapshotStore(world.store_of("member-1"), "u1").catalogue().snapshots
-    content = {
-        key(one.name): world.store_of("member-1").get(key(one.name))[0] for key in (KEYS.database, KEYS.metadata)
-    }
-    world.kept = {**getattr(world, "kept", {}), **content}  # type: ignore[attr-defined]
-    return one.name
-
-
-def await_namespace(kubectl: Kubectl) -> None:
-    deadline = time.monotonic() + 60
-    while kubectl.get("namespace", "default") is None or kubectl.get("namespace", "kube-system") is None:
-        assert time.monotonic() < deadline
-        time.sleep(0.5)
 
 
 @pytest.fixture(autouse=True)
 def stored(live: Live) -> None:
     """Both snapshots are in the store."""
-    for key, content in live.world.kept.items():  # type: ignore[attr-defined]
+    for key, content in live.kept.items():
         live.context.cloud.put(key, content)
 
 
-def test_a_good_snapshot_is_proven_and_its_secrets_are_readable(live: Live) -> None:
+def test_a_good_snapshot_is_proven_with_its_secrets_and_nothing_is_left_of_the_drill(live: Live) -> None:
     proof = live.proof(live.filled)
     assert proof.proven, proof.message
     assert "changed since" in proof.message
     assert "kube_ha_restore_drill_proven 1" in live.context.metrics.render()
     assert "proof" not in live.context.concerns
 
-
-def test_nothing_is_left_of_a_drill(live: Live) -> None:
-    live.proof(live.filled)
     assert list((live.context.paths.state / "snapshots").iterdir()) == []
     everything = subprocess.run(["ps", "-eo", "args"], capture_output=True, text=True, check=True).stdout
     assert str(live.context.paths.state / "snapshots") not in everything
 
 
 @pytest.mark.parametrize(
-    ("damage", "words"),
-    [(Damage(length=-5000), "sha256"), (Damage(offset=20000), "sha256"), (Damage(length=0), "sha256")],
-    ids=["truncated", "bit flipped", "empty"],
+    "damage", [lambda content: content[:-5000], flipped, lambda _: b""], ids=["truncated", "bit flipped", "empty"]
 )
-def test_a_snapshot_that_was_damaged_in_the_store_is_found(live: Live, damage: Damage, words: str) -> None:
+def test_a_snapshot_that_was_damaged_in_the_store_is_found(live: Live, damage: Callable[[bytes], bytes]) -> None:
     proof = live.proof(live.damaged(live.filled, damage))
     assert not proof.proven
-    assert words in proof.message
+    assert "sha256" in proof.message
 
 
 def test_a_snapshot_of_another_cluster_is_found(live: Live) -> None:
@@ -231,7 +217,7 @@ def test_the_api_server_of_a_drill_writes_for_nobody(live: Live, tmp_path: Path)
 def test_a_bad_newest_snapshot_is_a_concern_of_the_machine(live: Live) -> None:
     cloud = live.context.cloud
     content = cloud.get(KEYS.database(live.filled))[0]
-    cloud.put(KEYS.database(live.filled), Damage(offset=20000)(content))
+    cloud.put(KEYS.database(live.filled), flipped(content))
     live.proof(live.filled)
     assert "is not good" in live.context.concerns["proof"]
     assert "kube_ha_restore_drill_proven 0" in live.context.metrics.render()
@@ -240,8 +226,7 @@ def test_a_bad_newest_snapshot_is_a_concern_of_the_machine(live: Live) -> None:
     assert "proof" not in live.context.concerns
 
 
-def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(undelete, "local", lambda context: live.kubectl)
+def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> None:
     for what in ("secret/login", "configmap/settings"):
         live.kubectl("delete", what)
     live.kubectl("create", "configmap", "settings", "--from-literal=k=mine")
@@ -271,8 +256,7 @@ def test_what_cannot_come_back_is_told_whoever_asked(live: Live, asked: dict[str
     assert words in str(answer.error)
 
 
-def test_what_no_snapshot_has_comes_back_from_the_changes(live: Live, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(undelete, "local", lambda context: live.kubectl)
+def test_what_no_snapshot_has_comes_back_from_the_changes(live: Live) -> None:
     context = live.context
     live.kubectl("create", "secret", "generic", "late", "--from-literal=password=hunter1")
     live.kubectl("patch", "secret", "late", "--patch", '{"stringData": {"password": "hunter2"}, "type": "Opaque"}')
@@ -302,15 +286,11 @@ def test_what_no_snapshot_has_comes_back_from_the_changes(live: Live, monkeypatc
     assert "- kind: " in told.report[3]
 
 
-def test_a_definition_comes_back_with_its_objects_and_what_was_changed_only_when_asked(
-    live: Live, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(undelete, "local", lambda context: live.kubectl)
+def test_a_definition_comes_back_with_its_objects_and_what_was_changed_only_when_asked(live: Live) -> None:
     live.kubectl.apply([shop.CARTS])
     live.kubectl("wait", "--for=condition=Established", "crd/carts.example.com")
     live.kubectl.apply([shop.cart("default"), shop.cart("kube-public")])
-    with (held := lock_of(live.context)).hold("test", 60):
-        snapshot = take(live.context, held, live.context.machine.address, Reason.REQUEST).name
+    snapshot = live.world.snapshot().name
     live.kubectl("delete", "crd/carts.example.com")
 
     def done(**asked: Any) -> tuple[str, ...] | str:
@@ -325,7 +305,6 @@ def test_a_definition_comes_back_with_its_objects_and_what_was_changed_only_when
 
 
 def test_what_is_still_being_deleted_is_named_with_what_holds_it(live: Live, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(undelete, "local", lambda context: live.kubectl)
     monkeypatch.setattr(deleted, "ENDING_SECONDS", 0)
     live.kubectl("patch", "configmap", "settings", '--patch={"metadata": {"finalizers": ["example.com/hold"]}}')
     live.kubectl("delete", "configmap", "settings", "--wait=false")

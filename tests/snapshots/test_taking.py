@@ -33,12 +33,13 @@ def leader(world: SnapshotWorld) -> str:
     return next(member.name for member in world.members if size_at(member.address).leader)
 
 
-def follower(world: SnapshotWorld) -> str:
+@pytest.fixture
+def name(world: SnapshotWorld) -> str:
+    """Of a follower."""
     return next(member.name for member in world.members if member.name != leader(world))
 
 
-def test_the_first_snapshot_is_taken_at_once_and_says_what_is_in_it(world: SnapshotWorld) -> None:
-    name = follower(world)
+def test_the_first_snapshot_is_taken_at_once_and_says_what_is_in_it(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     (taken,) = snapshots(world)
     metadata = SnapshotStore(world.store_of(name), "u1").metadata(taken)
@@ -51,9 +52,8 @@ def test_the_first_snapshot_is_taken_at_once_and_says_what_is_in_it(world: Snaps
 
 
 def test_a_new_cluster_has_a_moment_to_get_something_worth_saving(
-    world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch
+    world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    name = follower(world)
     monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", 2)
     for _ in range(2):
         world.round(name)
@@ -78,8 +78,7 @@ def test_the_leader_takes_it_only_when_nobody_else_does(world: SnapshotWorld) ->
     assert len(snapshots(world)) == 1
 
 
-def test_the_next_one_is_taken_when_the_interval_is_over(world: SnapshotWorld) -> None:
-    name = follower(world)
+def test_the_next_one_is_taken_when_the_interval_is_over(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     age(world.bucket, snapshots(world)[0], "u1", 2 * PLAN.interval_seconds)
     world.snapshots.clear()
@@ -94,8 +93,7 @@ def test_the_next_one_is_taken_when_the_interval_is_over(world: SnapshotWorld) -
     assert len(snapshots(world)) == 3
 
 
-def test_what_is_too_old_goes_when_a_new_one_has_come(world: SnapshotWorld) -> None:
-    name = follower(world)
+def test_what_is_too_old_goes_when_a_new_one_has_come(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     old = age(world.bucket, snapshots(world)[0], "u1", 31 * 86400)
     world.snapshots.clear()
@@ -104,8 +102,7 @@ def test_what_is_too_old_goes_when_a_new_one_has_come(world: SnapshotWorld) -> N
     assert len(snapshots(world)) == 1
 
 
-def test_a_locked_snapshot_cannot_be_deleted_before_its_end(world: SnapshotWorld) -> None:
-    name = follower(world)
+def test_a_locked_snapshot_cannot_be_deleted_before_its_end(world: SnapshotWorld, name: str) -> None:
     world.round(name, PLAN.model_copy(update={"locked": True}))
     (taken,) = snapshots(world)
     metadata = SnapshotStore(world.store_of(name), "u1").metadata(taken)
@@ -116,8 +113,8 @@ def test_a_locked_snapshot_cannot_be_deleted_before_its_end(world: SnapshotWorld
             world.store_of(name).delete(key)
 
 
-def test_a_request_is_served_once_and_answered(world: SnapshotWorld) -> None:
-    world.round(follower(world))
+def test_a_request_is_served_once_and_answered(world: SnapshotWorld, name: str) -> None:
+    world.round(name)
     world.store_of("member-1").put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r1").encode())
     time.sleep(1.1)
     for member in world.members:
@@ -128,8 +125,7 @@ def test_a_request_is_served_once_and_answered(world: SnapshotWorld) -> None:
     assert len(snapshots(world)) == 2
 
 
-def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: SnapshotWorld) -> None:
-    name = follower(world)
+def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: SnapshotWorld, name: str) -> None:
     world.round(name)
     world.store_of(name).full = True
     world.store_of(name).put(KEYS.request(RequestKind.SNAPSHOT), Request(id="r2").encode())
@@ -145,9 +141,8 @@ def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: Sna
     assert "snapshots" not in world.context(name).concerns
 
 
-def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, name: str) -> None:
     ClusterLock(world.store_of("member-1"), KEYS.lock, "dead").acquire("snapshot", 0.1)
-    name = follower(world)
     world.round(name)
     assert snapshots(world) == []
     time.sleep(0.2)
@@ -177,16 +172,17 @@ def test_a_change_does_not_wait_for_a_store_that_is_away(world: SnapshotWorld) -
 
 
 def test_a_full_disk_is_refused_before_anything_is_written(
-    world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch
+    world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(take_snapshot, "RESERVE_BYTES", 1 << 60)
     with pytest.raises(StepError, match="bytes are free"):
-        world.round(follower(world))
+        world.round(name)
     assert snapshots(world) == []
 
 
-def test_a_clock_that_jumped_neither_dates_nor_deletes(world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> None:
-    name = follower(world)
+def test_a_clock_that_jumped_neither_dates_nor_deletes(
+    world: SnapshotWorld, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     world.round(name)
     before = snapshots(world)
     now = time.time
@@ -205,9 +201,9 @@ def test_a_clock_that_jumped_neither_dates_nor_deletes(world: SnapshotWorld, mon
 
 
 @pytest.fixture
-def saved(world: SnapshotWorld, tmp_path: Path) -> Path:
+def saved(world: SnapshotWorld, name: str, tmp_path: Path) -> Path:
     """A snapshot as a file."""
-    world.round(follower(world))
+    world.round(name)
     path = tmp_path / "snapshot.db"
     world.store_of("member-1").download(KEYS.database(snapshots(world)[0]), str(path))
     return path
@@ -230,8 +226,8 @@ def test_a_damaged_file_is_found(saved: Path, damage: str) -> None:
         inspect(cache.binary("etcdutl"), saved)
 
 
-def test_metadata_of_another_cluster_is_refused(world: SnapshotWorld) -> None:
-    world.round(follower(world))
+def test_metadata_of_another_cluster_is_refused(world: SnapshotWorld, name: str) -> None:
+    world.round(name)
     (taken,) = snapshots(world)
     store = world.store_of("member-1")
     store.put(KEYS.metadata(taken), store.get(KEYS.metadata(taken))[0].replace(b'"u1"', b'"u2"'))

@@ -35,30 +35,32 @@ def world(emulated: str) -> World:
     return worlds.make(emulated)
 
 
+def as_machine(patch: pytest.MonkeyPatch, metadata: str, endpoint: str, folder: Path) -> None:
+    """The SDK asks this metadata service for the role's credentials and no one else."""
+    patch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata)
+    patch.setenv("AWS_ENDPOINT_URL", endpoint)
+    for name in ("AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"):
+        patch.setenv(name, str(folder / "none"))
+    for name in CREDENTIALS:
+        patch.delenv(name, raising=False)
+    patch.setattr(boto3, "DEFAULT_SESSION", None)
+
+
 @contextmanager
 def boot(
     world: World, instance: str, role: str, disks: Path, *, policy: dict[str, Any] | None = None
 ) -> Iterator[Machine]:
-    """This process is the machine: its SDK asks the metadata service for the role's credentials and no one else."""
+    """This process is the machine."""
     commands: list[list[str]] = []
     world.employ(instance, role, policy or worlds.policy(worlds.CLUSTER, "master"))
-    patch, records = pytest.MonkeyPatch(), Records(world.owner)
+    records = Records(world.owner)
     # What never changes about a machine takes longer to look up than its agent waits.
     records(instance)
-    with serving(lambda address: records(instance)) as service:
-        patch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
-        patch.setenv("AWS_ENDPOINT_URL", world.url)
-        for name in ("AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"):
-            patch.setenv(name, str(disks / "none"))
-        for name in CREDENTIALS:
-            patch.delenv(name, raising=False)
-        patch.setattr(boto3, "DEFAULT_SESSION", None)
+    with serving(lambda address: records(instance)) as service, pytest.MonkeyPatch.context() as patch:
+        as_machine(patch, service, world.url, disks)
         patch.setattr(aws_network, "device_of", lambda mac: "ens5")
         cloud = Aws(worlds.BUCKET, run=lambda command: commands.append(list(command)), disks=disks)
-        try:
-            yield Machine(cloud, instance, commands, role)
-        finally:
-            patch.undo()
+        yield Machine(cloud, instance, commands, role)
 
 
 @pytest.fixture(scope="module")

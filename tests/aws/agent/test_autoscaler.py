@@ -11,12 +11,13 @@ from kube_ha.node.kubernetes.addons import NAMESPACE
 from tests.api_server import ApiServer
 from tests.aws.agent.test_cloud_controller import a_master
 from tests.aws.agent.world import bare
+from tests.rendering.conftest import with_kubernetes
 
 
 def wanting(wanted: bool) -> Machine:
     """A master of a stack that does, or does not."""
     master = bare(a_master("aws:///eu-west-1a/i-1"))
-    return master.model_copy(update={"kubernetes": master.kubernetes.model_copy(update={"autoscaler": wanted})})
+    return with_kubernetes(master, autoscaler=wanted)
 
 
 @pytest.fixture

@@ -42,16 +42,8 @@ class Controlled:
         found = self.world.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0]["Instances"][0]
         provider_id = f"aws:///{found['Placement']['AvailabilityZone']}/{instance}"
         given = {"alpha.kubernetes.io/provided-node-ip": address}
-        self.api.kubectl.apply(
-            [
-                {
-                    "apiVersion": "v1",
-                    "kind": "Node",
-                    "metadata": {"name": name, "annotations": given},
-                    "spec": {"providerID": provider_id, "taints": [WAITING]},
-                }
-            ]
-        )
+        metadata, spec = {"name": name, "annotations": given}, {"providerID": provider_id, "taints": [WAITING]}
+        self.api.kubectl.apply([{"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": spec}])
 
     def node(self, name: str) -> dict[str, Any] | None:
         return self.api.kubectl.get("node", name)

@@ -29,10 +29,10 @@ from tests.agent.processes import eventually
 from tests.api_server import ApiServer
 from tests.aws.agent.world import bare
 from tests.aws.published.policies import grammar
-from tests.rendering.conftest import MASTERS, document
+from tests.rendering.conftest import MASTERS, document, with_kubernetes
 
 OFF = bare(document(Role.MASTER, MASTERS[0])).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
-ON = OFF.model_copy(update={"kubernetes": OFF.kubernetes.model_copy(update={"pod_identity": True})})
+ON = with_kubernetes(OFF, pod_identity=True)
 ROLE = "arn:aws:iam::123456789012:role/shop-orders"
 ACCOUNTS = {"orders": {pod_identity.ANNOTATION: ROLE}, "plain": {}, "default": {}}
 VARIABLES = {

@@ -14,8 +14,7 @@ from tests.aws.agent import world as worlds
 from tests.aws.agent.conftest import Machine
 from tests.aws.agent.test_cloud_controller import SECONDS, Controlled, a_master, require, running
 from tests.aws.agent.world import CLUSTER, ZONE, World
-from tests.aws.stacks import register
-from tests.program.stacks import settings_of
+from tests.rendering.conftest import with_kubernetes
 
 pytestmark = pytest.mark.timeout(240)
 
@@ -23,25 +22,14 @@ MARK = {"Key": f"kubernetes.io/cluster/{CLUSTER}", "Value": "owned"}
 SOURCES = ["192.0.2.0/24"]
 
 
-def allowed() -> dict[str, Any]:
-    """What a control plane node may do where the stack wants load balancers."""
-    settings = settings_of(CLUSTER, addOns={"loadBalancers": True})
-    (found,) = (
-        one.inputs["policy"]
-        for one in register(CLUSTER, settings)
-        if one.type == "aws:iam/rolePolicy:RolePolicy" and one.name == f"{CLUSTER}-master"
-    )
-    return worlds.named(CLUSTER, found)
-
-
 @pytest.fixture(scope="module")
 def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
     """A cluster with a worker, whose API server and controller are as the stack has them."""
     require()
     publish(world)
-    world.allow(machine.role, allowed())
+    world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
     off = worlds.bare(a_master(machine.cloud.instance().provider_id))
-    on = off.model_copy(update={"kubernetes": off.kubernetes.model_copy(update={"load_balancers": True})})
+    on = with_kubernetes(off, load_balancers=True)
     put_objects(api.kubectl, off)
     api.kubectl("create", "--filename=-", stdin=json.dumps(service("before")))
     put_objects(api.kubectl, on)

@@ -6,14 +6,13 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-import boto3
 import pytest
 
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.clouds import aws, aws_silence
 from kube_ha.node.agent.clouds.aws import Aws
 from kube_ha.offline.plugins.aws.metadata import serving
-from tests.aws.agent.conftest import CREDENTIALS
+from tests.aws.agent.conftest import as_machine
 
 KEYS = {
     "Code": "Success",
@@ -37,13 +36,7 @@ def cloud(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Aws]:
         socket.create_server(("127.0.0.1", 0)) as silent,
         serving(lambda address: TREE) as metadata,
     ):
-        monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata)
-        monkeypatch.setenv("AWS_ENDPOINT_URL", f"http://127.0.0.1:{silent.getsockname()[1]}")
-        for name in ("AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"):
-            monkeypatch.setenv(name, str(tmp_path / "none"))
-        for name in CREDENTIALS:
-            monkeypatch.delenv(name, raising=False)
-        monkeypatch.setattr(boto3, "DEFAULT_SESSION", None)
+        as_machine(monkeypatch, metadata, f"http://127.0.0.1:{silent.getsockname()[1]}", tmp_path)
         monkeypatch.setattr(aws, "OBJECT_SECONDS", LIMIT_SECONDS)
         monkeypatch.setattr(Aws._client, "__defaults__", (LIMIT_SECONDS,))
         made = Aws("bucket", disks=tmp_path)

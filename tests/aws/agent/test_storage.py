@@ -10,10 +10,10 @@ from kube_ha.node.agent.kubernetes.addons import put_objects
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import ebs, storage_class
 from tests.api_server import ApiServer
-from tests.rendering.conftest import MASTERS, document
+from tests.rendering.conftest import MASTERS, document, with_kubernetes
 
 ON = document(Role.MASTER, MASTERS[0]).model_copy(update={"cloud": "aws", "cluster": "prod-aws", "zone": "eu-west-1a"})
-OFF = ON.model_copy(update={"kubernetes": ON.kubernetes.model_copy(update={"storage": False})})
+OFF = with_kubernetes(ON, storage=False)
 SYSTEM = "--namespace=kube-system"
 
 

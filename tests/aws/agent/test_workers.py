@@ -18,8 +18,7 @@ from tests.api_server import ApiServer
 from tests.aws.agent import world as worlds
 from tests.aws.agent.conftest import Machine, boot
 from tests.aws.agent.world import World
-from tests.aws.stacks import NAMES, of, register
-from tests.program.stacks import settings_of
+from tests.aws.stacks import NAMES, of
 
 NOW = datetime.now(UTC)
 
@@ -73,12 +72,7 @@ def test_a_worker_of_a_group_may_say_that_it_is_drained_and_ask_the_group_nothin
     world.ask("autoscaling", "delete_lifecycle_hook", **name, LifecycleHookName="leave")
     ending = "autoscaling:EC2_INSTANCE_TERMINATING"
     world.ask("autoscaling", "put_lifecycle_hook", **name, LifecycleHookName=group, LifecycleTransition=ending)
-    settings = settings_of("small-aws", workers=[{"name": "general"}])
-    (policy,) = (
-        json.loads(one.inputs["policy"])
-        for one in register("small-aws", settings)
-        if (one.type, one.name) == ("aws:iam/rolePolicy:RolePolicy", "small-aws-worker")
-    )
+    policy = worlds.policy_with("worker", workers=[{"name": "general"}])
     with boot(world, instance, "drained", tmp_path, policy=policy):
         monkeypatch.setattr(worker_drain, "METADATA", f"{os.environ['AWS_EC2_METADATA_SERVICE_ENDPOINT']}/latest")
         autoscaling = boto3.client("autoscaling", region_name=worlds.REGION)

@@ -9,7 +9,9 @@ from typing import Any
 
 from kube_ha.node.boot.machine import Machine as Document
 from kube_ha.offline.plugins.aws.connection import Aws
-from tests.aws.stacks import ACCOUNT, of
+from tests.aws.stacks import ACCOUNT, of, register
+from tests.program.stacks import settings_of
+from tests.rendering.conftest import with_kubernetes
 
 REGION = "eu-west-1"
 ZONE = "eu-west-1a"
@@ -35,7 +37,6 @@ class World:
     owner: Aws
     """Of the account, who is not judged; machines are."""
     subnet: str
-    table: str
     template: str
     roles: dict[str, dict[str, Any]] = field(default_factory=dict)
     """Role → its policy."""
@@ -46,7 +47,8 @@ class World:
 
     def employ(self, instance: str, role: str, policy: dict[str, Any]) -> None:
         """Give an instance a role with this policy."""
-        trust = json.dumps({"Version": "2012-10-17", "Statement": [assumable()]})
+        assumable = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": "*"}
+        trust = json.dumps({"Version": "2012-10-17", "Statement": [assumable]})
         self.ask("iam", "create_role", RoleName=role, AssumeRolePolicyDocument=trust)
         self.allow(role, policy)
         self.ask("iam", "create_instance_profile", InstanceProfileName=role)
@@ -104,13 +106,19 @@ class World:
         return interface
 
 
-def assumable() -> dict[str, Any]:
-    return {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": "*"}
-
-
 def policy(stack: str, role: str) -> dict[str, Any]:
     """What the stack allows machines of a role, with its bucket and its secrets named as they are here."""
     return named(stack, of(stack, "iam.RolePolicy")[f"{stack}-{role}"].inputs["policy"])
+
+
+def policy_with(role: str, **settings: Any) -> dict[str, Any]:
+    """The same, where `CLUSTER` has these settings."""
+    (found,) = (
+        one.inputs["policy"]
+        for one in register(CLUSTER, settings_of(CLUSTER, **settings))
+        if (one.type, one.name) == ("aws:iam/rolePolicy:RolePolicy", f"{CLUSTER}-{role}")
+    )
+    return named(CLUSTER, found)
 
 
 def named(stack: str, text: str) -> dict[str, Any]:
@@ -126,8 +134,7 @@ def named(stack: str, text: str) -> dict[str, Any]:
 
 def bare(machine: Document) -> Document:
     """A machine whose cluster has no add-ons that other tests ask for: they share its API server."""
-    without = {"storage": False, "metrics_server": False}
-    return machine.model_copy(update={"kubernetes": machine.kubernetes.model_copy(update=without)})
+    return with_kubernetes(machine, storage=False, metrics_server=False)
 
 
 def tags(kind: str, **more: str) -> list[dict[str, Any]]:
@@ -141,7 +148,7 @@ def make(url: str) -> World:
     owner = Aws(url, REGION)
     vpc = owner("ec2", "create_vpc", CidrBlock="10.77.0.0/16")["Vpc"]["VpcId"]
     subnet = owner("ec2", "create_subnet", VpcId=vpc, CidrBlock=SUBNET, AvailabilityZone=ZONE)["Subnet"]["SubnetId"]
-    table = owner("ec2", "create_route_table", VpcId=vpc, TagSpecifications=tags("route-table", pods="routed"))
+    owner("ec2", "create_route_table", VpcId=vpc, TagSpecifications=tags("route-table", pods="routed"))
     template = owner(
         "ec2",
         "create_launch_template",
@@ -159,7 +166,7 @@ def make(url: str) -> World:
     )
     key = owner("kms", "create_key")["KeyMetadata"]["KeyId"]
     owner("kms", "create_alias", AliasName=f"alias/kube-ha/{CLUSTER}", TargetKeyId=key)
-    return World(url, owner, subnet, table["RouteTable"]["RouteTableId"], template)
+    return World(url, owner, subnet, template)
 
 
 def volume(world: World, machine: str) -> str:

@@ -1,0 +1,25 @@
+"""Nodes as an API server lists them."""
+
+from datetime import datetime
+from typing import Any
+
+from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
+
+
+def node(
+    name: str, *, master: bool = False, address: str | None = None, ready: bool | str = True,
+    since: datetime | None = None, message: str = "", **spec: Any,
+) -> dict[str, Any]:  # fmt: skip
+    """`ready`, `since` and `message` are of its condition Ready; what is None in `spec` is left out."""
+    addresses = {"Hostname": name, "InternalIP": address}
+    condition = {"type": "Ready", "status": str(ready), "message": message}
+    if since is not None:
+        condition["lastTransitionTime"] = since.strftime("%Y-%m-%dT%H:%M:%SZ")
+    return {
+        "metadata": {"name": name, "labels": {CONTROL_PLANE: ""} if master else {}},
+        "spec": {key: value for key, value in spec.items() if value is not None},
+        "status": {
+            "addresses": [{"type": kind, "address": one} for kind, one in addresses.items() if one is not None],
+            "conditions": [condition],
+        },
+    }

@@ -1,0 +1,79 @@
+"""Servers on loopback addresses that end with their test."""
+
+import socket
+import threading
+from contextlib import ExitStack
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+
+class Greeter:
+    """Says its address to whoever connects, and holds the connection."""
+
+    def __init__(self, address: str, port: int, stack: ExitStack) -> None:
+        self._address, self._stack, self._silent = address, stack, threading.Event()
+        self._listener = stack.enter_context(socket.create_server((address, port), backlog=0))
+        self._listener.settimeout(0.01)
+        self._thread = threading.Thread(target=self._serve)
+        self._thread.start()
+        stack.callback(self._thread.join)
+        stack.callback(self._silent.set)
+
+    def _serve(self) -> None:
+        while not self._silent.is_set():
+            try:
+                connection = self._listener.accept()[0]
+                self._stack.enter_context(connection).sendall(self._address.encode())
+            except OSError:
+                continue
+
+    def fall_silent(self) -> None:
+        """Answer no packet that would begin a connection: the kernel drops them once the listener's queue is full."""
+        self._silent.set()
+        self._thread.join()
+        while True:
+            waiting = self._stack.enter_context(socket.socket())
+            waiting.settimeout(0.05)
+            try:
+                waiting.connect(self._listener.getsockname())
+            except TimeoutError:
+                return
+
+
+def lives(connection: socket.socket) -> bool:
+    """Whether nobody has ended it for a moment."""
+    connection.settimeout(0.2)
+    try:
+        return connection.recv(100) != b""
+    except TimeoutError:
+        return True
+
+
+class Quiet(BaseHTTPRequestHandler):
+    def log_message(self, *_: object) -> None:
+        """Requests are no events."""
+
+
+class Readiness(Quiet):
+    """Answers checks as its server is told to, and clients with its address."""
+
+    protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        self.send_response(self.server.status if self.path.startswith("/readyz") else 200)
+        self.send_header("Node", self.server.server_address[0])
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+def serving(server: ThreadingHTTPServer, stack: ExitStack) -> ThreadingHTTPServer:
+    """It serves until `stack` ends."""
+    threading.Thread(target=stack.enter_context(server).serve_forever, args=(0.01,), daemon=True).start()
+    stack.callback(server.shutdown)
+    return server
+
+
+def checked_at(address: str, port: int, stack: ExitStack) -> ThreadingHTTPServer:
+    """One that is ready until it is given another `status`."""
+    server = ThreadingHTTPServer((address, port), Readiness)
+    server.status = 200
+    return serving(server, stack)

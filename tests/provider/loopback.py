@@ -1,0 +1,35 @@
+"""The local cloud's machine API on a loopback port."""
+
+import socket
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from ipaddress import IPv4Network
+from types import SimpleNamespace
+from unittest.mock import Mock, patch
+
+from kube_ha.local.provider import netns, specs
+from kube_ha.local.provider.machine_api import MachineApi
+from kube_ha.local.provider.objects import Bucket
+from kube_ha.node.agent.clouds.local import Local
+
+
+@contextmanager
+def machine_api(name: str, role: str, bucket: Bucket, keepers: Mock) -> Iterator[Local]:
+    """As a machine of this name and role reaches it, beside a worker. They are `keepers.own` and `keepers.worker`."""
+    around = Mock(buckets={"b": bucket}, keepers={("n", name): keepers.own, ("n", "worker-1"): keepers.worker})
+    around.groups.return_value = [
+        SimpleNamespace(
+            name=f"{kind}s", role=kind, template="t2", slots=[specs.Slot(machine=one, zone="z", address=at)]
+        )
+        for one, kind, at in ((name, role, "127.0.0.1"), ("worker-1", "worker", "10.0.1.41"))
+    ]
+    around.addresses().cidr, around.state.written = IPv4Network("10.0.0.0/16"), {}
+    stores = [
+        specs.Bucket(name="b", network="n"),
+        specs.Secret(name="mine", network="n", value="secret", readers=(role,)),
+        specs.Secret(name="theirs", network="n", value="secret", readers=("worker",)),
+    ]
+    around.state.of_kind.return_value = [SimpleNamespace(network="n", spec=spec) for spec in stores]
+    listening = socket.create_server(("127.0.0.1", 0))
+    with patch.object(netns, "inside", return_value=listening), closing(MachineApi(around, "n")):
+        yield Local("b", *listening.getsockname())
