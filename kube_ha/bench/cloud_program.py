@@ -1,4 +1,4 @@
-"""What a stack's program on a cloud costs before anything is made: `pulumi preview` on the stand-ins.
+"""The cost of a cloud stack's program before anything is made: `pulumi preview` on mock providers.
 
 Against a bare program that asks AWS the same and registers as many resources of the same types with the same inputs.
 """
@@ -119,7 +119,7 @@ def bare_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[s
 
 
 def lookups(resources: Sequence[Described]) -> list[tuple[str, dict[str, Any]]]:
-    """What the program asks AWS for, by the lookup's token."""
+    """The program's lookups in AWS, by token."""
     types = sorted({inputs["instanceType"] for _, _, _, inputs in resources if "instanceType" in inputs})
     return [
         ("aws:index/getCallerIdentity:getCallerIdentity", {}),

@@ -1,4 +1,4 @@
-"""What the program itself costs: `pulumi preview` of a stack, against a bare program with as many resources."""
+"""The cost of the program itself: `pulumi preview` of a stack, against a bare program with as many resources."""
 
 import json
 import subprocess
@@ -42,7 +42,7 @@ def bare(folder: Path, engine: Engine, resources: int, runs: int) -> list[float]
 
 
 def timed(command: list[str], cwd: Path, env: Mapping[str, str]) -> tuple[str, float]:
-    """What a command prints, and its seconds."""
+    """A command's output, and its seconds."""
     started = time.monotonic()
     done = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, check=True)
     return done.stdout, time.monotonic() - started

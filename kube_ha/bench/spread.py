@@ -8,7 +8,7 @@ Row = tuple[str, str, str, str, str]
 
 
 def row(what: str, values: Sequence[float], unit: str) -> Row:
-    """What was measured; min, median and max; how often."""
+    """The figure's name; min, median and max; the number of runs."""
     low, middle, high = (f"{value:.1f} {unit}" for value in (min(values), median(values), max(values)))
     return what, low, middle, high, str(len(values))
 

@@ -1,4 +1,4 @@
-"""What the whole control plane uses while nobody asks anything of it, by process: memory and processor time."""
+"""The usage of an idle control plane, by process: memory and processor time."""
 
 import os
 import re
@@ -18,7 +18,7 @@ that have ended (proc_pid_stat(5)): of one that ended, its parent tells."""
 
 
 def by_name(used: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC) -> Counter[str]:
-    """What `used` reads in a process's folder, by the process's name; one that ends meanwhile counts nothing."""
+    """The result of `used` for each process's folder, by the process's name; one that ends meanwhile counts nothing."""
     total: Counter[str] = Counter()
     for pid in pids:
         try:

@@ -1,4 +1,4 @@
-"""What `make up` and `make down` do around `pulumi up` and `pulumi destroy`."""
+"""The commands, among them `make up` and `make down` around `pulumi up` and `pulumi destroy`."""
 
 from kube_ha.toolchain import interruption
 

@@ -147,7 +147,7 @@ def new(file: Path) -> Path:
 
 @dataclass(frozen=True)
 class Command:
-    """What a command is for, and what it runs."""
+    """A command's help and its function."""
 
     what: str
     run: Callable[[Engine, argparse.Namespace], int]

@@ -1,4 +1,4 @@
-"""What a managed cluster lacks that its cloud's API does not make: a default StorageClass on EKS, and add-ons that are
+"""Objects of a managed cluster that its cloud's API does not make: a default StorageClass on EKS, and add-ons that are
 spread over the zones."""
 
 import sys

@@ -1,4 +1,4 @@
-"""Who changed an object, by the API servers' audit logs, which control plane nodes put into the stack's bucket."""
+"""The author of a change, from the API servers' audit logs, which control plane nodes put into the stack's bucket."""
 
 import gzip
 import json
@@ -33,7 +33,7 @@ class Request:
 
     at: float
     did: frozenset[str]
-    """What it may have done to the object: `created`, `changed`, `deleted`."""
+    """Its possible effects on the object: `created`, `changed`, `deleted`."""
     by: str
 
 
@@ -54,7 +54,7 @@ class AuditTrail:
             self._requests[resource, namespace, about.get("name", "")].append(request)
 
     def author(self, name: Name, at: float, what: str) -> str:
-        """Who `created`, `changed` or `deleted` an object at that moment; empty where the logs do not say.
+        """The user who `created`, `changed` or `deleted` an object at that moment; empty if the logs do not say.
 
         A deletion may have been asked for long before: finalizers and graceful ends come first.
         """
@@ -67,7 +67,7 @@ class AuditTrail:
 
 
 def effects(event: dict[str, Any]) -> frozenset[str]:
-    """What a request may have done: one that deletes only changes what waits for its finalizers, and one for a
+    """A request's possible effects: one that deletes only changes what waits for its finalizers, and one for a
     subresource, such as a pod's binding, creates nothing."""
     if event["verb"] in DELETIONS:
         return frozenset({"changed", "deleted"})
@@ -84,7 +84,7 @@ def who(event: dict[str, Any]) -> str:
 
 
 def read(known: Memory, begin: float, now: float) -> AuditTrail:
-    """What was logged from a Unix time on. Raises `CloudError` where the store does not answer."""
+    """The entries from a Unix time on. Raises `CloudError` if the store does not answer."""
     days = {day(min(moment, now)) for moment in range(int(begin), int(now + DAY_SECONDS), int(DAY_SECONDS))}
     listed = (one for name in sorted(days) for one in known.store.list(f"{Keys(known.uid).audit}{name}/"))
     # Each holds what came before it was put there.

@@ -15,7 +15,7 @@ from kube_ha.settings.stack import NAMESPACE, Settings
 
 @dataclass(frozen=True)
 class Rotated:
-    """What rotates together."""
+    """The keys that rotate together."""
 
     name: str
     """Of the setting, of what a control plane declares, and of what machines say that they began with."""
@@ -61,7 +61,7 @@ def check(engine: Engine) -> None:
 
 
 def deployed(engine: Engine) -> Mapping[str, Any] | None:
-    """What a self-managed control plane was last brought up with; None where there is none."""
+    """The declaration of a self-managed control plane at its last `up`; None if there is none."""
     plane = declared(engine.resources())
     return plane if plane and plane.get("controlPlane") == Management.SELF_MANAGED else None
 

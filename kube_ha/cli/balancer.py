@@ -48,7 +48,7 @@ def remind(engine: Engine) -> None:
 
 
 def told(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
-    """What the load balancer is told, but for the nodes; `address` is its own, where the stack's file has its name.
+    """The load balancer's settings but for the nodes; `address` is its own, if the stack's file has its name.
 
     Raises:
         RefusedError: the stack makes its own, no such kind is known, or its address is missing.

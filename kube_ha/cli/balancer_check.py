@@ -32,7 +32,7 @@ DETECTION_SECONDS: Final = 7.0
 
 @dataclass(frozen=True)
 class Front:
-    """Where the API is asked, and whose certificate counts."""
+    """The API's address, and the certificate that is trusted."""
 
     host: str
     port: int
@@ -69,7 +69,7 @@ class Front:
 def findings(
     text: str, nodes: Sequence[Peer], *, port: int = API_PORT, idle: float = IDLE_SECONDS
 ) -> Iterator[Finding]:
-    """What a stack's kubeconfig meets at its endpoint; `port` is that of the nodes."""
+    """The findings at the endpoint of a stack's kubeconfig; `port` is that of the nodes."""
     host, own_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
     authority = kubeconfig.authorities(text).decode()
@@ -85,7 +85,7 @@ def findings(
 
 
 def unreachable(front: Front) -> Finding | None:
-    """What keeps clients from the API's own certificate."""
+    """Why clients do not reach the API's own certificate."""
     for left in reversed(range(TRIES)):
         try:
             front.connected().close()
@@ -138,7 +138,7 @@ def shares(front: Front, nodes: dict[str, Front]) -> Iterator[Finding]:
     if out:
         time.sleep(DETECTION_SECONDS)
     got, failed = count(front, nodes, CONNECTIONS * len(nodes))
-    # Who became ready meanwhile may have connections, and who ceased to be may have had them before.
+    # A node that became ready meanwhile may have connections, and one that ceased to be may have had them.
     out = [name for name in unready(nodes) if name in out]
     yield fact("new connections: " + ", ".join(f"{name} {got[name]}" for name in nodes))
     for name in out:

@@ -29,7 +29,7 @@ VERSIONS: Final = 50
 
 @dataclass(frozen=True)
 class Asked:
-    """What the command line asked for."""
+    """The command line's options."""
 
     since: str
     namespace: str = ""
@@ -46,7 +46,7 @@ class Asked:
 
 @dataclass
 class Row:
-    """What happened to an object, until something else did."""
+    """A run of like changes to an object."""
 
     what: str
     name: Name
@@ -54,7 +54,7 @@ class Row:
     last: float
     times: int = 1
     by: dict[str, None] = field(default_factory=dict)
-    """Whoever did it, the first one first."""
+    """The authors, the first one first."""
 
     @property
     def cells(self) -> tuple[str, ...]:
@@ -101,7 +101,7 @@ def since(text: str, now: datetime) -> float:
 
 
 def rows(changes: Iterable[Change], wanted: Asked, trail: AuditTrail) -> list[Row]:
-    """What is shown, in order of time; changes of an object that follow each other are one."""
+    """The rows to show, in order of time; changes of an object that follow each other are one."""
     found: list[Row] = []
     latest: dict[Name, Row] = {}
     for one in changes:
@@ -121,18 +121,18 @@ def rows(changes: Iterable[Change], wanted: Asked, trail: AuditTrail) -> list[Ro
 
 
 def verb(one: Change) -> str:
-    """What a change did."""
+    """The verb for a change."""
     return "deleted" if one.deleted else "created" if one.version == 1 else "changed"
 
 
 def trail_since(known: Memory, begin: float) -> AuditTrail:
-    """What the API servers logged from a Unix time on."""
+    """The API servers' audit log from a Unix time on."""
     with step("reading the audit log"):
         return audit_trail.read(known, begin, time.time())
 
 
 def author(trail: AuditTrail, name: Name | None, one: Change) -> str:
-    """Who made a change: the user, or else the program; empty where neither is known."""
+    """A change's author: the user, or else the program; empty if neither is known."""
     return (trail.author(name, one.time, verb(one)) if name else "") or manager(one.value)
 
 

@@ -28,7 +28,7 @@ def check(engine: Engine) -> int:
 
 
 def refuse(engine: Engine) -> None:
-    """What `check` says of the account, before an `up`.
+    """Refuse an `up` if `check` finds a problem in the account.
 
     Raises:
         RefusedError: it would fail.
@@ -42,7 +42,7 @@ def refuse(engine: Engine) -> None:
 
 
 def account(engine: Engine, settings: Settings) -> list[Finding]:
-    """What a cloud's account has room for, in the order in which it is said."""
+    """The findings on a cloud's account, in the order in which they are printed."""
     # Its SDK is slow to import.
     cloud = import_module(f"kube_ha.cli.{settings.cloud}.check")
     with step(f"account of {engine.stack}"):

@@ -47,7 +47,7 @@ def found(memory: Memory) -> Mapping[str, Facts]:
 
 
 def otherwise(check: Check, machines: Mapping[str, Facts]) -> str:
-    """What is wrong, and where; empty where nothing is."""
+    """The failures and their machines; empty if there are none."""
     if check.look is None:
         return ""
     answers = {name: check.look.wrong(facts) for name, facts in machines.items() if check.about(facts)}

@@ -9,12 +9,12 @@ from fnmatch import fnmatch
 from typing import Any, Final
 
 Facts = Mapping[str, Any]
-"""What a machine's components run with (`kube_ha/node/agent/health/settings_in_force.py`)."""
+"""The settings that a machine's components run with (`kube_ha/node/agent/health/settings_in_force.py`)."""
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """What a value has to be, in words and as a test. None: it is not set."""
+    """The requirement on a value, in words and as a test. None: it is not set."""
 
     words: str
     holds: Callable[[Any], bool]
@@ -79,7 +79,7 @@ class Value:
         return f"{self.source}: {shown} {self.wanted.words}"
 
     def wrong(self, facts: Facts) -> str | None:
-        """What is found instead; None where it is right."""
+        """The value found instead; None if it is right."""
         found: Any = facts
         for name in self.path:
             found = found.get(name) if isinstance(found, Mapping) else None
@@ -114,7 +114,7 @@ class File:
 
 @dataclass(frozen=True)
 class Other:
-    """What no single value says."""
+    """A check that no single value decides."""
 
     words: str
     right: Callable[[Facts], bool]

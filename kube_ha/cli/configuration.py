@@ -1,4 +1,4 @@
-"""What a stack's file says, as the engine hands it to the program; also of a stack that is not there yet."""
+"""A stack file's configuration, as the engine hands it to the program; also of a stack that is not there yet."""
 
 import json
 from typing import Any

@@ -1,4 +1,4 @@
-"""What a stack's state says of its control plane, and of what a `make down` deletes; pure."""
+"""Reads a stack's state: its control plane, and the data that `make down` deletes. Pure."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -23,17 +23,17 @@ def is_local(resources: Sequence[Resource]) -> bool:
 
 
 def declared(resources: Sequence[Resource]) -> dict[str, Any] | None:
-    """What the control plane says of itself (`control_plane/declaration.py`); None where the stack is not up."""
+    """The control plane's declaration (`control_plane/declaration.py`); None if the stack is not up."""
     return next((one["inputs"] for one in resources if one["type"] in CONTROL_PLANES), None)
 
 
 def remembered(resources: Sequence[Resource]) -> dict[str, Any]:
-    """What the stack said at the last `up` that ended (`settings/lasting.py`); nothing of an older program's."""
+    """The stack's settings at the last `up` that ended (`settings/lasting.py`); nothing of an older program's."""
     return next((one["outputs"]["input"] for one in resources if one["type"] == STASH), {})
 
 
 def data(resources: Sequence[Resource], *, kept: bool = False) -> list[str]:
-    """What holds data and goes with the stack, or is `kept`, for people: `volume local-master-1 (protected)`."""
+    """The data that goes with the stack, or is `kept`, for people: `volume local-master-1 (protected)`."""
     return [
         described(resource)
         for resource in resources

@@ -47,7 +47,7 @@ def down(engine: Engine) -> int:
             tell(stays)
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
     if local:
-        # What an interrupted run made and never wrote into the state.
+        # Resources that an interrupted run made and never wrote into the state.
         purge = [sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", engine.stack]
         return subprocess.run(purge, cwd=engine.repository, env=engine.env, check=False).returncode
     return 0

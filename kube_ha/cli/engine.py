@@ -63,7 +63,7 @@ class Engine:
         self.read("stack", "select", "--create", self.stack)
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """What a quiet command prints; `typed` is its input, for what must not be among its arguments.
+        """A quiet command's output; `typed` is its input, for what must not be among its arguments.
 
         Raises:
             EngineError: it failed; with what it said.
@@ -74,7 +74,7 @@ class Engine:
         return done.stdout
 
     def told(self, *arguments: str, typed: str | None = None) -> subprocess.CompletedProcess[str]:
-        """What a command says to what is typed, and whether it failed."""
+        """A command's output for an input, and whether it failed."""
         if not " ".join(arguments).startswith(READING):
             self._deployment = None
         command = [self.pulumi, *arguments, "--non-interactive"]
@@ -94,7 +94,7 @@ class Engine:
         return self._deployed("resources")
 
     def pending(self) -> list[dict[str, Any]]:
-        """What a run began and did not live to end: operations with their `type` and their `resource`."""
+        """The operations that an interrupted run left pending, with their `type` and their `resource`."""
         return self._deployed("pending_operations")
 
     def _deployed(self, what: str) -> list[dict[str, Any]]:

@@ -1,4 +1,4 @@
-"""What a snapshot holds, read from the file itself: no etcd has to run for it, and no more than a page is in memory.
+"""A snapshot's content, read from the file itself: no etcd has to run for it, and no more than a page is in memory.
 
 The file is a bbolt database (go.etcd.io/bbolt, internal/common): pages of a tree whose branches lead to leaves. etcd's
 bucket `key` has an entry for every revision that is left, oldest first.
@@ -39,7 +39,7 @@ class DatabaseError(ValueError):
 
 
 class Entry(NamedTuple):
-    """What one revision did to a key."""
+    """One revision's change of a key."""
 
     key: bytes
     value: bytes
@@ -48,7 +48,7 @@ class Entry(NamedTuple):
 
 @dataclass(frozen=True)
 class Summary:
-    """What there is to know of a cluster's snapshot before it goes elsewhere."""
+    """The facts of a cluster's snapshot before it goes elsewhere."""
 
     secret: bytes | None = None
     """The Secret that was written last, as it is stored; None where there is none."""
@@ -70,7 +70,7 @@ KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/persistentvolumes/": "PersistentVolumes",
     b"/registry/daemonsets/": "DaemonSets",
 }
-"""What is of the place where a cluster was, and may be in the way elsewhere."""
+"""Kinds that belong to a cluster's place, and may be in the way elsewhere."""
 
 
 def summary(file: Path) -> Summary:
@@ -103,7 +103,7 @@ def cluster_ip(service: bytes) -> str:
 
 
 def newest_first(file: Path) -> Iterator[Entry]:
-    """What each revision that is left did. Raises `DatabaseError`."""
+    """The change of each remaining revision. Raises `DatabaseError`."""
     try:
         with file.open("rb") as opened, mmap.mmap(opened.fileno(), 0, access=mmap.ACCESS_READ) as content:
             tree = _Tree(content)

@@ -24,7 +24,7 @@ def fetch(memory: Memory, name: str | None, file: Path) -> int:
         raise RefusedError("there is no snapshot yet: make snapshot takes one")
     fresh = file.with_name(f".{file.name}.new")
     try:
-        # Whoever reads it reads all of the cluster but what is encrypted in it.
+        # The file exposes all of the cluster but its encrypted objects.
         fresh.touch(mode=0o600)
         memory.store.download(memory_key := known.keys.database(snapshot.name), str(fresh))
         if (digest := verified(fresh)) != known.metadata(snapshot.name).sha256:

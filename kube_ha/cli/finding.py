@@ -1,4 +1,4 @@
-"""What a look at a cloud's account found, in the same words for every cloud."""
+"""The findings on a cloud's account, in the same words for every cloud."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
@@ -33,7 +33,7 @@ class Finding:
 def all_of(
     looks: Mapping[str, Iterable[Finding]], refused: type[Refusal], why: Callable[[Refusal], str]
 ) -> Iterator[Finding]:
-    """What each look finds; of one that the cloud refuses, that it was not done, and why."""
+    """The findings of each check; of one that the cloud refuses, that it was not done, and why."""
     for what, found in looks.items():
         try:
             yield from found
@@ -42,7 +42,7 @@ def all_of(
 
 
 def room(now: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
-    """What there is no room for; where only groups of workers at their largest have none, `up` works all the same."""
+    """The finding for a lack of room; if only groups of workers at their largest have none, `up` works all the same."""
     found = list(now)
     yield from found
     if not any(one.kind is Kind.PROBLEM for one in found):
@@ -63,7 +63,7 @@ def problem(text: str) -> Finding:
 
 
 def costs(bill: Bill, grown: Bill) -> Iterator[Finding]:
-    """What a month of a stack costs, the sum first.
+    """A stack's monthly cost, the sum first.
 
     Args:
         grown: the same once autoscalers have made each group of workers as large as it may be.

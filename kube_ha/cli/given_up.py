@@ -1,4 +1,4 @@
-"""What a stack has no more, and a protection keeps from being deleted: it would make an `up` or its preview fail."""
+"""Protected resources that a stack has dropped: they would make an `up` or its preview fail."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

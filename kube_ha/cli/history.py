@@ -1,4 +1,4 @@
-"""What was written to a cluster, as its object store remembers it: the moments that people ask for."""
+"""A cluster's history in its object store: the moments that people ask for."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -21,7 +21,7 @@ class History:
         self.snapshots = SnapshotStore(known.store, known.uid).catalogue().snapshots
 
     def since(self, moment: float) -> Iterator[Change]:
-        """What was written from a Unix time on, each once."""
+        """The writes from a Unix time on, each once."""
         return (
             one for one in self._store.read(one for one in self.segments if one.time >= moment) if one.time >= moment
         )
@@ -32,7 +32,7 @@ class History:
         for end in range(len(self.segments), 0, -TOGETHER):
             some = self.segments[max(end - TOGETHER, 0) : end]
             found: list[Change] = []
-            # What comes after a damaged one in these is left out.
+            # Writes after a damaged one of these are left out.
             with suppress(BrokenSegmentError):
                 found.extend(one for one in self._store.read(some) if one.revision < known)
             yield from reversed(found)

@@ -1,4 +1,4 @@
-"""What a run that was killed leaves of itself in a stack: its lock, and creates that nobody saw the end of."""
+"""The leftovers of a killed run in a stack: its lock, and creates that nobody saw the end of."""
 
 import json
 import os

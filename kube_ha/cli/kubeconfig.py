@@ -74,7 +74,7 @@ def answers(kubeconfig: str) -> bool:
 
 
 def missing(kubeconfig: str) -> str:
-    """What kubectl gets its credentials by and this machine lacks, with how to get it; nothing where it has it."""
+    """kubectl's credential plugin and how to get it, if this machine lacks it; else nothing."""
     command = yaml.safe_load(kubeconfig)["users"][0]["user"].get("exec")
     if command is None or shutil.which(command["command"]):
         return ""
@@ -88,7 +88,7 @@ def cluster(document: Any) -> dict[str, Any]:
 
 
 def kubeconfig_path(stack: str) -> Path:
-    """Where the kubeconfig of a stack is written."""
+    """The path of a stack's kubeconfig."""
     return environment.state() / f"kubeconfig-{stack}"
 
 

@@ -14,12 +14,12 @@ from kube_ha.toolchain.cache import binary
 
 @dataclass(frozen=True)
 class Kubectl:
-    """What it asks the cluster of `kubeconfig`, a file."""
+    """kubectl for the cluster of `kubeconfig`, a file."""
 
     kubeconfig: str
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
-        """What it prints. Raises `RefusedError`."""
+        """Its output. Raises `RefusedError`."""
         return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, typed=typed)
 
     def get(self, *what: str) -> dict[str, Any]:
@@ -43,7 +43,7 @@ def with_text(kubeconfig: str) -> Iterator[Kubectl]:
 
 
 def run(name: str, *arguments: str, typed: str | None = None) -> str:
-    """What one of Kubernetes' own commands prints; `typed` is its input. Raises `RefusedError` with its complaint."""
+    """The output of one of Kubernetes' own commands; `typed` is its input. Raises `RefusedError` with its complaint."""
     command = [str(binary(name)), *arguments]
     done = subprocess.run(command, capture_output=True, text=True, check=False, input=typed)
     if done.returncode != 0:

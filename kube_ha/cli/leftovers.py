@@ -1,4 +1,4 @@
-"""What a cloud leaves of a cluster that is gone, where no stack's state knows of it."""
+"""A deleted cluster's leftovers in a cloud, unknown to any stack's state."""
 
 from importlib import import_module
 from typing import Final

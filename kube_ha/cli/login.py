@@ -23,7 +23,7 @@ def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[st
 
 
 def variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
-    """What leads Pulumi there. Nothing without a login, or for a stack that the clone's own state has already."""
+    """The variables for that backend. Empty without a login, or for a stack in the clone's own state."""
     folder = Path(environ.get(CREDENTIALS) or environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     if url := environ.get(BACKEND):
         return {CREDENTIALS: str(folder)} if url.startswith("http") else {}

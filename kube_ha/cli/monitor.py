@@ -67,7 +67,7 @@ def monitor(engine: Engine) -> int:
     with administrator(engine) as kubectl:
         identity = identify(kubectl, kubeconfig.of(engine), folder)
     write(settings, identity, folder)
-    # Whoever ends it otherwise than by Ctrl-C does not want its programs to stay either.
+    # Its programs end with it on other signals than Ctrl-C too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with running(folder, engine.stack) as programs:
         say(
@@ -104,7 +104,7 @@ def identify(kubectl: Kubectl, administrators: str, folder: Path) -> Identity:
 
 
 def write(settings: Settings, identity: Identity, folder: Path) -> None:
-    """What the two programs read."""
+    """Write the configuration of the two programs."""
     topology = settings.topology
     kind = settings.load_balancer.kind
     port = haproxy.METRICS_PORT if kind is Proxy.HAPROXY else AGENT_PORT

@@ -22,7 +22,7 @@ OF_THE_CLOUD: Final = {
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
 }
-"""What a managed control plane has in place of snapshots, and of changes."""
+"""A managed control plane's substitutes for snapshots, and of changes."""
 
 
 class Store(Protocol):
@@ -44,7 +44,7 @@ class Store(Protocol):
     def upload(self, key: str, path: str) -> None: ...
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """What a machine had wrapped by its cloud."""
+        """Unwrap data that a machine had its cloud wrap."""
 
 
 class LocalStore:
@@ -94,14 +94,14 @@ class LocalStore:
             self._bucket.upload(key, Path(path))
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """What a machine had wrapped by its cloud."""
+        """Unwrap data that a machine had its cloud wrap."""
         with _as_cloud_errors():
             return self._bucket.unwrap(wrapped)
 
 
 @dataclass(frozen=True)
 class Memory:
-    """Where a cluster keeps what outlives its machines."""
+    """A cluster's object store, which outlives its machines."""
 
     uid: str
     store: Store

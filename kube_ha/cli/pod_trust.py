@@ -37,7 +37,7 @@ def settle(engine: Engine) -> None:
     Raises:
         EngineError: it is not published in time.
     """
-    # What an administrator trusts is what the stack trusts.
+    # An administrator trusts the same CAs as the stack.
     trusted = fingerprints(kubeconfig.authorities(kubeconfig.of(engine)))
     with administrator(engine) as kubectl, step("what pods trust"):
         await_published(kubectl, trusted)
@@ -76,7 +76,7 @@ def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
 
 
 def listed(kubectl: Kubectl) -> list[Object]:
-    """What is published, of every namespace."""
+    """The published certificates, of every namespace."""
     only = f"--field-selector=metadata.name={CONFIG_MAP}"
     found: list[Object] = kubectl.get("configmaps", "--all-namespaces", only, "--show-managed-fields")["items"]
     return found

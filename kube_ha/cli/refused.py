@@ -1,4 +1,4 @@
-"""What a command says when it does not do what it was asked."""
+"""The error of a command that refuses a request."""
 
 
 class RefusedError(Exception):

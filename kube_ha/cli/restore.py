@@ -33,7 +33,7 @@ READY_SECONDS: Final = 180.0
 
 @dataclass(frozen=True)
 class Wanted:
-    """What the command line asked for."""
+    """The command line's options."""
 
     snapshot: str | None = None
     at: str | None = None
@@ -80,7 +80,7 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
         confirm(engine.stack, "restore it")
         begun = time.monotonic()
     if wanted.is_newest:
-        # What was written while the question was on the screen.
+        # Writes made while the question was on the screen.
         source = advanced(known, source, None, folder)
     source.bring(known)
     bump = plan.bump(source.revision, before)
@@ -104,7 +104,7 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
 
 
 def chosen(engine: Engine, known: Memory, wanted: Wanted, folder: Path) -> Source:
-    """What the command line means. Raises `RefusedError` where that may not be restored."""
+    """The source that the command line means. Raises `RefusedError` if that may not be restored."""
     if wanted.source is None:
         found = stored(known, wanted.snapshot, wanted.at)
         if wanted.snapshot is not None:
@@ -144,7 +144,7 @@ def watch(
 
 
 def events(progress: Progress) -> list[str]:
-    """What happened so far, a line each, in the order of the steps."""
+    """The events so far, a line each, in the order of the steps."""
     return [
         *(f"{name}: has the snapshot" for name in sorted(progress.prepared)),
         *(f"{name}: cannot restore it: {why}" for name, why in progress.failed.items()),
@@ -210,7 +210,7 @@ def progress_of(known: Memory, order: RestoreOrder) -> Progress:
 
 
 def presences(known: Memory) -> list[dict[str, Any]]:
-    """What machines said about themselves."""
+    """The machines' own records."""
     prefix = Keys(known.uid).presence("").removesuffix(".json")
     return [json.loads(known.store.get(entry.key)[0]) for entry in known.store.list(prefix)]
 

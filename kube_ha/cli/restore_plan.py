@@ -17,7 +17,7 @@ CLOCK_SECONDS: Final = 60.0
 
 @dataclass(frozen=True)
 class Loss:
-    """What was acknowledged after a snapshot."""
+    """The writes acknowledged after a snapshot."""
 
     revisions: int | None
     """None where no member says at which revision it is."""
@@ -109,7 +109,7 @@ def refuse_newer(name: str, written_by: str, etcd: str) -> None:
 
 
 def loss(revision: int, taken: float, newest: int | None, now: float, before: RestoreOrder | None = None) -> Loss:
-    """What a restore loses now.
+    """The writes that a restore loses now.
 
     Args:
         revision: of the snapshot.
@@ -145,14 +145,14 @@ def refuse_while_another_runs(progress: Progress | None, now: float) -> None:
 
 
 def bump(revision: int, order: RestoreOrder | None) -> int:
-    """What is added to a snapshot's revision, so that no revision is given twice: a watch that a client goes on with
+    """The number added to a snapshot's revision, so that no revision is given twice: a watch that a client goes on with
     would miss what happened at those that it thinks it has seen. Two restores of one snapshot need two bumps.
     """
     return max(order.begins_at - revision if order else 0, 0) + REVISIONS
 
 
 def next_generation(record: Record, order: RestoreOrder | None, now: float) -> int:
-    """A generation that no machine has heard of. Where the record was lost and blank members began another one, nobody
+    """A generation that no machine has heard of. If the record was lost and blank members began another one, nobody
     knows how far a machine that is away has come: it is later than all by the clock, `now`.
     """
     return max(record.generation, order.generation if order else 0, 0 if record.begun else int(now)) + 1

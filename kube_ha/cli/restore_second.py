@@ -1,4 +1,4 @@
-"""What a restore takes where every write was kept: the snapshot before the second that is meant, and what came then."""
+"""The source of a restore to any second: the snapshot before that second, and the writes after it."""
 
 import time
 from collections.abc import Iterator
@@ -40,7 +40,7 @@ def advanced(known: Memory, source: Source, at: float | None, folder: Path) -> S
     if not ahead:
         return replace(source, told=(*source.told, f"then      {missing(segments, source.revision, at) or 'nothing'}"))
     try:
-        # What a newer one writes, the stack's does not open.
+        # The stack's etcd does not open the data of a newer one.
         with versions.of(versions.KUBERNETES, etcd_of(known)):
             tools = Tools(binary("etcd"), binary("etcdutl"))
     except MissingToolError as error:
@@ -83,7 +83,7 @@ class Last:
 
 
 def missing(segments: list[Segment], revision: int, at: float | None) -> str:
-    """What is not known between a revision and a time, in words; empty where that is nothing."""
+    """The gap between a revision and a time, in words; empty if there is none."""
     beyond = [one.first for one in segments if one.first > revision + 1 and one.time <= (at or time.time())]
     return f"revisions {revision + 1} to {min(beyond) - 1} were not kept, and nothing can follow them" if beyond else ""
 

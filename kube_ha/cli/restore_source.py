@@ -1,4 +1,4 @@
-"""What a restore takes: a snapshot of this cluster's in its object store, or a file that somebody brought."""
+"""The source of a restore: a snapshot of this cluster's in its object store, or a file that somebody brought."""
 
 import base64
 import json
@@ -26,7 +26,7 @@ from kube_ha.settings.etcd_version import FORMER
 from kube_ha.toolchain.cache import binary
 
 ENCRYPTED: Final = b"k8s:enc:"
-"""What the API server puts before what it has encrypted, followed by how: `secretbox:v1:key1:`."""
+"""The API server's prefix of an encrypted value, followed by how: `secretbox:v1:key1:`."""
 
 SHOWN: Final = 8
 """Names of a kind that are told."""
@@ -37,11 +37,11 @@ class Source:
     """A snapshot that was checked."""
 
     key: str
-    """Where it is, or will be, in the object store."""
+    """Its present or future key in the object store."""
     sha256: str
     revision: int
     told: tuple[str, ...]
-    """What there is to know about it, a line each."""
+    """Its facts, a line each."""
     time: float | None
     """When it was taken, Unix time; None of a file, which is of another history."""
     file: Path | None = None
@@ -49,7 +49,7 @@ class Source:
     """The member from whose disk it is, left without a quorum."""
 
     def lost(self, newest: int | None, before: RestoreOrder | None) -> str:
-        """What a restore loses now; `newest` is the last revision of the history that it ends, where that is known,
+        """The loss by a restore now; `newest` is the last revision of the history that it ends, where that is known,
         `before` the restore that this history began with, if one was ever ordered.
         """
         if self.time is None:
@@ -59,7 +59,7 @@ class Source:
         return str(plan.loss(self.revision, self.time, newest, time.time(), before))
 
     def lost_in_the_end(self, ended_at: int, before: RestoreOrder | None) -> str:
-        """What it has lost; `ended_at` is where the old history ended."""
+        """The loss by it; `ended_at` is where the old history ended."""
         if self.time is None:
             return f"the stack's own history, of {ended_at % REVISIONS} revisions"
         return f"{plan.lost_revisions(self.revision, ended_at, before)} revisions"

@@ -22,7 +22,7 @@ POLL_SECONDS: Final = 5.0
 
 
 class Rotation(ABC):
-    """What is particular to one kind of keys: what its steps are called, take from their user, and leave to be done."""
+    """The rotation of one kind of keys: its steps' names, their prerequisites, and the work left after them."""
 
     rotated: ClassVar[Rotated]
     trust: ClassVar[str]
@@ -39,7 +39,7 @@ class Rotation(ABC):
         """Say who is not ready for the step after `now`. Raises `RefusedError` where that must not be."""
 
     def explain(self, now: AuthoritySettings) -> str:
-        """What the next step does, and what its user has to have done."""
+        """The next step's effect, and its prerequisites."""
         text = self.retire if len(now.trusted) == 2 else self.trust
         if now.signing != now.following.signing:
             text = self.sign

@@ -71,7 +71,7 @@ def row(known: SnapshotStore, one: Snapshot, size: int, proof: Proof | None, now
 
 
 def verdict(proof: Proof | None, now: float) -> str:
-    """What the last drill of a snapshot found."""
+    """The result of a snapshot's last restore test."""
     if proof is None:
         return "not yet"
     if proof.proven:
@@ -107,7 +107,7 @@ def existing(known: SnapshotStore, name: str) -> Snapshot:
 
 
 def asked(memory: Memory, kind: RequestKind, sleep: Callable[[float], None] = time.sleep, **wanted: Any) -> Response:
-    """Ask the machines for something and wait for the answer. Whoever asked for the same before is joined.
+    """Ask the machines for something and wait for the answer. An equal open request is joined.
 
     Raises:
         RefusedError: the machine that took it up could not, or none took it up in time.
@@ -144,7 +144,7 @@ def ask(memory: Memory, key: str, request: Request) -> Request:
 
 
 def answer(memory: Memory, key: str) -> Response | None:
-    """What a machine answered last."""
+    """The last answer of a machine."""
     try:
         return Response.model_validate_json(memory.store.get(key)[0])
     except NotFoundError:

@@ -21,7 +21,7 @@ from kube_ha.toolchain.progress import console, say, step
 
 @dataclass(frozen=True)
 class Deleted:
-    """What the command line asked for."""
+    """The command line's options."""
 
     namespace: str = ""
     object: str = ""

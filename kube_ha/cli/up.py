@@ -117,7 +117,7 @@ def look(engine: Engine, path: Path) -> tuple[bool, int]:
 
 
 def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True, own_plugin: bool = False) -> str:
-    """What to try next, as commands that can be copied."""
+    """The next steps, as commands that can be copied."""
     suffix = "" if stack == "local" else f" STACK={stack}"
     connect = "" if direct else CONNECT.format(stack=suffix)
     steps = (LOCAL_NEXT if local else CLOUD_NEXT).format(kubeconfig=kubeconfig, stack=suffix, connect=connect)
@@ -139,7 +139,7 @@ def preview(engine: Engine) -> int:
 
 
 def refuse_known_passphrase(engine: Engine) -> None:
-    """What the program itself checks, asked first: a stack that is selected is made, under whatever passphrase.
+    """The program's own check, made first: a stack that is selected is made, under whatever passphrase.
 
     Raises:
         RefusedError: the keys would be readable by everybody who reads the state.

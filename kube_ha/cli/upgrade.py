@@ -62,7 +62,7 @@ def upgrade(engine: Engine, to: str) -> int:
 
 
 def look(engine: Engine, told: Told) -> Running:
-    """What machines run; nothing of a cluster whose API an unfinished upgrade has stopped.
+    """The versions that machines run; nothing of a cluster whose API an unfinished upgrade has stopped.
 
     Raises:
         RefusedError: the API does not answer.

@@ -99,6 +99,6 @@ def checked(engine: Engine, told: Told, target: str) -> bool:
 
 
 def get_kubectl() -> None:
-    """Who never typed `make` may have none. Raises `WayError`."""
+    """A user who never typed `make` may have none. Raises `WayError`."""
     with store.lock(pulumi.info):
         Installer().install(versions.tool("kubectl"))

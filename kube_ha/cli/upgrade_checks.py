@@ -1,4 +1,4 @@
-"""What would stop an upgrade of Kubernetes on its way, from what the cluster itself says. Each has its remedy."""
+"""The problems that would stop an upgrade of Kubernetes, read from the cluster itself. Each has its remedy."""
 
 import json
 import re
@@ -30,7 +30,7 @@ Object = dict[str, Any]
 
 
 def of_changes(known: Memory, declared: Mapping[str, Any]) -> Iterator[Finding]:
-    """What changes the cluster already."""
+    """Changes that are under way already."""
     order, _ = restore.order_of(known)
     try:
         restore_plan.refuse_while_another_runs(restore.progress_of(known, order) if order else None, time.time())
@@ -72,7 +72,7 @@ def of_others(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
 
 
 def of_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> Iterator[Finding]:
-    """What there is to find in any cluster; `drains` is whether pods are evicted from workers."""
+    """The findings for any cluster; `drains` is whether pods are evicted from workers."""
     yield from of_nodes(kubectl.get("nodes")["items"], target)
     yield from of_clients(kubectl, target, servers)
     webhooks = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations")["items"]

@@ -16,7 +16,7 @@ from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import say
 
 STEPS: Final = 2
-"""Where control plane nodes and groups of workers change one after the other."""
+"""For upgrades in which control plane nodes and groups of workers change one after the other."""
 HOLD_SECONDS: Final = 1200.0
 """Without another machine that is through. The pods of a worker have 10 minutes to leave, and it takes some to boot."""
 POLL_SECONDS: Final = 5.0
@@ -57,7 +57,7 @@ def roll(engine: Engine, target: str, before: str) -> int:
 
 
 def await_first(engine: Engine, told: Told, target: str) -> None:
-    """Where the first of two steps has begun, until it is through: the next `up` begins the second, and groups of
+    """If the first of two steps has begun, until it is through: the next `up` begins the second, and groups of
     machines do not wait for each other.
 
     Raises:
@@ -80,7 +80,7 @@ def all_have(machines: Mapping[str, str], version: str) -> bool:
 
 
 def await_machines(engine: Engine, told: Told, done: Callable[[Running, Told], bool]) -> Running:
-    """What machines run when they are `done`. On this machine, `up` has waited already.
+    """The versions that machines run when they are `done`. On this machine, `up` has waited already.
 
     Raises:
         EngineError: one does not get there.

@@ -17,7 +17,7 @@ from kube_ha.settings.kubernetes_version import VERSION, WORKERS, kept
 
 @dataclass(frozen=True)
 class Told:
-    """What a stack's state says."""
+    """The facts from a stack's state."""
 
     declared: Mapping[str, Any]
     """By its control plane, when its last `up` began."""
@@ -97,7 +97,7 @@ class Running:
 
 
 def running(engine: Engine) -> Running:
-    """What machines run. Raises `RefusedError` where the API does not answer."""
+    """The versions that machines run. Raises `RefusedError` if the API does not answer."""
     with administrator(engine) as kubectl:
         return Running.of(kubectl.get("nodes")["items"])
 

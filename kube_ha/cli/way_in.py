@@ -33,7 +33,7 @@ MISSES: Final = 2
 
 
 class Carrier(Protocol):
-    """What forwards a port, through one machine."""
+    """A forwarder of a port, through one machine."""
 
     via: str
     """The machine."""
@@ -106,7 +106,7 @@ def invoke(engine: Engine, text: str) -> bool:
 
 
 def seen(engine: Engine) -> str:
-    """What the cloud itself says of the masters, as the begin of a sentence; nothing where it says nothing."""
+    """The cloud's own view of the control plane nodes, as the start of a sentence; empty if it has none."""
     cloud = configuration.settings(engine).cloud
     if cloud not in FORWARDED:
         return ""

@@ -27,7 +27,7 @@ from kube_ha.toolchain.image.catalogue import FOR_WORKERS
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{worker.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""What a worker on AWS joins with: type, and how the name ends."""
+"""The resources that a worker on AWS joins with: type, and how the name ends."""
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
@@ -87,7 +87,7 @@ def token_for(zone: str, kubeconfig: str) -> str:
 
 
 def uploaded_for_workers(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
-    """What its image lacks, of the files that the stack put into its bucket for the masters: keys name the sha256.
+    """The files that its image lacks, of those in the stack's bucket for control plane nodes: keys name the sha256.
 
     Raises:
         RefusedError: there are two versions of one, since the control plane is of another than workers.
@@ -135,5 +135,5 @@ def labels_of(zone: str, masters: dict[str, Any]) -> dict[str, str]:
 
 
 def machine(*, local: bool) -> Host:
-    """What kind of machine it will be: a local one is a container of this one."""
+    """Its kind of machine: a local one is a container of this one."""
     return host.container() if local else Host(container=False, cgroup_v1=False, swap=False)

@@ -1,4 +1,4 @@
-"""What the commands run with: tools, the machine image, the environment."""
+"""The commands' prerequisites: tools, the machine image, the environment."""
 
 from kube_ha.toolchain import interruption
 

@@ -1,4 +1,4 @@
-"""What machines need, where it is on this machine and where it goes on theirs: `<cache>/artifacts.json`."""
+"""The files that machines need, with their paths on this machine and on theirs: `<cache>/artifacts.json`."""
 
 import json
 from collections.abc import Iterable
@@ -33,7 +33,7 @@ class Artifact:
     version: str
     """Without a leading v."""
     source: Path
-    """Where it is on this machine."""
+    """Its path on this machine."""
     sha256: str
     path: str
     """Absolute path on the machine; of an archive that is unpacked there, the folder."""
@@ -43,7 +43,7 @@ class Artifact:
 
     @property
     def key(self) -> str:
-        """Where it is in a stack's bucket: another content is another object."""
+        """Its key in a stack's bucket: another content is another object."""
         return f"artifacts/{self.sha256}/{self.name}"
 
 
@@ -70,13 +70,13 @@ class Artifacts:
 
 
 def file() -> Path:
-    """Where the description is, of the chosen versions of Kubernetes and etcd."""
+    """The path of the description, for the chosen versions of Kubernetes and etcd."""
     chosen = versions.chosen.get()
     return cache.root() / ("artifacts.json" if chosen == NEWEST else f"artifacts-{chosen.label}.json")
 
 
 def load() -> Artifacts:
-    """What was built last.
+    """The last built artifacts.
 
     Raises:
         MissingArtifactsError: nothing was, or it is gone; the message says which command builds it.
@@ -118,7 +118,7 @@ def forget() -> None:
 
 
 def missing(artifacts: Artifacts) -> list[Path]:
-    """What is described but not on disk."""
+    """The files that are described but not on disk."""
     paths: Iterable[Path] = (artifacts.image / "root", artifacts.image / "containerd")
     return [path for path in (*paths, *(artifact.source for artifact in artifacts.artifacts)) if not path.exists()]
 

@@ -1,4 +1,4 @@
-"""Where the toolchain keeps what it fetched and built: once per user, shared by every clone.
+"""The toolchain's cache of downloads and builds: once per user, shared by every clone.
 
 <root>/tools/<name>-<version>/…   one folder per tool and version, complete or absent
 <root>/bin/<binary>               links to the versions of the table: the folder to put on PATH
@@ -35,7 +35,7 @@ def bin_dir() -> Path:
 
 
 def folder(tool: Tool) -> Path:
-    """Where a tool is, or would be."""
+    """A tool's folder, whether it exists or not."""
     revision = f"-r{tool.revision}" if tool.revision > 1 else ""
     # Machines like this one run what the desk has.
     other = "" if tool.target == here() else f"-{tool.target}"
@@ -44,7 +44,7 @@ def folder(tool: Tool) -> Path:
 
 @contextmanager
 def writing(path: Path) -> Iterator[Path]:
-    """Where to write a file that takes its place in one step: a reader sees the old one or the new one."""
+    """The path for writing a file that takes its place in one step: a reader sees the old one or the new one."""
     path.parent.mkdir(parents=True, exist_ok=True)
     fresh = path.with_suffix(".new")
     yield fresh

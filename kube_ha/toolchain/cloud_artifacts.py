@@ -39,7 +39,7 @@ ARCHITECTURES: Final = ("amd64", "arm64")
 
 
 def provide(cloud: str, architecture: str) -> tuple[Artifact, ...]:
-    """What machines of an architecture need. The second time it is all there, and not even read.
+    """The files that machines of an architecture need. The second time it is all there, and not even read.
 
     Raises:
         WayError: something can be had in no way; says what, and every way that was tried.
@@ -47,7 +47,7 @@ def provide(cloud: str, architecture: str) -> tuple[Artifact, ...]:
     if found := described(cloud, architecture):
         return found
     with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
-        # Whoever held the lock may have got it all.
+        # The lock's last holder may have got it all.
         return described(cloud, architecture) or get(cloud, architecture)
 
 
@@ -69,7 +69,7 @@ def get(cloud: str, architecture: str) -> tuple[Artifact, ...]:
 
 
 def described(cloud: str, architecture: str) -> tuple[Artifact, ...] | None:
-    """What was got for the versions of today, if every file is still as it was: a gigabyte is not read again."""
+    """The artifacts for the versions of today, if every file is still as it was: a gigabyte is not read again."""
     try:
         content = json.loads(place(cloud, architecture).read_text())
         found = tuple(artifacts.parsed(one) for one in content["artifacts"])
@@ -85,12 +85,12 @@ def describe(cloud: str, architecture: str, found: Sequence[Artifact]) -> None:
 
 
 def identities(found: Iterable[Artifact]) -> list[list[str | int]]:
-    """What stands for the content of all files."""
+    """A cheap substitute for the content of all files."""
     return [list(identity(artifact.source)) for artifact in found]
 
 
 def place(cloud: str, architecture: str) -> Path:
-    """Where the description is."""
+    """The path of the description."""
     release = versions.chosen.get()
     other = "" if release == NEWEST else f"-{release.label}"
     return cache.root() / "machines" / f"{cloud}-{architecture}{other}.json"

@@ -49,7 +49,7 @@ def build(cloud: str, architecture: str = "") -> Artifact:
 
 
 def place(cloud: str, architecture: str) -> Path:
-    """Where the archive is: named by what goes into it."""
+    """The archive's path, named by its inputs."""
     inputs = hashlib.sha256(f"{requirements(cloud)}{wheels_for(architecture)}".encode()).hexdigest()
     return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar.gz"
 

@@ -39,7 +39,7 @@ def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
 
 
 def description(package: Path) -> str:
-    """What a package says of itself: the lines that an index begins with."""
+    """A package's control fields: the lines that an index begins with."""
     with part(package, "control") as tar:
         opened = tar.extractfile("./control")
         return opened.read().decode().strip() if opened else ""

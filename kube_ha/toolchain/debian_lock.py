@@ -1,7 +1,7 @@
 """The Debian packages that machines of a cloud get, pinned by sha256: `kube_ha/toolchain/debian/<architecture>`.
 
 Each file is a package index as Debian's own, of all that `PURPOSES` need, so that every desk gets the same packages,
-whatever it runs itself. Where apt is, `python -m kube_ha.toolchain.debian_lock` takes what Debian has now: after a fix
+whatever it runs itself. With apt, `python -m kube_ha.toolchain.debian_lock` takes what Debian has now: after a fix
 in one of them, and with every release of this program.
 """
 
@@ -25,11 +25,11 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
         "haproxy",  # the proxy from a master to etcd's members
         "nftables",  # pods leave with their node's address
     ),
-    # What container images are made of where no registry can be reached, see plain_images.py.
+    # The packages for container images if no registry can be reached, see plain_images.py.
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
     "nginx": ("nginx", "libnginx-mod-stream"),  # local balancers that are to run it
 }
-"""What packages are for → those that are asked for by name."""
+"""Purpose → the packages that are asked for by name."""
 
 ALONE: Final = "nginx"
 """The purpose whose packages need nothing that their machines' image lacks."""
@@ -77,7 +77,7 @@ class Package:
 
 
 def locked(architecture: str, purpose: str) -> list[Package]:
-    """What a purpose needs on machines of an architecture."""
+    """The packages that a purpose needs on machines of an architecture."""
     found = packages((FOLDER / architecture).read_text())
     return [package for package in found if purpose in package.fields[PURPOSE].split()]
 
@@ -126,7 +126,7 @@ class Apt:
 
 
 def resolved(architecture: str) -> list[Package]:
-    """What all purposes need, as Debian has it now; apt checks its signatures.
+    """The packages of all purposes, as Debian has them now; apt checks its signatures.
 
     Raises:
         WayError: there is no apt here, or it failed.

@@ -1,4 +1,4 @@
-"""What a cloud's stock Debian lacks, as one archive of its own packages: a machine installs them without a mirror.
+"""The packages that a cloud's stock Debian lacks, as one archive: a machine installs them without a mirror.
 
 Every desk fetches the packages of `debian_lock`, by their sha256: from the mirrors that its own apt uses, else from
 Debian's. Machines of the local cloud have them in their image.
@@ -29,7 +29,7 @@ OFFICIAL: Final = ("https://deb.debian.org/{archive}", "https://snapshot.debian.
 """Debian's own: what it has now, and all that it ever had."""
 
 SECURITY: Final = "pool/updates/"
-"""Where the archive of security fixes has its files; those of the other one are beside it."""
+"""The path of the files in the archive of security fixes; those of the other one are beside it."""
 
 NAME: Final = "debian-packages"
 
@@ -61,7 +61,7 @@ def build(architecture: str = "", fetcher: Fetcher | None = None) -> Artifact:
 
 
 def place(architecture: str) -> Path:
-    """Where the archive is: named by what goes into it."""
+    """The archive's path, named by its inputs."""
     asked = "".join(map(str, debian_lock.locked(architecture, "machines")))
     return cache.root() / "packages" / f"{architecture}-{hashlib.sha256(asked.encode()).hexdigest()[:16]}.tar"
 
@@ -111,7 +111,7 @@ def download(
 
 
 def own_mirrors() -> list[str]:
-    """Where this machine's own apt gets Debian from, as `OFFICIAL`; none where it is another distribution's."""
+    """The Debian mirrors of this machine's own apt, as `OFFICIAL`; none if it is another distribution's."""
     if not shutil.which("apt-get"):
         return []
     asked = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
@@ -136,7 +136,7 @@ def write(packages: Iterable[Path], archive: Path) -> None:
 
 
 def described(name: str, content: bytes) -> str:
-    """What an index says of a file, beside what the package says of itself."""
+    """An index's fields for a file, beside the package's own."""
     return f"Filename: ./{name}\nSize: {len(content)}\nSHA256: {hashlib.sha256(content).hexdigest()}\n"
 
 

@@ -1,4 +1,4 @@
-"""What a stack's commands need on this machine: a cloud's take Pulumi and kubectl, local ones all tools."""
+"""The tools that a stack's commands need on this machine: a cloud's take Pulumi and kubectl, local ones all tools."""
 
 from typing import Final
 
@@ -17,7 +17,7 @@ OF_CLOUDS: Final = ("pulumi", "kubectl")
 
 
 def is_local(stack: str) -> bool:
-    """Whether a stack's machines run here. What is wrong with its file is the next command's to say."""
+    """Whether a stack's machines run here. The next command reports errors in its file."""
     try:
         said = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]
         return str(said.get(SETTING) or said[SETTING.rpartition(":")[2]]).strip() == LOCAL

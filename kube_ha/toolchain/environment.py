@@ -19,7 +19,7 @@ def state(repository: Path = REPOSITORY) -> Path:
 
 
 def variables(environ: Mapping[str, str] = os.environ, repository: Path = REPOSITORY) -> dict[str, str]:
-    """What to set, on top of `environ`; makes the state's folder."""
+    """The variables to set, on top of `environ`; makes the state's folder."""
     state(repository).mkdir(mode=0o700, exist_ok=True)
     # The local cloud's provider: a clone's Pulumi.yaml says where it is, others find it on PATH.
     ours = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if installed() else [])]

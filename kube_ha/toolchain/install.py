@@ -21,7 +21,7 @@ class Installed:
     tool: Tool
     version: str
     source: str
-    """Where it came from, for the listing."""
+    """Its origin, for the listing."""
     binaries: Mapping[str, Path]
     new: bool
     """Whether this run got it."""
@@ -37,7 +37,7 @@ class Installer:
         self.fetcher = fetcher or download.Fetcher()
         self.apt = packages.Apt()
         self.asked: dict[str, on_path.Found] = {}
-        """What PATH had: to ask each program for its version takes a moment."""
+        """The tools found on PATH: to ask each program for its version takes a moment."""
 
     def install(self, tool: Tool) -> Installed:
         """Get one tool and link it.
@@ -120,7 +120,7 @@ class Installer:
 
 
 def for_machines(architecture: str, fetcher: download.Fetcher | None = None) -> Callable[[str], Path]:
-    """Where a program for Linux machines is; it is got when it is first asked for. It needs the cache's lock."""
+    """The path of a program for Linux machines, obtained on first use. It needs the cache's lock."""
     installer = Installer(fetcher=fetcher)
     machines = Platform("linux", architecture)
 

@@ -24,7 +24,7 @@ class Found:
 
 
 class NotGoodEnoughError(Exception):
-    """What PATH has will not do; the message says why."""
+    """The tool on PATH will not do; the message says why."""
 
 
 def search_path() -> str:
@@ -64,7 +64,7 @@ def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -
 
 
 def wanted(tool: Tool) -> str:
-    """What would be good enough, for a message."""
+    """The acceptable versions, for a message."""
     return f"{tool.match} {tool.version}" if tool.match is not Match.ANY else Match.ANY.value
 
 

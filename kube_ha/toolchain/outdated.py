@@ -45,7 +45,7 @@ class Newer:
 
 
 def newer(name: str, pinned: str, released: Iterable[str]) -> Newer | None:
-    """What there is after a pinned version; None where it is the newest. Previews of a release are none."""
+    """The versions after a pinned one; None if it is the newest. Previews of a release are none."""
     numbers = sorted(numbered(found) for one in released if (found := RELEASED.fullmatch(one)))
     own = RELEASED.fullmatch(pinned)
     if own is None or not numbers or numbers[-1] <= numbered(own):

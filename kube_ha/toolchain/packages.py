@@ -34,7 +34,7 @@ def obtain_python(way: PythonPackage, tool: Tool, into: Path) -> str:
 
 
 def wheels_for(architecture: str) -> str:
-    """What uv calls Linux machines with a C library as old as 2.28 or newer; Debian 12 has 2.36."""
+    """uv's name for Linux machines with a C library as old as 2.28 or newer; Debian 12 has 2.36."""
     return {"amd64": "x86_64", "arm64": "aarch64"}[architecture] + "-manylinux_2_28"
 
 

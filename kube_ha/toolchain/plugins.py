@@ -22,7 +22,7 @@ NAMES = ("random", "tls")
 SOURCES = PACKAGE / "offline" / "plugins"
 """Of the stand-ins."""
 PLUGIN_HOST = "get.pulumi.com"
-"""Where `pulumi plugin install` downloads from."""
+"""The host that `pulumi plugin install` downloads from."""
 INSTALL_SECONDS = 180
 
 
@@ -96,7 +96,7 @@ def install(repository: Path, name: str, version: str, fetcher: Fetcher) -> None
 
 
 def folder(pulumi_home: Path, name: str, version: str) -> Path:
-    """Where the CLI looks for a plugin of a version."""
+    """The folder in which the CLI looks for a plugin of a version."""
     return pulumi_home / "plugins" / f"resource-{name}-v{version}"
 
 
@@ -120,7 +120,7 @@ def launcher(repository: Path, name: str, version: str) -> Path:
 
 
 def script(name: str, sources: Path = SOURCES) -> str:
-    """What it runs."""
+    """The script that it runs."""
     return f'#!/bin/sh\nexec "{sys.executable}" -u "{sources}" {name} "$@"\n'
 
 

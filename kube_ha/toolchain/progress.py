@@ -23,7 +23,7 @@ DISPLAY_SECONDS = 3.0
 
 
 class Messages(Console):
-    """Where messages go. They name commands as the reader types them."""
+    """The console for messages. They name commands as the reader types them."""
 
     def print(self, *objects: Any, **options: Any) -> None:
         """Print them."""
@@ -37,7 +37,7 @@ Tell = Callable[[str], None]
 
 
 class Running:
-    """What this process does now; one thing at a time."""
+    """This process's current step; one thing at a time."""
 
     def __init__(self) -> None:
         self.display: Tell | None = None

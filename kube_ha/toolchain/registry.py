@@ -104,7 +104,7 @@ class Registry:
         except RefusedError as error:
             if error.status != UNAUTHORIZED:
                 raise
-            # Who asks is nobody in particular, but has to say so with a token.
+            # Anonymous clients need a token too.
             token = {"Authorization": f"Bearer {self.token(error)}"}
             return self.fetcher.save(error.url, path, {**headers, **token})
 

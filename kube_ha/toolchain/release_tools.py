@@ -91,7 +91,7 @@ def etcd(release: Release) -> Tool:
 
 @cache
 def of_release(release: Release) -> tuple[Tool, ...]:
-    """What each version of Kubernetes and of etcd has of its own."""
+    """The tools that depend on the version of Kubernetes or of etcd."""
     found = (
         *(kubernetes(name, release) for name in KUBERNETES_BINARIES),
         coredns(release),

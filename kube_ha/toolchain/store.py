@@ -17,7 +17,7 @@ RECEIPT = "receipt.json"
 
 @dataclass(frozen=True)
 class Receipt:
-    """Where a tool in the cache came from."""
+    """The origin of a tool in the cache."""
 
     source: str
     seconds: float
@@ -25,7 +25,7 @@ class Receipt:
 
 
 def receipt(tool: Tool) -> Receipt | None:
-    """Where the cached tool came from; None: it is not in the cache."""
+    """The cached tool's origin; None: it is not in the cache."""
     try:
         return Receipt(**json.loads((cache.folder(tool) / RECEIPT).read_text()))
     except FileNotFoundError:
@@ -36,7 +36,7 @@ def receipt(tool: Tool) -> Receipt | None:
 def partial(tool: Tool) -> Iterator[Path]:
     """An empty folder to make a tool in; gone afterwards unless it was published."""
     path = cache.folder(tool).with_name(f".{tool.name}-{tool.version}.partial")
-    # What an interrupted run left; the lock is ours, so nobody is at work in it.
+    # Leftovers of an interrupted run; the lock is ours, so nobody is at work in it.
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
     try:

@@ -1,4 +1,4 @@
-"""What the table of versions is made of: a tool, what is good enough on PATH, and the ways to get it."""
+"""The rows of the table of versions: a tool, what is good enough on PATH, and the ways to get it."""
 
 import re
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ class Match(StrEnum):
     """Which version found on PATH is good enough."""
 
     EXACT = "exactly"
-    """What runs inside machines: every machine must run the version that the program names."""
+    """For tools inside machines: every machine must run the version that the program names."""
     AT_LEAST = "at least, within the same major version"
     ANY = "any version"
     NEVER = "never"
@@ -65,7 +65,7 @@ class PythonPackage:
     sha256: tuple[str, ...]
     """Of the wheels that may be used, one per architecture."""
     files: Mapping[str, str]
-    """Where each binary is, relative to the folder that the wheel is installed in."""
+    """Each binary's path, relative to the folder that the wheel is installed in."""
 
     label = "Python package"
 
@@ -106,13 +106,13 @@ class Tool:
     on_demand: bool = False
     """Whether it is only fetched when something else asks for it: a build, a cloud's machines."""
     command: str = "make tools"
-    """What gets it."""
+    """The command that gets it."""
     machines: Platform | None = None
     """The machines that it is made for, which run exactly this version; None: the desk that Pulumi runs on."""
 
     @property
     def target(self) -> Platform:
-        """Where it runs."""
+        """The platform that it runs on."""
         return self.machines or here()
 
 

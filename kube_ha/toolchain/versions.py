@@ -289,7 +289,7 @@ def tools() -> tuple[Tool, ...]:
 
 
 def command(binary: str) -> str:
-    """What gets an executable."""
+    """The command that gets an executable."""
     return next((tool.command for tool in TOOLS if binary in tool.binaries), Tool.command)
 
 

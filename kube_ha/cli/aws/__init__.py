@@ -1,1 +1,1 @@
-"""What a command does on AWS; each cloud's folder has the same names."""
+"""The commands' part on AWS; each cloud's folder has the same names."""

@@ -57,7 +57,7 @@ def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterato
 
 
 def machines(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
-    """Where a zone of the stack lacks its machines; writes into `chosen` what there is everywhere."""
+    """Zones that lack the stack's instance types; writes into `chosen` those that all zones have."""
     own = ((setting, names, settings.topology.zones) for setting, names in needs.types(settings).items())
     types, workers = [*own, *needs.pool_types(settings)], needs.types_of_workers(settings)
     asked = [*(names for _, names, _ in types), *(names for names, _ in workers.values())]

@@ -1,4 +1,4 @@
-"""What EKS asks of a region, an account and this desk beside what every stack on AWS does."""
+"""EKS' requirements of a region, an account and this desk, beside those of every stack on AWS."""
 
 import shutil
 from collections.abc import Iterator
@@ -51,7 +51,7 @@ def surge(aws: Aws, stack: str, needs: Needs) -> Iterator[Finding]:
 
 
 def version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
-    """What there is to say of the Kubernetes version, and whether it costs extra as an old one."""
+    """The findings on the Kubernetes version, and whether it costs extra as an old one."""
     try:
         offered = aws.client("eks").describe_cluster_versions()["clusterVersions"]
     except ClientError as error:

@@ -36,7 +36,7 @@ def of(engine: Engine, host: str, port: int) -> "SessionManager":
 
 
 def seen(engine: Engine) -> str:
-    """What the load balancer finds of the masters."""
+    """The control plane nodes' health, by the load balancer."""
     groups = [one["outputs"]["arn"] for one in engine.resources() if one["type"] == TARGETS]
     if not groups:
         return ""

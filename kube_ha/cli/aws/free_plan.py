@@ -11,7 +11,7 @@ from kube_ha.settings.stack import NAMESPACE
 
 
 def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
-    """Where the plan lacks a type of the stack; `chosen` is setting → type. Raises `ClientError`."""
+    """The stack's types that the plan lacks; `chosen` is setting → type. Raises `ClientError`."""
     if not is_free(aws):
         return
     wanted = [{"Name": "free-tier-eligible", "Values": ["true"]}]

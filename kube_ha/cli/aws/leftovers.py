@@ -1,4 +1,4 @@
-"""What a cluster leaves in an account where no stack's state knows of it: EKS' logs, and what its workloads made."""
+"""A cluster's leftovers in an account, unknown to any state: EKS' logs, and its workloads' resources."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
@@ -31,7 +31,7 @@ def of_pods(aws: Aws, stack: str) -> Iterator[str]:
 
 
 def log_group(stack: str) -> str:
-    """Where EKS writes the logs of a control plane."""
+    """EKS' log group of a control plane."""
     return f"/aws/eks/{stack}/cluster"
 
 

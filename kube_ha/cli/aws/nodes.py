@@ -1,4 +1,4 @@
-"""Where the control plane nodes of a stack on AWS are: by arithmetic, also before anything is made."""
+"""The addresses of the control plane nodes on AWS: by arithmetic, also before anything is made."""
 
 from collections.abc import Mapping
 from ipaddress import IPv4Network

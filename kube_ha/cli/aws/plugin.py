@@ -27,7 +27,7 @@ def how_to_get(system: str = platform.system(), machine: str = platform.machine(
 
 
 def find() -> Path | None:
-    """Where it is."""
+    """Its path."""
     found = shutil.which(NAME)
     return Path(found) if found else None
 

@@ -1,4 +1,4 @@
-"""What AWS itself keeps from being deleted, and what outlives a stack there."""
+"""AWS's own deletion protections, and the resources that outlive a stack."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -85,7 +85,7 @@ KEPT: Final = {
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """What stays in the account when the stack is gone, with the command that removes it."""
+    """The resources that outlive the stack, each with the command that removes it."""
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:
             yield KEPT[resource["type"]].format(**{**resource["outputs"], "region": region})

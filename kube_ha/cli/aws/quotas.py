@@ -1,4 +1,4 @@
-"""What an account on AWS may have, what others in it use, and what a stack adds."""
+"""An AWS account's quotas, their use by others, and a stack's demand."""
 
 import re
 from collections import Counter
@@ -19,7 +19,7 @@ STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
 
 @dataclass(frozen=True)
 class Account:
-    """What is there beside a stack: its own is known by its tag, so that it is not counted twice."""
+    """The usage beside a stack: its own resources are known by their tag, and not counted twice."""
 
     aws: Aws
     stack: str
@@ -105,7 +105,7 @@ class Quota:
     """Of a new account."""
 
     def page(self, region: str) -> str:
-        """Where more is asked for."""
+        """The page for requesting more."""
         return f"https://{region}.console.aws.amazon.com/servicequotas/home/services/{self.service}/quotas/{self.code}"
 
 
@@ -120,7 +120,7 @@ QUOTAS: Final = (
 
 
 def findings(aws: Aws, stack: str, needs: Needs, quotas: Sequence[Quota] = QUOTAS) -> Iterator[Finding]:
-    """Where the account has no room for the stack; what may not be read is a note."""
+    """Quotas without room for the stack; one that may not be read is a note."""
     account = Account(aws, stack)
     for quota in quotas:
         page = quota.page(aws.region)
@@ -155,5 +155,5 @@ def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:
 
 
 def refusal(error: ClientError) -> str:
-    """What was refused, and how: `GetServiceQuota: AccessDeniedException`."""
+    """The refused call and its error: `GetServiceQuota: AccessDeniedException`."""
     return f"{error.operation_name}: {error.response.get('Error', {}).get('Code', 'refused')}"

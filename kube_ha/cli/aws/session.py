@@ -70,12 +70,12 @@ class Aws:
         return self.session.client(service, config=PATIENCE)
 
     def listed(self, service: str, operation: str, found_in: str, **asked: Any) -> list[Any]:
-        """What all pages of an answer have in their list `found_in`."""
+        """The list `found_in` over all pages of an answer."""
         pages = self.client(service).get_paginator(operation).paginate(**asked)
         return [one for page in pages for one in page[found_in]]
 
     def identity(self) -> Identity:
-        """Who this is.
+        """The caller's identity.
 
         Raises:
             RefusedError: nobody that AWS knows, or of an account that is not the stack's; with the remedy.

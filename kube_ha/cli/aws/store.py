@@ -20,7 +20,7 @@ class AwsStore(Objects):
         self._kms: Any = aws.client("kms")
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """What the agent's `Aws.wrap` made: the content under a key of its own, and that key under the cluster's."""
+        """Undo the agent's `Aws.wrap`: the content under a key of its own, and that key under the cluster's."""
         envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
         with translated("unwrap"):
             key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]

@@ -1,1 +1,1 @@
-"""What a command does on Azure; each cloud's folder has the same names."""
+"""The commands' part on Azure; each cloud's folder has the same names."""

@@ -15,7 +15,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 GRANTING: Final = "Microsoft.Authorization/roleAssignments/write"
-"""What `Contributor` may not do."""
+"""The permission that `Contributor` lacks."""
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:

@@ -1,4 +1,4 @@
-"""Who this desk is to Azure, as the program's own provider finds it: by `azure-native:*` of the stack's file, then by
+"""This desk's identity on Azure, as the program's provider finds it: by `azure-native:*` of the stack's file, then by
 ARM_* in the environment, then by `az login`.
 """
 
@@ -26,7 +26,7 @@ GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
     "oidcRequestUrl": "ACTIONS_ID_TOKEN_REQUEST_URL",
 }
-"""What is not named after its setting: GitHub sets it."""
+"""Variables not named after their settings: GitHub sets them."""
 AUDIENCE: Final = "api://AzureADTokenExchange"
 
 Said = Callable[[str], str]

@@ -23,7 +23,7 @@ TAKES: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""What the program does with each subnet → role that has it: it puts the cluster there, and lets its identity in."""
+"""Action on each subnet → role that allows it: the program puts the cluster there, and lets its identity in."""
 
 
 def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Finding]:
@@ -47,7 +47,7 @@ def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Find
 
 
 def looking_up(azure: Azure, settings: Settings) -> LookUp:
-    """What asks for the network that the settings name, once."""
+    """A function that looks up the network that the settings name, once."""
 
     @cache
     def look_up() -> tuple[Properties, Sequence[Properties]]:

@@ -25,7 +25,7 @@ FEW_METRICS: Final = "grep -e process_start_time_seconds -e apiserver_requested_
 
 @dataclass(frozen=True)
 class Cluster:
-    """Where Azure has it."""
+    """Its place in Azure."""
 
     subscription: str
     group: str
@@ -38,7 +38,7 @@ class Cluster:
         return ["az", "aks", "command", "invoke", *options, "--command", kubectl]
 
     def run(self, kubectl: str, *options: str) -> str:
-        """What it prints; `options` are for `az`.
+        """Its output; `options` are for `az`.
 
         Raises:
             RefusedError: Azure did not run it, or it failed.

@@ -1,4 +1,4 @@
-"""What a region offers a subscription: sizes of machines, room for them, and versions of Kubernetes."""
+"""A region's offers to a subscription: sizes of machines, room for them, and versions of Kubernetes."""
 
 import re
 from collections import Counter
@@ -37,7 +37,7 @@ class Size:
     name: str
     cores: int
     family: str
-    """What Azure counts together."""
+    """The family by which Azure counts quota."""
     zones: frozenset[str]
 
 
@@ -48,7 +48,7 @@ def sizes(azure: Azure) -> dict[str, Size]:
 
 
 def size(sku: Mapping[str, Any]) -> Size:
-    """What is said of a size, less what this subscription may not have of it."""
+    """A size's description, less this subscription's restrictions."""
     zones = {zone for place in sku["locationInfo"] for zone in place.get("zones", [])}
     for restriction in sku.get("restrictions", []):
         whole = restriction["type"] == "Location"
@@ -59,7 +59,7 @@ def size(sku: Mapping[str, Any]) -> Size:
 
 
 def machines(azure: Azure, stack: str, needs: Needs, grown: Needs) -> Iterator[Finding]:
-    """Where a zone of the stack lacks its nodes' size, or the subscription room for them."""
+    """Zones that lack the nodes' size, and quotas that lack room for them."""
     offered = sizes(azure)
     # Of pools with the same setting the first has the zones of all.
     for pool in {pool.setting: pool for pool in reversed(needs.pools)}.values():
@@ -69,7 +69,7 @@ def machines(azure: Azure, stack: str, needs: Needs, grown: Needs) -> Iterator[F
 
 
 def missing(pool: Pool, offered: Mapping[str, Size], region: str) -> Iterator[Finding]:
-    """Where a zone of a pool lacks its nodes' size."""
+    """Zones of a pool that lack its nodes' size."""
     wanted = offered.get(pool.type)
     lacking = [zone for zone in pool.zones if wanted is None or zone not in wanted.zones]
     if not lacking:
@@ -90,7 +90,7 @@ def missing(pool: Pool, offered: Mapping[str, Size], region: str) -> Iterator[Fi
 
 
 def quotas(azure: Azure, stack: str, needs: Needs, offered: Mapping[str, Size]) -> Iterator[Finding]:
-    """Where there are too few vCPUs for the nodes, and for one more in each pool while an upgrade rolls."""
+    """Quotas with too few vCPUs for the nodes, and for one more in each pool while an upgrade rolls."""
     usages = {
         one["name"]["value"].lower(): one
         for one in azure.listed(f"{COMPUTE}/locations/{azure.region}/usages", COMPUTE_VERSION)

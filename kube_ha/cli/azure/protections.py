@@ -1,4 +1,4 @@
-"""What Azure itself keeps from being deleted, and what outlives a stack there."""
+"""Azure's own deletion protections, and the resources that outlive a stack."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -13,7 +13,7 @@ from kube_ha.toolchain.progress import say
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
 NODES: Final = "-nodes"
-"""What the name of AKS' own group ends with, after that of the stack."""
+"""The suffix of AKS' own resource group, after the stack's name."""
 
 LOCKS: Final = "/providers/Microsoft.Authorization/locks"
 LOCKS_VERSION: Final = "2020-05-01"
@@ -61,7 +61,7 @@ GROUP_GONE: Final = "resource group {name} and all that is in it: `az group dele
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """What stays in the subscription when the stack is gone, with the command that removes it, in this order: all else
+    """The resources that outlive the stack, each with the command that removes it, in this order: all else
     that is kept is in these groups. A new stack of the same name collides with none of it, also not with a key vault
     that is deleted and cannot be purged: their names end differently each time.
     """

@@ -26,7 +26,7 @@ ENDPOINT: Final = "https://management.azure.com"
 
 LOGIN: Final = "log in with `az login`, or set ARM_CLIENT_ID and ARM_CLIENT_SECRET, ARM_TENANT_ID, ARM_SUBSCRIPTION_ID"
 
-# What it logs is said again in what it raises.
+# Its exceptions repeat its log.
 logging.getLogger("azure.identity").setLevel(logging.CRITICAL)
 
 

@@ -1,1 +1,1 @@
-"""What the command line asks of Google Cloud."""
+"""The commands' part on Google Cloud."""

@@ -118,7 +118,7 @@ def versions(google: Google, stack: str, settings: Settings) -> Iterator[Finding
 
 
 def machines(google: Google, stack: str, settings: Settings, wanted: Needs, grown: Needs) -> Iterator[Finding]:
-    """Where a zone of the stack lacks its machines, or the project room for them."""
+    """Zones that lack the stack's machine types, and quotas that lack room for them."""
     kinds = sorted({machine.kind for machine in wanted.machines})
     asked = {"filter": " OR ".join(f'(name = "{kind}")' for kind in kinds)}
     offers: dict[str, set[str]] = {kind: set() for kind in kinds}

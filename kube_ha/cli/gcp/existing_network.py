@@ -18,7 +18,7 @@ TAKEN: Final[Mapping[str, frozenset[str]]] = {
     "podRange": frozenset({"IN_USE_SERVICE", "IN_USE_MANAGED_POD"}),
     "serviceRange": frozenset({"IN_USE_SHAREABLE_POD", "IN_USE_MANAGED_POD"}),
 }
-"""What GKE says of a secondary range that cannot be one for pods, or for Services, of another cluster."""
+"""GKE's states of a secondary range that cannot be one for pods, or for Services, of another cluster."""
 
 
 def findings(google: Google, settings: Settings) -> Iterator[Finding]:

@@ -1,4 +1,4 @@
-"""What a cluster of GKE leaves in a project where no stack's state knows of it."""
+"""A GKE cluster's leftovers in a project, unknown to any stack's state."""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,4 @@
-"""What Google Cloud itself keeps from being deleted, and what outlives a stack there."""
+"""Google Cloud's own deletion protections, and the resources that outlive a stack."""
 
 import time
 from collections.abc import Iterator, Sequence
@@ -82,7 +82,7 @@ KEPT: Final = {
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """What stays in the project when the stack is gone, with the command that removes it."""
+    """The resources that outlive the stack, each with the command that removes it."""
     for one in resources:
         if one.get("retainOnDelete") and one["type"] in KEPT:
             yield KEPT[one["type"]].format(**one["outputs"])

@@ -1,4 +1,4 @@
-"""What a project on Google Cloud may have in a region, what is there already, and what a stack adds."""
+"""A Google Cloud project's quotas in a region, their use, and a stack's demand."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -28,7 +28,7 @@ class Quota:
 
 @dataclass(frozen=True)
 class Region:
-    """What a project's quotas are there, and how they count."""
+    """A project's quotas there, and how they count."""
 
     quotas: Mapping[str, Quota]
     """Metric → quota."""
@@ -50,7 +50,7 @@ class Region:
         return found
 
     def surge(self, needs: Needs) -> Counter[str]:
-        """What an upgrade takes beside them: one node more before an old one goes, in one pool after another."""
+        """An upgrade's extra demand: one node more before an old one goes, in one pool after another."""
         found = Counter({DISKS: needs.largest_disk_gb})
         for machine in needs.machines:
             for metric in self.metrics(machine):
@@ -59,7 +59,7 @@ class Region:
 
 
 def findings(google: Google, stack: str, needs: Needs, processors: Mapping[str, int]) -> Iterator[Finding]:
-    """Where the project has no room for the stack, or none for an upgrade of its nodes. Raises `AnswerError`."""
+    """Quotas without room for the stack, or for an upgrade of its nodes. Raises `AnswerError`."""
     region = Region(quotas(google), processors)
     own, surge = region.amounts(*there(google, stack)), region.surge(needs)
     new = needs.own_network and not has_network(google, stack)

@@ -73,7 +73,7 @@ class Google:
             self.session = AuthorizedSession(credentials(said, self.project))
 
     def ask(self, service: str, path: str, method: str = "GET", **asked: Any) -> dict[str, Any]:
-        """What an API answers: `ask("compute", "projects/p/regions/r")`.
+        """An API's answer: `ask("compute", "projects/p/regions/r")`.
 
         Raises:
             AnswerError: it refuses.
@@ -98,7 +98,7 @@ class Google:
             parameters["pageToken"] = following
 
     def everywhere(self, kind: str, **parameters: str) -> Iterator[tuple[str, dict[str, Any]]]:
-        """What Compute Engine has of a kind, such as `disks`, each with its place. Raises as `ask`."""
+        """Compute Engine's resources of a kind, such as `disks`, each with its place. Raises as `ask`."""
         for page in self.pages("compute", f"{self.home}/aggregated/{kind}", **parameters):
             yield from ((place, one) for place, there in page.get("items", {}).items() for one in there.get(kind, []))
 
@@ -175,5 +175,5 @@ def explained() -> Iterator[None]:
 
 
 def first(error: Exception) -> str:
-    """What an error says, on one line."""
+    """An error's message, on one line."""
     return " ".join(str(error.args[0] if error.args else error).split())

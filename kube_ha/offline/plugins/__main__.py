@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
-# What this folder has may be called as others are: it is imported as kube_ha.offline.plugins.… alone.
+# This folder's modules may shadow others: they are imported as kube_ha.offline.plugins.… alone.
 sys.path.remove(str(Path(__file__).resolve().parent))
 
 from kube_ha.local.provider.interrupts import end_at_once

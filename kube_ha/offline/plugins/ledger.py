@@ -1,4 +1,4 @@
-"""What stand-ins without an emulator have made: a folder with one file per resource, which outlives the plugins' own
+"""The state of mock providers without an emulator: a folder with a file per resource, which outlives the plugins' own
 processes, so that a rehearsal can look into it and take something away.
 """
 

@@ -29,7 +29,7 @@ Config = Mapping[str, str]
 
 @dataclass(frozen=True)
 class Problem:
-    """What the cloud would not take."""
+    """A value that the cloud would refuse."""
 
     path: str
     """As the program spells it: `nodeConfig.diskType`."""
@@ -41,7 +41,7 @@ class Kind:
     """A resource type that can be checked."""
 
     checked_against: str
-    """What the cloud publishes, in words: for whoever reads what a rehearsal proves."""
+    """The cloud's published source, in words, for a rehearsal's report."""
     check: Callable[[Properties], Iterable[Problem]]
     """Everything that is wrong with inputs of which some may be unknown."""
     identify: Callable[[Properties, Config], str]
@@ -62,7 +62,7 @@ class Kind:
 
 @dataclass(frozen=True, kw_only=True)
 class Package:
-    """What a stand-in covers."""
+    """The types that a mock provider covers."""
 
     name: str
     """As the engine spells it: `azure-native`."""

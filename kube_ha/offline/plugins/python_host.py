@@ -23,7 +23,7 @@ LOCK = shipped("requirements.lock")
 
 
 def fingerprint() -> str:
-    """What the host is made of: its sources, and the Python that runs it."""
+    """A hash of the host's inputs: its sources, and the Python that runs it."""
     digest = hashlib.sha256(f"{sys.base_prefix} {sys.version}".encode())
     for path in sorted(SOURCES.glob("*.py")):
         digest.update(path.read_bytes())
@@ -36,7 +36,7 @@ def host() -> Tool:
 
 
 def beside() -> Path:
-    """Where pulumi looks for it first."""
+    """The folder in which pulumi looks for it first."""
     return cache.folder(tool_named("pulumi")) / NAME
 
 

@@ -20,7 +20,7 @@ from kube_ha.local.provider.lifetime import follow
 from kube_ha.offline.plugins.messages import struct
 
 UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
-"""What the engine sends in a preview for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
+"""The engine's placeholder in a preview for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 
 Properties = Mapping[str, Any]
 Entry = TypeVar("Entry")
@@ -39,7 +39,7 @@ class Kind:
 
 
 class Plugin(provider_pb2_grpc.ResourceProviderServicer):
-    """What stand-ins answer alike. `version` is that of the SDK, which warns when a plugin is older than itself."""
+    """The base of all mock providers. `version` is that of the SDK, which warns when a plugin is older than itself."""
 
     refusals: tuple[type[Exception], ...] = ()
     """By which its cloud says no."""
@@ -77,7 +77,7 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
 
 
 def covered(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, refusal: str) -> Entry:
-    """What a stand-in has for a type or a function; else the request ends with `refusal`, and all that it has."""
+    """A mock provider's entry for a type or a function; else the request ends with `refusal`, and all that it has."""
     if token not in known:
         context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: {refusal} {', '.join(sorted(known))}")
     return known[token]
@@ -114,7 +114,7 @@ def auto_name(name: str) -> str:
 
 
 def with_name(request: Any, named: str | None, auto_name: Callable[[str], str]) -> struct_pb2.Struct:
-    """The inputs of a request for a check. Where the program gives no name, the property `named` is the one that the
+    """The inputs of a request for a check. If the program gives no name, the property `named` is the one that the
     resource has, or a new one made from its name in the program.
     """
     inputs = struct_pb2.Struct()
@@ -126,7 +126,7 @@ def with_name(request: Any, named: str | None, auto_name: Callable[[str], str]) 
 
 
 def answer(properties: Properties) -> provider_pb2.InvokeResponse:
-    """What a function of the provider returns."""
+    """The result of a function of the provider."""
     response = provider_pb2.InvokeResponse()
     getattr(response, "return").CopyFrom(struct(properties))  # a word that Python keeps to itself
     return response

@@ -7,7 +7,7 @@ so. Most of it is cloud-init: four Python processes instead of one.
 from typing import Final
 
 MASKED: Final = "/dev/null"
-"""What systemd takes a link to as: this does not exist."""
+"""The link target by which systemd masks a unit."""
 
 CLOUD_INIT: Final = "cloud-init-all-stages.service"
 

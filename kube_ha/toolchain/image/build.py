@@ -60,7 +60,7 @@ def provide() -> Artifacts:
 
 
 def there() -> Artifacts | None:
-    """What was built of today's versions, if all of it is there; nobody who builds is waited for."""
+    """The build of today's versions, if it is complete; a running build is not waited for."""
     token = stage.looking.set(True)
     try:
         return stages()
@@ -144,7 +144,7 @@ def image_archives(bare: Path) -> Path:
 
 
 def components(bare: Path) -> list[Component]:
-    """What the container images are made of."""
+    """The inputs of the container images."""
     references = [*container_images.asked_by_kubeadm(), *container_images.ADD_ONS]
     made = container_images.components(bare, references, netfilter.content(bare), architecture())
     return [*made, local_path.component(bare, architecture())]

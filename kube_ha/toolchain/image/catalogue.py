@@ -76,7 +76,7 @@ def binary(artifact: str, version: str, path: str, source: Path, roles: tuple[st
 
 
 def sources() -> list[Path]:
-    """Where the binaries are on this machine.
+    """The binaries' paths on this machine.
 
     Raises:
         MissingToolError: one has not been installed.

@@ -36,7 +36,7 @@ PACKAGES: Final = (
 )
 
 UNREAD: Final = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/info/*", "/usr/share/locale/*")
-"""What nobody reads on a machine without people."""
+"""Files that nobody reads on a machine without people."""
 
 CARRIED: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
 """This machine's apt settings that decide whether a mirror can be reached: proxies, certificates, clock checks."""
@@ -45,7 +45,7 @@ CARRIED: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
 def bootstrap(folder: Path) -> None:
     """Make a root file system in `folder`, from the mirrors that this machine's own apt uses.
 
-    Where apt here knows no mirror of the suite (another distribution), from mmdebstrap's own default.
+    If apt here knows no mirror of the suite (another distribution), from mmdebstrap's own default.
 
     Raises:
         ImageError: mmdebstrap is not installed or failed.
@@ -73,7 +73,7 @@ def bootstrap(folder: Path) -> None:
 
 
 def asked(*command: str) -> str:
-    """What a program of apt says; nothing where there is no apt."""
+    """The output of a program of apt; empty if there is no apt."""
     if not shutil.which(command[0]):
         return ""
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout

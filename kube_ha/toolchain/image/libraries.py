@@ -13,7 +13,7 @@ from typing import Final
 from kube_ha.toolchain.way_error import run
 
 REQUIRED: Final = ("cryptography", "pydantic")
-"""What kube_ha/node imports; the architecture document says what it may."""
+"""The libraries that kube_ha/node imports; the architecture document says what it may."""
 
 PYTHON: Final = "3.11"
 """Debian 12's."""

@@ -13,7 +13,7 @@ from kube_ha.toolchain.image.command import run, within
 from kube_ha.toolchain.image.libraries import PYTHON
 
 FOLDERS: Final = ("etc/kube-ha", "lib/modules", "var/lib/containerd", "var/lib/etcd", "var/lib/kubelet")
-"""What is mounted over or into."""
+"""The mount points."""
 
 SELF_TEST: Final = {
     "containerd": ("--version",),

@@ -35,7 +35,7 @@ class Link:
 
 @dataclass(frozen=True, kw_only=True)
 class Image:
-    """What an image is called, what it starts and what is in it."""
+    """An image's name, entry point and content."""
 
     reference: str
     """Name and tag: `registry.k8s.io/kube-proxy:v1.37.2`."""
@@ -151,5 +151,5 @@ def digest(content: bytes) -> str:
 
 
 def blob(digest: str) -> str:
-    """Where a blob is in an archive."""
+    """A blob's path in an archive."""
     return f"blobs/{digest.replace(':', '/')}"

@@ -18,14 +18,14 @@ DIGITS: Final = 16
 """Hexadecimal digits of a fingerprint in a folder's name: 64 bits, for a handful of folders."""
 
 LOCAL_CLOUD: Final = Path(os.environ.get("KUBE_HA_LOCAL_ROOT", "/var/lib/kube-ha/local"))
-"""Where the local cloud's supervisor keeps its state."""
+"""The state folder of the local cloud's supervisor."""
 
 PARTIAL: Final = ".partial"
 TRASH: Final = ".trash"
 
 
 def folder() -> Path:
-    """Where all steps' results are."""
+    """The folder of all steps' results."""
     return cache.root() / "image"
 
 

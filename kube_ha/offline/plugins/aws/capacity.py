@@ -1,4 +1,4 @@
-"""What the official provider waits for: machines that are in service, and gone before their group is."""
+"""The official provider's waits: machines that are in service, and gone before their group is."""
 
 import re
 from collections.abc import Callable

@@ -31,7 +31,7 @@ def given(inputs: Properties, text: str) -> dict[str, Any]:
 
 
 def network_of(aws: Aws, inputs: Properties) -> dict[str, Any]:
-    """Where a cluster is reached, refused as EKS refuses it and its emulator does not."""
+    """A cluster's network, refused as EKS refuses it and its emulator does not."""
     config: dict[str, Any] = inputs["vpcConfig"]
     subnets = aws("ec2", "describe_subnets", SubnetIds=config["subnetIds"])["Subnets"]
     zones = {subnet["AvailabilityZone"] for subnet in subnets}

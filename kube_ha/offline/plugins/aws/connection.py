@@ -79,7 +79,7 @@ class Aws:
 
 
 def endpoint() -> str:
-    """Where the emulator is; started in this process if nobody names one."""
+    """The emulator's URL; started in this process if nobody names one."""
     named = os.environ.get(ENDPOINT_VARIABLE)
     if named:
         return named

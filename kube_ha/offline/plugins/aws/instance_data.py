@@ -1,4 +1,4 @@
-"""What EC2 tells each machine about itself, from the emulator's records."""
+"""Each machine's instance metadata, from the emulator's records."""
 
 import json
 import threading
@@ -18,7 +18,7 @@ PORTS: Final = "network/interfaces/macs"
 
 
 class Records:
-    """Machines' data. What never changes about an instance is asked for once."""
+    """Machines' data. An instance's fixed data is asked for once."""
 
     def __init__(self, aws: Aws) -> None:
         self._aws = aws
@@ -85,7 +85,7 @@ class Records:
         return tree
 
     def _lifecycle(self, identity: str) -> dict[str, str]:
-        """Where its group is taking it: told as soon as the group has decided."""
+        """Its target lifecycle state: told as soon as the group has decided."""
         asked = self._aws("autoscaling", "describe_auto_scaling_instances", InstanceIds=[identity])
         if not asked["AutoScalingInstances"]:
             return {}
@@ -117,7 +117,7 @@ class Records:
 
 
 def interfaces(found: Any) -> dict[str, str]:
-    """What a machine learns about its network interfaces, whose addresses come and go."""
+    """A machine's metadata on its network interfaces, whose addresses come and go."""
     tree: dict[str, str] = {}
     for port in found["NetworkInterfaces"]:
         about = {

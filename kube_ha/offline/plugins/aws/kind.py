@@ -1,4 +1,4 @@
-"""What a resource type of the stand-in is: how it is made, found, changed and removed by AWS's own requests."""
+"""A resource type of the mock provider: how it is made, found, changed and removed by AWS's own requests."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -21,7 +21,7 @@ class Made:
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
-    """What is asked for."""
+    """A request for a resource."""
 
     inputs: Properties
     tags: Mapping[str, str]

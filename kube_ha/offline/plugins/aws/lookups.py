@@ -1,4 +1,4 @@
-"""What a program asks AWS for while it runs."""
+"""A running program's lookups in AWS."""
 
 from collections.abc import Callable
 from typing import Final

@@ -78,7 +78,7 @@ def make_volume(aws: Aws, request: Request) -> Made:
 
 
 def group_parameters(given: Properties) -> dict[str, Any]:
-    """What a creation and a change of a group have in common."""
+    """The parameters shared by a group's creation and its update."""
     template = given.get("launchTemplate")
     return {
         "AutoScalingGroupName": given["name"],

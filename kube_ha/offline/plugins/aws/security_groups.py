@@ -58,7 +58,7 @@ def permissions(protocol: str, first: int | None, last: int | None, peer: Proper
 
 
 def peer_of(given: Properties) -> Properties:
-    """Who is at a rule's other end."""
+    """The peer at a rule's other end."""
     text = {"Description": given.get("description", "")}
     if "cidrIpv4" in given:
         return {"IpRanges": [{"CidrIp": given["cidrIpv4"], **text}]}

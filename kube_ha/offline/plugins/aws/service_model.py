@@ -1,4 +1,4 @@
-"""What AWS publishes about its own requests, offline: required parameters, types, lengths, enums and patterns.
+"""AWS's published models of its requests, offline: required parameters, types, lengths, enums and patterns.
 
 boto3 itself checks neither enums nor patterns, and an emulator few of either: `gp9` is a volume type to both.
 """
@@ -33,7 +33,7 @@ def check(client: Any, operation: str, parameters: dict[str, Any]) -> None:
 
 
 def outside(shape: Any, value: Any, path: str) -> Iterator[str]:
-    """What a value has that its shape's enums and patterns do not allow."""
+    """The parts of a value that its shape's enums and patterns do not allow."""
     match shape.type_name:
         case "structure" if isinstance(value, dict):
             for name, member in shape.members.items():

@@ -19,7 +19,7 @@ PACKAGES: Final = {"kubernetesconfiguration.extensions": "kubernetesconfiguratio
 
 @dataclass(frozen=True)
 class Api:
-    """Where a library has a type."""
+    """A type's place in a library."""
 
     module: str
     """`containerservice`, or with a version where the library has several."""
@@ -47,7 +47,7 @@ class Api:
 
     @cached_property
     def parameters(self) -> Mapping[str, str]:
-        """What is in the request's path: property → parameter."""
+        """The parameters in the request's path: property → parameter."""
         given = inspect.signature(self.builder).parameters.values()
         return {
             camel(one.name): one.name

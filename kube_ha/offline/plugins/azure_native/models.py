@@ -15,7 +15,7 @@ from kube_ha.offline.plugins.azure_native import shapes
 from kube_ha.offline.plugins.azure_native.naming import spellings
 
 BAG: Final = "properties"
-"""Where Azure's API keeps what is a resource's own; pulumi-azure-native shows it flat for most of them."""
+"""The key of a resource's own properties in Azure's API; pulumi-azure-native shows it flat for most of them."""
 
 
 @cache

@@ -1,4 +1,4 @@
-"""What Azure adds to what it is given, in the form in which pulumi-azure-native shows it."""
+"""The outputs that Azure adds to the inputs, in the form in which pulumi-azure-native shows it."""
 
 from collections.abc import Callable, Mapping
 from hashlib import sha256
@@ -12,7 +12,7 @@ SYSTEM_ASSIGNED: Final = "SystemAssigned"
 
 
 def common(identity: str, given: Properties) -> dict[str, Any]:
-    """What every resource has: its name and type, and who it is where it has an identity."""
+    """The outputs of every resource: its name and type, and its identity if it has one."""
     added: dict[str, Any] = {"name": identity.rsplit("/", 1)[1], "type": type_of(identity)}
     if "identity" in given:
         added["identity"] = identities(identity, given["identity"])

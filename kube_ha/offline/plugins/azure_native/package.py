@@ -67,7 +67,7 @@ def named(token: str, given: Properties) -> Properties:
 
 
 def problems(token: str, api: Api, given: Properties) -> Iterator[Problem]:
-    """What Azure would not take: in the request's path and in its body."""
+    """The values that Azure would refuse: in the request's path and in its body."""
     path = {name: given[name] for name in api.parameters if name in given}
     for name, only in api.always.items():
         if given.get(name) not in (only, UNKNOWN):

@@ -1,4 +1,4 @@
-"""What a property of Azure's API may be, in one form for both generations of its libraries."""
+"""The shapes of properties in Azure's API, in one form for both generations of its libraries."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from typing import Any
 
 
 class Anything:
-    """Whatever JSON has."""
+    """Any JSON value."""
 
 
 @dataclass(frozen=True)

@@ -24,7 +24,7 @@ def exclusion(block: Properties) -> dict[str, Any]:
 
 
 def cluster_outputs(identity: str, inputs: Properties) -> Properties:
-    """What GKE says of a cluster that is there."""
+    """GKE's outputs for an existing cluster."""
     private = inputs.get("privateClusterConfig", {})
     inside = bool(private.get("enablePrivateEndpoint"))
     addresses = {"privateEndpoint": ENDPOINT, "publicEndpoint": "" if inside else PUBLIC_ENDPOINT, "peeringName": ""}

@@ -1,4 +1,4 @@
-"""What Google publishes about its own requests, offline: the discovery documents in google-api-python-client.
+"""Google's published schemas of its requests, offline: the discovery documents in google-api-python-client.
 
 Required, read-only, enums, patterns, types and formats are in them; what a description says in other words is not.
 """
@@ -19,7 +19,7 @@ from kube_ha.offline.plugins.stand_in import UNKNOWN
 DOCUMENTS: Final = Path(googleapiclient.discovery_cache.__file__).parent / "documents"
 
 Place = tuple[str | int, ...]
-"""Where something is in a request."""
+"""A position in a request."""
 Schema = Mapping[str, Any]
 Wrong = tuple[Place, str]
 """Where, and what."""
@@ -64,7 +64,7 @@ def described(method: Method) -> Mapping[str, Any]:
 
 
 def check_body(method: Method, body: Any) -> Iterator[Wrong]:
-    """What a request's body has that the API would not take, and lacks that it needs."""
+    """The refused and the missing values in a request's body."""
     request = described(method).get("request")
     if request is None:
         if body:
@@ -87,7 +87,7 @@ def check_parameters(method: Method, given: Mapping[str, str]) -> Iterator[Wrong
 
 
 def check(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
-    """What is wrong with a value by its schema."""
+    """A value's problems by its schema."""
     if value == UNKNOWN:
         return
     if "$ref" in schema:

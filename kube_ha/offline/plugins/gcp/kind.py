@@ -1,4 +1,4 @@
-"""What a resource type of Google Cloud is to the stand-in: the request that it becomes, its identity, its outputs."""
+"""A resource type of the mock Google Cloud: the request that it becomes, its identity, its outputs."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -56,7 +56,7 @@ def kind(
 
 
 def known(inputs: Properties, config: Config) -> Mapping[str, str]:
-    """What a template may use."""
+    """The values that a template may use."""
     given = {**config, **{name: str(value) for name, value in inputs.items()}}
     return {**given, "number": number(json.dumps(inputs, sort_keys=True))}
 

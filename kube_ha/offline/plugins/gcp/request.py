@@ -17,7 +17,7 @@ Convert = Callable[[Any], Any]
 
 @dataclass(frozen=True)
 class To:
-    """Where a property goes, from where its parent is, and what becomes of its value.
+    """A property's place relative to its parent, and the conversion of its value.
 
     A property without one goes where it is, by its own name.
     """
@@ -42,7 +42,7 @@ class Form:
     own: frozenset[str] = frozenset()
     """Properties that are the provider's alone: the API never sees them."""
     within: str = ""
-    """Where in the body the resource is; `` is the body itself."""
+    """The resource's place in the body; `` is the body itself."""
 
     def __str__(self) -> str:
         schema = described(self.method).get("request", {}).get("$ref", "the address")
@@ -151,7 +151,7 @@ class Body:
 
 
 def enter(node: Any, step: str | int, new: Any) -> Any:
-    """What is at a step, made where nothing is."""
+    """The value at a step, created if it is missing."""
     if isinstance(step, int):
         if step == len(node):
             node.append(new)

@@ -13,7 +13,7 @@ ITS_TOPIC: Final = "projects/{project}/topics/{topic}"
 
 
 def numbered(collection: str, fixed: str) -> Kind:
-    """What Cloud Monitoring names itself."""
+    """A resource that Cloud Monitoring names itself."""
     method = Method("monitoring.v3", f"projects.{collection}.create")
     return kind(
         Form(method=method, parameters={"name": "projects/{project}"}),

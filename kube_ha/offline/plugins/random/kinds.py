@@ -1,4 +1,4 @@
-"""What stands in for the official random provider makes: identities, bytes and passwords."""
+"""The resource types of the mock random provider: identities, bytes and passwords."""
 
 import os
 import secrets

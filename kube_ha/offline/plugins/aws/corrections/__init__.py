@@ -1,4 +1,4 @@
-"""What moto does otherwise than AWS, put right in moto's own process: whoever imports a module here has its part.
+"""Corrections of moto's differences from AWS, in moto's own process: importing a module here applies its part.
 
 Each is held against AWS's documentation by `tests/aws/emulator/`.
 """

@@ -1,4 +1,4 @@
-"""What instances have: a volume and a private address are one's at a time, and interfaces go with their owner."""
+"""A volume and a private address belong to one instance at a time, and interfaces go with their owner."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""What Auto Scaling is asked to do with instances that end, and with groups that still have some."""
+"""Auto Scaling's requests for instances that end, and for groups that still have some."""
 
 from typing import Any
 

@@ -22,7 +22,7 @@ CHECK_SECONDS: Final = 0.5
 
 log = logging.getLogger(__name__)
 turn = threading.RLock()
-"""Whoever changes groups: requests come in threads of their own."""
+"""The lock for changing groups: requests come in threads of their own."""
 
 
 def settle(group: Any) -> None:

@@ -17,7 +17,7 @@ TERMINATING: Final = "autoscaling:EC2_INSTANCE_TERMINATING"
 
 @dataclass
 class Departure:
-    """Where an instance is on its way out; times are of the monotonic clock."""
+    """An instance's progress towards termination; times are of the monotonic clock."""
 
     drained: float
     """When the load balancers are done with it: hooks begin no sooner, although the instance is told at once."""
@@ -90,7 +90,7 @@ def extend(group: Any, state: Any, hook: str) -> None:
 
 
 def holding(state: Any, hook: str) -> dict[str, float]:
-    """What holds an instance, this hook among it.
+    """The hooks that hold an instance, this one among them.
 
     Raises:
         ValidationError: the hook has not begun, or is over.

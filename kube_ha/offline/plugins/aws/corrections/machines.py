@@ -32,7 +32,7 @@ class Report:
 
 
 class Booted:
-    """What was told last."""
+    """The last report."""
 
     report: Report | None = None
 

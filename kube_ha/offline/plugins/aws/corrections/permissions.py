@@ -1,4 +1,4 @@
-"""Who may do what: IAM judges machines by their roles, and lets the owner of the account do anything."""
+"""Authorization: IAM judges machines by their roles, and lets the owner of the account do anything."""
 
 from typing import Any, Final
 
@@ -37,6 +37,6 @@ authorize = ActionAuthenticatorMixin._authenticate_and_authorize_action
 
 @correct(ActionAuthenticatorMixin)
 def _authenticate_and_authorize_action(self: Any, *asked: Any) -> None:
-    """Whoever has a session, as machines have by their roles, is judged. The account's owner comes with plain keys."""
+    """Callers with a session, such as machines' roles, are judged. The account's owner comes with plain keys."""
     if "X-Amz-Security-Token" in self.headers:
         authorize(self, *asked)
