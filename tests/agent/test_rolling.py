@@ -3,9 +3,11 @@
 import dataclasses
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health import rolling as rolling_module
 from kube_ha.node.agent.health.rolling import LOCK_SECONDS, PURPOSE, Rolling
 from kube_ha.node.agent.loop import Loop
@@ -247,3 +249,46 @@ def test_the_next_incarnation_frees_the_lock_only_when_it_is_whole(context: Cont
     for whole, holder in ((False, "master-1"), (True, "")):
         rolling.tick(whole=whole)
         assert context.lock.read()[0].holder == holder
+
+
+@pytest.fixture
+def impatient(context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    change_template(context)
+    monkeypatch.setattr(rolling_module, "ASK_SECONDS", 0.2)
+    monkeypatch.setattr(rolling_module, "ASK_PAUSE_SECONDS", 0)
+
+
+def test_a_machine_that_has_left_asks_again_if_the_cloud_is_busy(context, impatient, monkeypatch):
+    replace_me, leave = Mock(side_effect=[CloudError("Throttling"), None]), Mock()
+    monkeypatch.setattr(context.cloud, "replace_me", replace_me)
+    with pytest.raises(SystemExit, match="did not end this machine"):
+        Rolling(context, leave).tick(whole=True)
+    assert (leave.call_count, replace_me.call_count) == (1, 2)
+
+
+def test_a_request_whose_answer_was_lost_is_not_made_twice(context, impatient, monkeypatch):
+    replace_me, let_go = Mock(side_effect=CloudError("timed out")), Mock()
+    monkeypatch.setattr(context.cloud, "replace_me", replace_me)
+    monkeypatch.setattr(context.cloud, "ending", lambda: replace_me.called)
+    monkeypatch.setattr(context.cloud, "let_go", let_go)
+    with pytest.raises(SystemExit, match="did not end this machine"):
+        Rolling(context, Mock()).tick(whole=True)
+    assert (replace_me.call_count, let_go.call_count) == (1, 1)
+
+
+@pytest.mark.parametrize("ending", [False, True], ids=["it asked", "the cloud began"])
+def test_no_step_runs_without_its_volume_if_the_cloud_does_not_answer(context, impatient, monkeypatch, ending):
+    """etcd's step would take the empty mount point for a wiped disk, and remove its own member."""
+    monkeypatch.setattr(context.cloud, "ending", lambda: ending)
+    for call in ("replace_me", "let_go"):
+        monkeypatch.setattr(context.cloud, call, Mock(side_effect=CloudError("timed out")))
+    with pytest.raises(SystemExit, match="timed out"):
+        Rolling(context, Mock()).tick(whole=True)
+
+
+def test_nor_if_the_lock_cannot_be_released_either(context, impatient, monkeypatch):
+    def lose_the_bucket():
+        monkeypatch.setattr(context.cloud, "put", Mock(side_effect=CloudError("no route to host")))
+
+    with pytest.raises(SystemExit, match="no route to host"):
+        Rolling(context, lose_the_bucket).tick(whole=True)

@@ -9,7 +9,7 @@ import json
 import time
 import urllib.request
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, NoReturn
 
 from kube_ha.node.agent.base.common_objects import read_record
 from kube_ha.node.agent.base.kubectl import KubectlError, local
@@ -44,6 +44,11 @@ INTRODUCTION_SECONDS: Final = 600.0
 END_SECONDS: Final = 300.0
 """How long the cloud may take to end a machine that asked for it."""
 
+ASK_SECONDS: Final = 30.0
+"""How long a machine that has left keeps asking a cloud that fails, before it serves again."""
+
+ASK_PAUSE_SECONDS: Final = 2.0
+
 
 class Rolling:
     """Looks at the template now and then. `leave` prepares all steps for the end."""
@@ -54,7 +59,7 @@ class Rolling:
         self._begun = time.monotonic()
         self._checked = 0.0
         self._introduced = float("-inf")
-        self._released = False
+        self._released = self._left = False
 
     def tick(self, *, whole: bool) -> None:
         """Called every few seconds; `whole` is whether this machine is ready."""
@@ -75,6 +80,9 @@ class Rolling:
         except LockedError as error:
             context.log.changed("rolling", f"{self._reason()}; waiting: {error}")
         except (CloudError, NotYetError) as error:
+            if self._left:
+                # No step may tick any more: the volume is unmounted, and etcd's would take that for a wiped disk.
+                raise SystemExit(f"this machine has left, and its cloud fails: starting over: {error}") from None
             context.log.changed("rolling", str(error))
 
     def _reason(self) -> str | None:
@@ -119,10 +127,7 @@ class Rolling:
                 context.cloud.stay()
             return
         context.log("rolling", "the cloud is about to end this machine: leaving")
-        self._leave()
-        context.cloud.let_go()
-        time.sleep(END_SECONDS)
-        raise SystemExit(f"the cloud did not end this machine within {END_SECONDS:.0f} s of being let go")
+        self._go(context.cloud.let_go)
 
     def _replace(self, reason: str) -> None:
         context, lock = self._context, self._context.lock
@@ -134,11 +139,33 @@ class Rolling:
                 return
             downgrade.prepare(context)
             context.log("rolling", f"{reason}, and all others are well: asking for a replacement")
-            self._leave()
-            lock.confirm()
-            context.cloud.replace_me(reason)
-            time.sleep(END_SECONDS)
-            raise SystemExit(f"the cloud did not end this machine within {END_SECONDS:.0f} s of being asked to")
+            self._go(lambda: self._ask(reason))
+
+    def _ask(self, reason: str) -> None:
+        """For a replacement; an earlier request may have arrived although its answer did not."""
+        cloud = self._context.cloud
+        if cloud.ending():
+            cloud.let_go()
+        else:
+            self._context.lock.confirm()
+            cloud.replace_me(reason)
+
+    def _go(self, ask: Callable[[], None]) -> NoReturn:
+        """Leave, and `ask` the cloud for the end. Without it the agent exits, and starts at its first step."""
+        self._left = True
+        self._leave()
+        deadline = time.monotonic() + ASK_SECONDS
+        while True:
+            try:
+                ask()
+                break
+            except CloudError as error:
+                if time.monotonic() > deadline:
+                    raise
+                self._context.log.changed("rolling", f"has left, and asks the cloud again: {error}")
+                time.sleep(ASK_PAUSE_SECONDS)
+        time.sleep(END_SECONDS)
+        raise SystemExit(f"the cloud did not end this machine within {END_SECONDS:.0f} s of being asked to")
 
     def _never_served(self) -> bool:
         """Whether this machine is of a template that does not work, and its end costs clients and the quorum nothing.
