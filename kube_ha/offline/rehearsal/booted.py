@@ -254,9 +254,16 @@ class BootedLife(Life):
         before = set(self.outdated())
         wanted = "all machines on their groups' newest template"
         took = self.wait_for_nodes(wanted, before, BOOT_SECONDS * max(len(before), 1))
-        if self.outdated():
-            raise RehearsalError(f"still on an older template: {', '.join(self.outdated())}")
+        # The last one may have been an etcd machine, which is no Node, and which its group lists until it is off.
+        self.cluster.wait(wanted, lambda: not self.outdated())
+        self.cluster.wait("all etcd machines are ready again", self.members_ready)
         return seen("roll", begun, f"replaced by themselves: {len(before)}; from power to Ready: {listed(took)}")
+
+    def members_ready(self) -> bool:
+        """Whether every etcd member has a machine whose agent says so."""
+        carriers = [machine for machine in list(self.region.machines.values()) if machine.attached]
+        said = [self.cluster.status(machine) for machine in carriers if not machine.instance.worker]
+        return sum(one.startswith("ready:") for one in said) == len(self.topology.members)
 
     def gone(self) -> Step:
         """Nothing is left of the machines: not in the account, and not on this host."""

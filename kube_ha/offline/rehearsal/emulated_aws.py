@@ -28,4 +28,7 @@ class EmulatedAws:
     def log(self) -> str:
         """How a request ended that the emulator stumbled over."""
         _, stumbled, trace = self.errors.read_text().rpartition("Traceback (most recent call last)")
-        return f"\nthe emulator itself:\n{stumbled}{trace}"[:3000] if stumbled else ""
+        # The frames of its web server come first, and requests that went well follow the error.
+        lines = trace.splitlines()[1:]
+        error = next((number for number, line in enumerate(lines) if not line.startswith(" ")), len(lines))
+        return "\n".join(["", "the emulator itself:", *lines[: error + 1][-12:]]) if stumbled else ""
