@@ -56,6 +56,7 @@ class Region:
         front.serve(self.services, folder, trusted=trusted, region=aws.region, address=self.resolver, emulator=emulator)
         self._records = Records(aws)
         self._told: dict[str, tuple[float, Tree]] = {}
+        self._telling: dict[str, threading.Lock] = {}
         self._metadata = ExitStack()
         self._metadata.enter_context(metadata.serving(self.told, METADATA, 80))
         self.machines: dict[str, Machine] = {}
@@ -107,10 +108,12 @@ class Region:
         if owner is None:
             return None
         # cloud-init asks for sixty entries one after another.
-        since, tree = self._told.get(owner, (0.0, {}))
-        if time.monotonic() - since > TOLD_SECONDS:
-            tree = self._records(owner)
-            self._told[owner] = time.monotonic(), tree
+        # Requests that wait share one answer: on a busy host, those that timed out and came again would pile up.
+        with self._telling.setdefault(owner, threading.Lock()):
+            since, tree = self._told.get(owner, (0.0, {}))
+            if time.monotonic() - since > TOLD_SECONDS:
+                tree = self._records(owner)
+                self._told[owner] = time.monotonic(), tree
         return tree
 
     def _powered(self) -> list[Instance]:
