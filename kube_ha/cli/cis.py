@@ -7,6 +7,7 @@ from typing import Final
 from kube_ha.cli.cis_table import CHECKS, Check, Facts
 from kube_ha.cli.object_store import Memory
 from kube_ha.cli.refused import RefusedError
+from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys
 from kube_ha.toolchain.progress import print_table
 
@@ -19,6 +20,11 @@ def show(memory: Memory) -> int:
     machines = found(memory)
     if not machines:
         raise RefusedError("no machine has said yet what it runs with: try again in a minute")
+    if silent := [name for name, facts in machines.items() if facts["role"] == Role.MASTER and not facts["kubelet"]]:
+        raise RefusedError(
+            f"the kubelet has not told its settings on {', '.join(silent)}: agents ask once a minute, so try again. "
+            "If this stays, see whether `kubectl get nodes` has it as Ready"
+        )
     rows = []
     failures = 0
     for check in CHECKS:

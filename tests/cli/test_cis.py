@@ -66,6 +66,12 @@ def test_what_is_wrong_on_one_machine_is_said_with_its_name(memory: Memory, caps
     assert f"FAIL: two: {key} is 644" in capsys.readouterr().out
 
 
+def test_a_kubelet_that_has_not_answered_is_not_judged(memory: Memory) -> None:
+    write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
+    with pytest.raises(RefusedError, match=r"^the kubelet has not told its settings on two: "):
+        cis.show(memory)
+
+
 @pytest.mark.parametrize(("flags", "words"), [(None, "pass: no machine runs it"), ({}, "FAIL: one: metricsBind")])
 def test_kube_proxy_is_judged_only_where_it_runs(
     memory: Memory, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
