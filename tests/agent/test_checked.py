@@ -59,13 +59,16 @@ def test_the_agent_says_where_the_proxy_leads_and_with_how_many_connections(bala
     balancer.leads_to("master-1", "master-3")
     time.sleep(FINISH_MILLISECONDS / 1000 + STILL_SECONDS)
     balancer.connections(6)
-    balancer.front.up()
-    lines = dict(line.rsplit(" ", 1) for line in balancer.context.metrics.render().splitlines())
-    up = [lines[f'kube_ha_balancer_server_up{{server="master-{n}"}}'] for n in (1, 2, 3)]
-    assert up == ["1", "0", "1"]
-    connections = [int(lines[f'kube_ha_balancer_connections{{server="master-{n}"}}']) for n in (1, 2, 3)]
-    assert min(connections[0], connections[2]) >= 3
-    assert connections[1] == 0
+
+    def measured(name: str) -> list[int]:
+        balancer.front.up()
+        lines = dict(line.rsplit(" ", 1) for line in balancer.context.metrics.render().splitlines())
+        return [int(lines[f'kube_ha_balancer_{name}{{server="master-{n}"}}']) for n in (1, 2, 3)]
+
+    assert measured("server_up") == [1, 0, 1]
+    assert min(measured("connections")[::2]) >= 3
+    # The agent's health check is a connection too, for as long as it lasts.
+    eventually(lambda: measured("connections")[1] == 0, 5, "no connection to the node that is left out")
 
 
 def test_where_no_node_is_ready_all_are_tried_and_no_connection_ends(balancer: Balancer) -> None:
