@@ -17,14 +17,13 @@ from kube_ha.control_plane.clouds import Management
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.agent.machine import host
 from kube_ha.node.boot import worker
-from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
-from kube_ha.node.kubernetes import draining, failover
+from kube_ha.node.kubernetes import bootstrap_token, draining
 from kube_ha.node.kubernetes.certificates import public_key_hash
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
 from kube_ha.toolchain.image.catalogue import FOR_WORKERS
 
-SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{worker.SECRET}")
+SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
 """The resources that a worker on AWS joins with: type, and how the name ends."""
@@ -68,7 +67,6 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
             files=() if local else uploaded_for_workers(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declared.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],
-            failover_program=bare(failover.program()),
             drain_program=draining.program() if local else "",
             labels=labels,
             host=kind or machine(local=local),

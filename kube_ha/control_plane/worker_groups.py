@@ -2,10 +2,8 @@
 
 from collections.abc import Sequence
 
-from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.boot.worker import Worker
-from kube_ha.node.kubernetes import failover
 from kube_ha.node.kubernetes.certificates import public_key_hash
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL, REGION_LABEL, ZONE_LABEL, Host
 from kube_ha.settings.self_managed import NetworkPlugin
@@ -46,7 +44,6 @@ def described(
         authority_hash=public_key_hash(authority),
         pod_cidr=None if settings.network_plugin is NetworkPlugin.NONE else str(settings.network.pod_cidr),
         service_cidr=str(settings.network.service_cidr),
-        failover_program=bare(failover.program()),
         drain_program=drain_program,
         lifecycle_hook=lifecycle_hook,
         labels={REGION_LABEL: settings.region, ZONE_LABEL: "$ZONE", GROUP_LABEL: group.name, **group.labels},

@@ -1,5 +1,6 @@
 """The bundle, and etcd's configuration as it is rendered into files."""
 
+import ast
 import hashlib
 import json
 import os
@@ -13,10 +14,11 @@ from unittest import mock
 import pytest
 
 from kube_ha.node.agent import __main__
-from kube_ha.node.boot import bundle
+from kube_ha.node.boot import bundle, worker, worker_files
 from kube_ha.node.boot.bundle import build
 from kube_ha.node.boot.machine import Etcd, Peer
 from kube_ha.node.etcd.etcd import Files, Start, configuration, unit
+from kube_ha.node.kubernetes import draining, worker_drain
 
 ME = Peer(name="member-1", zone="zone-a", address="10.0.1.11")
 FILES = Files(Path("/etc/kube-ha/etcd"))
@@ -92,6 +94,20 @@ def test_the_bundle_runs_where_nothing_else_is(tmp_path: Path) -> None:
         capture_output=True, text=True, check=True,
     )  # fmt: skip
     assert "kube-ha-agent" in answer.stdout
+
+
+def test_the_bundle_has_all_that_its_modules_import(tmp_path: Path) -> None:
+    with tarfile.open(build(tmp_path / "kept").file) as archive:
+        sources = [archive.extractfile(entry).read() for entry in archive]
+    imports = (node for source in sources for node in ast.walk(ast.parse(source)) if isinstance(node, ast.ImportFrom))
+    named = {name for node in imports for one in node.names for name in (node.module, f"{node.module}.{one.name}")}
+    assert not named & {f"kube_ha.node.{name.removesuffix('.py').replace('/', '.')}" for name in bundle.LEFT_OUT}
+
+
+@pytest.mark.parametrize("module", [worker, worker_files, draining, worker_drain])
+def test_a_change_for_workers_replaces_no_control_plane_node(module, tmp_path: Path) -> None:
+    with tarfile.open(build(tmp_path / "kept").file) as archive:
+        assert f"{module.__name__.replace('.', '/')}.py" not in archive.getnames()
 
 
 def test_programs_that_the_agent_starts_do_not_import_its_libraries(

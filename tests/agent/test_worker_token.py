@@ -10,8 +10,8 @@ import pytest
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.kubernetes.worker_token import renew
-from kube_ha.node.boot.worker import SECRET
 from kube_ha.node.kubernetes import bootstrap_token
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 NOW = datetime(2026, 11, 23, tzinfo=UTC)
 HOUR = timedelta(hours=1)

@@ -14,8 +14,9 @@ from typing import Any
 import pytest
 
 from kube_ha.node.boot import worker, worker_files
+from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
-from kube_ha.node.kubernetes import cni, containerd, failover, kubelet
+from kube_ha.node.kubernetes import bootstrap_token, cni, containerd, failover, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.agent.processes import needs_root
 from tests.rendering.conftest import CLOUD, LOCAL, Judge, Tool, program
@@ -87,6 +88,14 @@ def test_a_shell_accepts_the_preparation(host: Host, accepted: Judge) -> None:
     accepted(files(host)[worker.PREPARE], "sh", "-n", "{}")
 
 
+def test_the_kubelet_finds_its_folder_of_static_pods() -> None:
+    assert "mkdir --parents /etc/kubernetes/manifests\n" in files()[worker.PREPARE]
+
+
+def test_agents_keep_a_token_wherever_workers_read_one() -> None:
+    assert set(worker.SECRET_STORES) == set(bootstrap_token.CLOUDS)
+
+
 @pytest.mark.parametrize("unit", [containerd.UNIT, kubelet.UNIT, worker.PREPARE_UNIT, worker.JOIN_UNIT, failover.UNIT])
 def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> None:
     # What it starts is the worker's, not this machine's.
@@ -97,7 +106,7 @@ def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> No
 def test_the_program_that_clients_in_pods_need_is_packed_as_cloud_init_unpacks_it() -> None:
     packed = next(file for file in config()["write_files"] if file["path"] == failover.PROGRAM)
     assert packed["encoding"] == "gz+b64"
-    assert gzip.decompress(base64.b64decode(packed["content"])).decode() == failover.program()
+    assert gzip.decompress(base64.b64decode(packed["content"])).decode() == bare(failover.program())
 
 
 def test_binaries_are_found_where_packages_put_them_and_where_the_image_has_them() -> None:
@@ -251,8 +260,8 @@ def test_a_group_of_workers_has_its_labels_and_taints_whatever_zone_a_machine_is
 
 
 def test_a_worker_of_a_local_stack_reads_its_token_and_has_no_taint_that_nobody_takes_away() -> None:
-    rendered = files(LOCAL, token="", secret=worker.SECRET, cloud="local")
+    rendered = files(LOCAL, token="", secret=bootstrap_token.SECRET, cloud="local")
     assert worker.JOIN not in rendered
     assert "/v1/secrets/$SECRET" in rendered[worker.COMPLETE]
-    registration = worker.join(described(LOCAL, token="", secret=worker.SECRET))["nodeRegistration"]
+    registration = worker.join(described(LOCAL, token="", secret=bootstrap_token.SECRET))["nodeRegistration"]
     assert {flag["name"] for flag in registration["kubeletExtraArgs"]} == {"node-labels", "provider-id"}

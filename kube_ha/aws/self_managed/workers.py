@@ -10,7 +10,7 @@ from pulumi_aws import secretsmanager
 from kube_ha.aws import policies
 from kube_ha.aws.self_managed.identity import Identity, IdentityArgs
 from kube_ha.aws.self_managed.secrets import RECOVERY_DAYS
-from kube_ha.node.boot.worker import SECRET
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 SUFFIX: Final = "worker"
 """Of the name of the instance profile, after the stack's."""

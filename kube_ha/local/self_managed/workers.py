@@ -13,9 +13,9 @@ from kube_ha.local.provider.specs import MASTER, WORKER
 from kube_ha.local.self_managed.addresses import Worker
 from kube_ha.local.self_managed.machines import MachineGroup, MachineGroupArgs, Slot
 from kube_ha.node.agent.machine import host
-from kube_ha.node.boot.bare_source import bare
-from kube_ha.node.boot.worker import SECRET, render
+from kube_ha.node.boot.worker import render
 from kube_ha.node.kubernetes import draining
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import WorkerGroup
 
@@ -67,7 +67,7 @@ class Workers(pulumi.ComponentResource):
                     authority=authorities.encode(),
                     host=host.container(),
                     secret=SECRET,
-                    drain_program=bare(draining.program()),
+                    drain_program=draining.program(),
                 )
             )
             # A worker learns whom to trust when it joins: each step of a rotation replaces it.

@@ -19,8 +19,11 @@ from kube_ha.node.boot.bare_source import bare
 
 _PACKAGE = Path(__file__).parents[1]
 _PROJECT = _PACKAGE.parents[1]
-BUILDERS: Final = ("bare_source.py", "bundle.py")
-"""No machine needs them."""
+LEFT_OUT: Final = (
+    *("boot/bare_source.py", "boot/bundle.py"),
+    *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
+)
+"""The bundle's builders, and what workers alone boot from: a change to them must replace no control plane node."""
 
 BUILT: Final = "built-"
 """Begins the name of a file that says which bundle was built of a source."""
@@ -75,7 +78,7 @@ def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> B
 def _archive(package: Path, project: Path) -> bytes:
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for path in sorted(path for path in package.rglob("*.py") if path.name not in BUILDERS):
+        for path in sorted(set(package.rglob("*.py")) - {package / name for name in LEFT_OUT}):
             content = bare(path.read_text(encoding="utf-8")).encode()
             entry = tarfile.TarInfo(path.relative_to(project).as_posix())
             entry.size = len(content)

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from kube_ha.node.boot import worker_files
+from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.boot.worker_files import OBTAIN
 from kube_ha.node.kubernetes import cni, containerd, draining, failover, kubelet
@@ -39,8 +40,8 @@ HALF_JOINED: Final = tuple(
     f"/etc/kubernetes/{name}" for name in ("kubelet.conf", "bootstrap-kubelet.conf", "pki/ca.crt")
 )
 """Files that `kubeadm join` leaves behind when it fails, and takes for another cluster's when it is run again."""
-SECRET: Final = "worker-token"  # noqa: S105 - its name
-"""Name of the secret with the token, below the cluster's own."""
+MANIFESTS: Final = "/etc/kubernetes/manifests"
+"""The kubelet looks for static pods there, and logs an error every second while the folder is missing."""
 MACHINE_API: Final = "http://169.254.169.254/v1"
 """Of the local cloud (`kube_ha/local/provider/machine_api.py`)."""
 SECRET_STORES: Final[Mapping[str, str]] = {
@@ -83,9 +84,6 @@ class Worker:
     pod_cidr: str | None
     """None: a plugin of the user's makes the pod network."""
     service_cidr: str
-    failover_program: str = field(default_factory=failover.program, repr=False)
-    """By which clients on it leave an API server that is gone, unless it is among `files`; `bare` where user data is
-    short."""
     labels: Mapping[str, str]
     """Of its Node; those that a kubelet may give itself, such as its zone."""
     taints: tuple[str, ...] = ()
@@ -125,7 +123,7 @@ def render(worker: Worker) -> str:
         "write_files": [
             *({"path": path, "permissions": "0600", "content": content} for path, content in files.items()),
             *({"path": path, "permissions": "0755", "content": content} for path, content in programs.items()),
-            *([] if fetches(worker, failover.PROGRAM) else [packed(failover.PROGRAM, worker.failover_program)]),
+            *([] if fetches(worker, failover.PROGRAM) else [packed(failover.PROGRAM, failover.program())]),
             *([packed(draining.PROGRAM, worker.drain_program)] if worker.drain_program else []),
         ],
         **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
@@ -158,10 +156,10 @@ def group_units(worker: Worker) -> dict[str, str]:
     return {**ready, REGISTER_UNIT: register_service(worker)}
 
 
-def packed(path: str, content: str) -> dict[str, str]:
-    """A program as cloud-init unpacks it: clouds take so much user data and no more."""
+def packed(path: str, source: str) -> dict[str, str]:
+    """A program's code as cloud-init unpacks it: user data is short, and a changed comment must replace no worker."""
     # Without the time, equal content is an equal file.
-    text = base64.b64encode(gzip.compress(content.encode(), mtime=0)).decode()
+    text = base64.b64encode(gzip.compress(bare(source).encode(), mtime=0)).decode()
     return {"path": path, "permissions": "0755", "encoding": "gz+b64", "content": text}
 
 
@@ -243,12 +241,13 @@ mount --make-rshared /
 
 
 def prepare(worker: Worker) -> str:
-    """The script that runs before containerd at every boot: the kernel's settings."""
+    """The script that runs before containerd at every boot: the kernel's settings, and the kubelet's folder."""
     settings = "\n".join(f"/proc/sys/{name.replace('.', '/')} {value}" for name, value in SYSCTLS.items())
     return f"""\
 #!/bin/sh
 set -eu
 {UNLOCK if worker.host.container else ""}\
+mkdir --parents {MANIFESTS}
 for module in {" ".join(MODULES)}; do modprobe --quiet "$module" || true; done
 while read -r file value; do if [ -e "$file" ]; then echo "$value" > "$file"; fi; done <<END
 {settings}

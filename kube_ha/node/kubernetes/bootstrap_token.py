@@ -12,6 +12,10 @@ LIFE: Final = timedelta(days=1)
 """kubeadm's own default."""
 RENEW_BEFORE: Final = timedelta(hours=12)
 """A machine that boots gets a token that is good for at least so long."""
+SECRET: Final = "worker-token"  # noqa: S105 - its name
+"""Name of the cloud's secret with a token, below the cluster's own."""
+CLOUDS: Final = ("aws", "local")
+"""Those whose workers read it as they boot."""
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 

@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.node.agent.cloud import CloudError, NotFoundError
 from kube_ha.node.agent.clouds.aws import Aws
-from kube_ha.node.boot.worker import SECRET
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 from tests.aws.agent import world as worlds
 from tests.aws.agent.conftest import Machine, boot
 from tests.aws.agent.world import BUCKET, CLUSTER, World

@@ -12,8 +12,8 @@ from botocore.exceptions import ClientError
 
 from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.kubernetes.worker_token import known, renew
-from kube_ha.node.boot.worker import SECRET
 from kube_ha.node.kubernetes import bootstrap_token, worker_drain
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 from tests.api_server import ApiServer
 from tests.aws.agent import world as worlds
 from tests.aws.agent.conftest import Machine, boot

@@ -11,8 +11,8 @@ from kube_ha.node.agent.base.kubectl import Kubectl, local
 from kube_ha.node.agent.cloud import NotFoundError, SecretKeeper
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
-from kube_ha.node.boot.worker import SECRET, SECRET_STORES
 from kube_ha.node.kubernetes import bootstrap_token
+from kube_ha.node.kubernetes.bootstrap_token import CLOUDS, SECRET
 
 ROUND_SECONDS: Final = 300.0
 
@@ -26,7 +26,7 @@ class WorkerToken(Step):
         self._background: Background | None = None
 
     def applies(self, machine: Machine) -> bool:
-        return machine.role is Role.MASTER and machine.cloud in SECRET_STORES
+        return machine.role is Role.MASTER and machine.cloud in CLOUDS
 
     def run(self, context: Context) -> None:
         assert isinstance(context.cloud, SecretKeeper), context.machine.cloud  # noqa: S101 - by `applies`
