@@ -65,8 +65,17 @@ def yielding(name: str, *, only_idle: bool) -> None:
             _weigh_all(hierarchy / PARENT)
 
 
+def weigh(name: str, weight: int) -> None:
+    """Set the share of processors of a cgroup that does not yield; the others have `DEFAULT`."""
+    for hierarchy in hierarchies():
+        _weigh(hierarchy / PARENT / name, weight)
+
+
 def _weigh_all(group: Path) -> None:
-    weight = DEFAULT if any(_yields(file) for file in group.glob("*/cpu.idle")) else HEAVY
+    _weigh(group, DEFAULT if any(_yields(file) for file in group.glob("*/cpu.idle")) else HEAVY)
+
+
+def _weigh(group: Path, weight: int) -> None:
     # v1 counts in shares, of which 1024 are v2's default of 100.
     for file, value in (("cpu.weight", weight), ("cpu.shares", weight * 1024 // 100)):
         if (group / file).exists():

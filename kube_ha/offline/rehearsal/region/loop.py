@@ -1,4 +1,4 @@
-"""Twice a second: what EC2 lists against what runs."""
+"""Up to twice a second: what EC2 lists against what runs."""
 
 import contextlib
 import http.client
@@ -24,7 +24,9 @@ from kube_ha.offline.rehearsal.region.machine import REBOOTS, Machine
 from kube_ha.offline.rehearsal.region.router import Router, gateway, port
 from kube_ha.offline.rehearsal.region.services import RegionError, Services
 
-PAUSE_SECONDS: Final = 0.5
+PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 0.5, 2.0
+RESTS: Final = 5
+"""A pause is so many times as long as the step before it: listing many machines takes the processors that they need."""
 SHUTDOWN_SECONDS: Final = 30.0
 """EC2 gives a machine minutes before it is switched off; one of ours has left before it is ended."""
 
@@ -120,13 +122,16 @@ class Region:
         return [machine.instance for machine in [*self.ending.values(), *self.machines.values()]][::-1]
 
     def _run(self) -> None:
-        while not self._over.wait(PAUSE_SECONDS):
+        took = 0.0
+        while not self._over.wait(min(max(PAUSE_SECONDS, RESTS * took), LONGEST_PAUSE_SECONDS)):
+            begun = time.monotonic()
             try:
                 self.step()
             except Exception as error:
                 self._failure = error
                 print(f"the region stopped: {error}", file=sys.stderr, flush=True)
                 return
+            took = time.monotonic() - begun
 
     def step(self) -> None:
         """Make it so, from whatever there is."""
