@@ -44,6 +44,10 @@ FAULTS: Final = ("zone-silent", "master-power-off")
 WORKERS: Final = [{"name": "general", "count": 1}]
 """A group for a stack that has none."""
 
+CROWD: Final = 4
+"""Control plane machines per processor from which a group of workers is too much: with it, API servers time out and
+controllers lose their leases."""
+
 DATA: Final = "written-before"
 """A ConfigMap that has to outlive machines."""
 
@@ -75,24 +79,38 @@ def life(project: Project, scene: SelfManagedAws) -> Iterator["BootedLife"]:
     network = str(settings.network.cidr.network_address).rpartition(".")[0]
     folder = project.folder / "region"
     folder.mkdir()
+    crowded = no_room(settings.topology, len(os.sched_getaffinity(0)))
+    scene.not_enforced = (*coverage.NOT_BOOTED, *([crowded] if crowded else []))
     # Machines that boot take their time: those that there are will do.
-    scene.not_enforced = coverage.NOT_BOOTED
-    scene.changes = {"etcd": self_managed_aws.SLOWER_ETCD, **({} if settings.workers else {"workers": WORKERS})}
+    group = {} if settings.workers or crowded else {"workers": WORKERS}
+    scene.changes = {"etcd": self_managed_aws.SLOWER_ETCD, **group}
     emulator = scene.environment[ENDPOINT_VARIABLE].removeprefix("http://")
     region = Region(scene.aws, emulator, network, folder=folder, image=stock.build(), label=sandbox.label())
     try:
         sandbox.name(region.resolver)
-        yield BootedLife(Engine(project, scene.environment), scene, region, settings.topology)
+        yield BootedLife(Engine(project, scene.environment), scene, region, settings.topology, grouped=not crowded)
     finally:
         region.close()
+
+
+def no_room(topology: Topology, processors: int) -> str:
+    """Why a group of workers is not tested on this host; empty where it is."""
+    if topology.machines < CROWD * processors:
+        return ""
+    return (
+        f"a group of workers and their volumes: beside {topology.machines} machines that takes "
+        f"{topology.machines // CROWD + 1} processors, and this host has {processors}"
+    )
 
 
 class BootedLife(Life):
     """Looks at the machines between the engine's steps."""
 
-    def __init__(self, engine: Engine, scene: SelfManagedAws, region: Region, topology: Topology) -> None:
+    def __init__(
+        self, engine: Engine, scene: SelfManagedAws, region: Region, topology: Topology, *, grouped: bool
+    ) -> None:
         super().__init__(engine, scene)
-        self.region, self.topology = region, topology
+        self.region, self.topology, self.grouped = region, topology, grouped
         self.aws = scene.aws
         kubeconfig = engine.project.folder / "kubeconfig"
         kubeconfig.touch(mode=0o600)
@@ -104,7 +122,7 @@ class BootedLife(Life):
     def between(self, title: str) -> Iterator[Step]:
         steps: Mapping[str, tuple[Callable[[], Step], ...]] = {
             "create": (self.nodes, self.replacement, self.network, self.worker, *self.drills),
-            "change": (self.rolled, self.group),
+            "change": (self.rolled, self.group) if self.grouped else (self.rolled,),
             "destroy": (self.gone,),
         }
         yield from (step() for step in steps.get(title, ()))
