@@ -147,12 +147,21 @@ class BootedLife(Life):
         account = dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), "emulated")
         emulator = {"AWS_ENDPOINT_URL": self.scene.environment[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
         env = {**self.engine.env, **account, **emulator}
-        done = subprocess.run(
-            command, cwd=self.engine.project.program, env=env, capture_output=True, text=True, check=False
-        )
+
+        def attempt() -> subprocess.CompletedProcess[str]:
+            self.cluster.wait("all control plane machines are ready for a drill", self.all_ready)
+            program = self.engine.project.program
+            return subprocess.run(command, cwd=program, env=env, capture_output=True, text=True, check=False)
+
+        done = drilled.finished(attempt, fault, folder / fault)
         if not drilled.held(fault, folder / fault):
             raise RehearsalError(f"drill {fault} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
         return seen(f"drill {fault}", begun, "no write lost, full redundancy restored; times are not judged")
+
+    def all_ready(self) -> bool:
+        """Whether the agents of all control plane machines say so."""
+        machines = [machine for machine in list(self.region.machines.values()) if not machine.instance.worker]
+        return sum(self.cluster.status(one).startswith("ready:") for one in machines) == self.topology.machines
 
     def nodes(self) -> Step:
         """All Nodes are Ready, for the administrator whom the stack made."""
@@ -274,14 +283,8 @@ class BootedLife(Life):
         took = self.wait_for_nodes(wanted, before, BOOT_SECONDS * max(len(before), 1))
         # The last one may have been an etcd machine, which is no Node, and which its group lists until it is off.
         self.cluster.wait(wanted, lambda: not self.outdated())
-        self.cluster.wait("all etcd machines are ready again", self.members_ready)
+        self.cluster.wait("all control plane machines are ready again", self.all_ready)
         return seen("roll", begun, f"replaced by themselves: {len(before)}; from power to Ready: {listed(took)}")
-
-    def members_ready(self) -> bool:
-        """Whether every etcd member has a machine whose agent says so."""
-        carriers = [machine for machine in list(self.region.machines.values()) if machine.attached]
-        said = [self.cluster.status(machine) for machine in carriers if not machine.instance.worker]
-        return sum(one.startswith("ready:") for one in said) == len(self.topology.members)
 
     def gone(self) -> Step:
         """Nothing is left of the machines: not in the account, and not on this host."""

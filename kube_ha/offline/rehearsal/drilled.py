@@ -1,6 +1,9 @@
 """The verdict on a drill whose machines share two cores with their cloud."""
 
+import sys
+from collections.abc import Callable
 from pathlib import Path
+from subprocess import CompletedProcess
 from typing import Final
 
 from kube_ha.drills import fault as faults
@@ -9,6 +12,20 @@ from kube_ha.drills.judge import Verdict, judge, worst
 
 PACE: Final = 5
 """Clients ask a fifth as often as on a local stack."""
+
+ATTEMPTS: Final = 3
+
+
+def finished(attempt: Callable[[], CompletedProcess[str]], fault: str, output: Path) -> CompletedProcess[str]:
+    """Run a drill, and again while it breaks off without a result: on a busy host the load balancer ends the
+    connections of an API server that misses its checks. A result stands, whatever it is."""
+    done = attempt()
+    for _ in range(ATTEMPTS - 1):
+        if store.load(output).get(fault):
+            break
+        print(f"  drill {fault} broke off, and is run again: {done.stderr.strip()}", file=sys.stderr, flush=True)
+        done = attempt()
+    return done
 
 
 def held(fault: str, output: Path) -> bool:
