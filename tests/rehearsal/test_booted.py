@@ -76,13 +76,14 @@ def test_whoever_ends_a_sandbox_ends_all_that_is_in_it(tmp_path: Path) -> None:
     assert not cgroups.names(f"{sandbox.PREFIX}{outer.pid}-")
 
 
-def test_the_cloud_of_a_sandbox_weighs_as_much_as_ten_machines(tmp_path: Path) -> None:
+def test_the_cloud_of_a_sandbox_weighs_as_much_as_its_machines(tmp_path: Path) -> None:
     told = tmp_path / "weights"
     code = f"""
 from pathlib import Path
 from kube_ha.local.provider import cgroups
 from kube_ha.offline.rehearsal.region import sandbox
 sandbox.joined(sandbox.label() + "-machine", 64)
+sandbox.weigh_cloud(10)
 names = (sandbox.label() + "-cloud", sandbox.label() + "-machine")
 groups = [top / cgroups.PARENT / name for top in cgroups.hierarchies() for name in names]
 files = [group / name for group in groups for name in ("cpu.weight", "cpu.shares")]

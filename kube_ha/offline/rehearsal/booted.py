@@ -84,6 +84,7 @@ def life(project: Project, scene: SelfManagedAws) -> Iterator["BootedLife"]:
     # Machines that boot take their time: those that there are will do.
     group = {} if settings.workers or crowded else {"workers": WORKERS}
     scene.changes = {"etcd": self_managed_aws.SLOWER_ETCD, **group}
+    sandbox.weigh_cloud(settings.topology.machines + 2)  # a worker and its successor
     emulator = scene.environment[ENDPOINT_VARIABLE].removeprefix("http://")
     region = Region(scene.aws, emulator, network, folder=folder, image=stock.build(), label=sandbox.label())
     try:

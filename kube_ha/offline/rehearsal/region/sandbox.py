@@ -33,9 +33,6 @@ JOIN: Final = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec
 
 CLOUD_MB: Final = 8192
 """At most, for the emulator, the engine and what they hold in files."""
-CLOUD_WEIGHT: Final = 10 * cgroups.DEFAULT
-"""The cloud weighs as much as the ten machines of a critical stack. A real one takes no turns with its machines, and
-with the share of one, its metadata service and load balancer would be what fails on a busy host."""
 FOLDER: Final = "kube-ha-region-"
 LEAVE_SECONDS: Final = 60
 DISK: Final = "/var/tmp"  # noqa: S108 - machines take gigabytes, and /tmp may be memory
@@ -58,7 +55,7 @@ def run(*command: str) -> int:
 
 
 def _run(command: Sequence[str], ours: str, env: Mapping[str, str]) -> int:
-    joins = joined(f"{ours}-cloud", CLOUD_MB, CLOUD_WEIGHT)
+    joins = joined(f"{ours}-cloud", CLOUD_MB)
     process = subprocess.Popen(
         [*joins, "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--uts", "--ipc", "--fork",
          "--kill-child", "--mount-proc", "--propagation", "private", "--", "sh", "-c", WITHIN, "sh", *command],
@@ -80,12 +77,17 @@ def _run(command: Sequence[str], ours: str, env: Mapping[str, str]) -> int:
         remove(ours)
 
 
-def joined(group: str, memory_mb: int, weight: int = cgroups.DEFAULT) -> Sequence[str]:
+def joined(group: str, memory_mb: int) -> Sequence[str]:
     """Put before a command, has it run in a new cgroup: what else this host does starves no part of a region alone."""
     files = [str(file) for file in cgroups.make(group, memory_mb)]
     cgroups.yielding(group, only_idle=False)
-    cgroups.weigh(group, weight)
     return ("sh", "-c", JOIN, "sh", *files, "--")
+
+
+def weigh_cloud(machines: int) -> None:
+    """Within: give the cloud as much of the processors as so many machines. A real one takes no turns with its
+    machines; with the share of one, its metadata service would be what fails on a busy host."""
+    cgroups.weigh(f"{label()}-cloud", machines * cgroups.DEFAULT)
 
 
 def sweep() -> None:
