@@ -173,6 +173,22 @@ def test_a_cut_outlives_the_machine_and_the_supervisor(stack: Stack) -> None:
     assert reached("10.199.2.21")
 
 
+@pytest.mark.parametrize("kind", [CutKind.LINK, CutKind.ONE_WAY])
+def test_a_machine_between_two_boots_is_cut_and_healed_like_any_other(stack: Stack, kind: CutKind) -> None:
+    # It has no cable then.
+    subprocess.run(["ip", "-n", f"kha-{NETWORK}.m.m2", "link", "delete", "eth0"], check=True)
+    stack.faults.cut("m2", kind)
+    stack.faults.cut("m1", kind)
+    assert stack.faults.heal() == ["m2", "m1"]
+    assert reached("10.199.1.21")
+    stack.faults.cut("m2", kind)
+    stack.faults.kill("m2")
+    stack.until(lambda views: views["m2"].incarnation == 2)
+    assert not answers("10.199.2.21")
+    stack.faults.heal()
+    assert reached("10.199.2.21")
+
+
 def end_supervisor(client: Client, number: signal.Signals) -> None:
     supervisor = process(int((client.root / "supervisor.lock").read_text()))
     supervisor.send(number)

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from kube_ha.local.provider import netns, network, specs, volumes
 from kube_ha.local.provider.addresses import Addresses
-from kube_ha.local.provider.commands import run
 from kube_ha.local.provider.cuts import Cable, Cut, cables, make, undo
 from kube_ha.local.provider.keeper import POWER_OFF_TIMEOUT, Hooks, Keeper, Order, Status, sweep
 from kube_ha.local.provider.machine_api import MachineApi
@@ -249,16 +248,14 @@ class Hardware:
     def cut(self, cut: Cut) -> None:
         """Cut a zone or a machine in the kernel."""
         for cable in self.cables(cut.network, cut.target):
-            for command in make(cable, cut.kind):
-                run(*command)
+            network.rewire(cable, make(cable, cut.kind))
         for keeper in self._hit(cut):
             keeper.weigh()
 
     def heal(self, cut: Cut) -> None:
         """Undo a cut in the kernel."""
         for cable in self.cables(cut.network, cut.target):
-            for command in undo(cable):
-                run(*command)
+            network.rewire(cable, undo(cable))
         for keeper in self._hit(cut):
             keeper.heal()
 
@@ -273,5 +270,4 @@ class Hardware:
         for cut in cuts:
             if cut.target == slot.machine or (slot.edge and cut.target == slot.zone):
                 for cable in self.cables(name, slot.machine):
-                    for command in make(cable, cut.kind):
-                        run(*command)
+                    network.rewire(cable, make(cable, cut.kind))

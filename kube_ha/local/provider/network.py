@@ -8,12 +8,13 @@ host ─ kha-… ─ router ┬ seg0 ─ wan ─ bridge (edge)
 
 import contextlib
 import json
+from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network
 
 from kube_ha.local.provider import netns, outside
 from kube_ha.local.provider.addresses import Addresses, Segment, host_interface, port, prefix, router
 from kube_ha.local.provider.commands import CommandError, ip, run
-from kube_ha.local.provider.cuts import UPLINK
+from kube_ha.local.provider.cuts import UPLINK, Cable
 from kube_ha.local.provider.specs import Slot
 
 METADATA_ADDRESS = "169.254.169.254"
@@ -126,6 +127,21 @@ def unplug(addresses: Addresses, machine: str) -> None:
         with contextlib.suppress(CommandError):
             run("ip", "-n", namespace, "link", "delete", "eth0")
         netns.remove(namespace)
+
+
+def rewire(cable: Cable, commands: Sequence[Sequence[str]]) -> None:
+    """Run the commands that cut or heal a cable.
+
+    A machine between two boots has no cable, and that is no error: its next one is whole, until it is cut again.
+    """
+    for command in commands:
+        try:
+            run(*command)
+        except CommandError:
+            links = json.loads(run("ip", "-n", cable.namespace, "-json", "link", "show"))
+            if all(link["ifname"] != cable.interface for link in links):
+                return
+            run(*command)  # It may have been plugged in meanwhile.
 
 
 def route(addresses: Addresses, cidr: IPv4Network, slot: Slot) -> None:
