@@ -3,14 +3,16 @@
 import os
 import random
 import warnings
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from kube_ha.drills import fault as faults
 from kube_ha.drills import judge, store
 from kube_ha.drills.drill import Drill, Drilled
-from kube_ha.drills.fault import Fault
+from kube_ha.drills.fault import Fault, Heal, Wait
 from kube_ha.drills.judge import Run
+from kube_ha.drills.local import LocalInjector
 from kube_ha.drills.thresholds import TARGETS
 from kube_ha.drills.verdict import MarkKind
 from tests.machines.stack import Stack
@@ -25,21 +27,41 @@ FAILED_MAX: Final = 1 / 3
 """Share of requests that may fail until the cluster is whole: so many fail where one of three masters gets connections
 and serves none. It is 7 % at most where processors are idle. When the last one fails is printed and not judged: a
 machine that boots takes processors from those that serve, which it does in no region."""
+WITHOUT_SECONDS: Final = 20.0
+"""How long a cluster serves without its killed machines in `failover`."""
 PROMISED: Final = ("endpoint/new/create", "endpoint/new/read", "endpoint/kept/write", "endpoint/kept/read")
 """Clients of the endpoint that wait for a second: with connections made anew, and with kept ones."""
 
 
-def drill(stack: Stack, fault: Fault, folder: Path) -> Run:
+def drill(stack: Stack, fault: Fault, folder: Path, injector: LocalInjector | None = None) -> Run:
     """Do it once, with the probe running, until the cluster is whole again; measurements are printed."""
-    cluster = stack.cluster
     rng = random.Random()  # noqa: S311
-    performer = Drill(stack.name, cluster, stack.injector, stack.kubeconfig, None, rng, lambda _: None)
+    injector = injector or stack.injector
+    performer = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, rng, lambda _: None)
     before = stack.member_ids(stack.leader())
     drilled = performer.run(fault, store.folder(folder, fault.name))
     told(fault, drilled)
     stack.wait_whole()
     assert stack.member_ids(stack.leader()) == before, "a member came back as another"
     return drilled.run
+
+
+class LateSuccessors(LocalInjector):
+    """A killed machine's successor is cut off until the heal, and so boots on idle processors only."""
+
+    def kill(self, machine: str) -> None:
+        super().kill(machine)
+        self.cut(machine, "link")
+
+
+def failover(stack: Stack, fault: Fault, folder: Path) -> Run:
+    """A drill of kills whose clients are judged before the successors return; all else is judged at its end.
+
+    On a crowded host two boots take the processors of those that serve, and clients measure that (docs/timeouts.md).
+    """
+    steps = (*fault.steps, Wait(do="wait", seconds=WITHOUT_SECONDS), Heal(do="heal"))
+    run = drill(stack, fault.model_copy(update={"steps": steps}), folder, LateSuccessors(stack.name))
+    return replace(run, felt=tuple(replace(one, windows=one.windows[:-1]) for one in run.felt))
 
 
 def declared(name: str) -> Fault:

@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.machines.drilling import assert_goes_on, declared, drill
+from tests.machines.drilling import assert_goes_on, declared, drill, failover
 from tests.machines.stack import Stack
 
 pytestmark = [pytest.mark.machines, pytest.mark.timeout(900)]
 
 
 def test_two_members_in_different_zones_killed_at_once_are_hardly_felt(stack: Stack, tmp_path: Path) -> None:
-    assert_goes_on(drill(stack, declared("two-members-kill"), tmp_path))
+    assert_goes_on(failover(stack, declared("two-members-kill"), tmp_path))
 
 
 @pytest.mark.parametrize("name", ["master-kill", "zone-silent"])
