@@ -8,6 +8,7 @@ from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import progress, state
 from kube_ha.local.provider.client import Client, root
+from kube_ha.local.provider.processors import extended
 from kube_ha.local.provider.specs import Kind, Readiness, parse
 from kube_ha.node.etcd.membership import NO_QUORUM
 from kube_ha.toolchain.progress import far, step
@@ -53,7 +54,7 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
     with step("machines that are not ready yet"):
         while missing := lacking(client, wanted):
             summary = progress.summary("ready", len(wanted.machines), missing)
-            if time.monotonic() > begun + wanted.timeout_seconds:
+            if time.monotonic() > begun + extended(wanted.timeout_seconds):
                 raise EngineError(f"stack {engine.stack}: {summary}; more: make machines STACK={engine.stack}")
             if not any(NO_QUORUM in why for why in missing.values()):
                 asked = time.monotonic()

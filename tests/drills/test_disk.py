@@ -2,13 +2,14 @@
 
 import os
 import subprocess
-import time
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from kube_ha.drills import disk
+from kube_ha.local.provider import cgroups
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
 
@@ -66,17 +67,38 @@ def test_a_folder_that_is_no_volume_is_left_alone(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("x")
 
 
-@pytest.mark.skipif(not (disk.HIERARCHY / disk.THROTTLE).exists(), reason="no cgroup v1 hierarchy of blkio")
-def test_a_throttled_disk_is_slow_until_it_is_healed(volume: Path) -> None:
-    def seconds() -> float:
-        begin = time.monotonic()
-        for number in range(5):
-            synced_write(volume / f"file-{number}", "x")
-        return time.monotonic() - begin
+SYNCS = """
+import os, sys, time
+log = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)
+while sys.stdin.readline():
+    begun = time.monotonic()
+    for _ in range(10):
+        os.write(log, b"entry")
+        os.fdatasync(log)
+    print((time.monotonic() - begun) / 10, flush=True)
+"""
 
-    disk.throttle(volume, os.getpid(), disk.SLOW_WRITES)
+
+def test_a_throttled_disk_is_slow_until_it_is_healed(volume: Path) -> None:
+    name, device = f"test-{os.getpid()}", f"7:{os.minor(volume.stat().st_dev)} "
+    joins = cgroups.make(name, 256)
+    cgroups.yielding(name, only_idle=False)
+    command = ["sh", "-c", cgroups.JOIN, "sh", *joins, "--", sys.executable, "-c", SYNCS, volume / "log"]
+    limits = [join.with_name(file) for join in joins for file in (disk.THROTTLE, "io.max")]
     try:
-        assert seconds() > 0.2
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as machine:
+
+            def seconds_per_sync() -> float:
+                print(file=machine.stdin, flush=True)
+                return float(machine.stdout.readline())
+
+            seconds_per_sync()
+            disk.throttle(volume, machine.pid, disk.SLOW_WRITES)
+            try:
+                print(f"one sync takes {(slow := seconds_per_sync()):.3f} s")
+                assert slow > 0.5 / disk.SLOW_WRITES, "a sync is at least one write"
+            finally:
+                disk.unthrottle()
+            assert not any(device in file.read_text() for file in limits if file.exists())
     finally:
-        disk.unthrottle()
-    assert f"{volume.stat().st_dev >> 8}:" not in (disk.HIERARCHY / disk.THROTTLE).read_text()
+        cgroups.remove(name)

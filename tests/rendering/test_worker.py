@@ -76,7 +76,7 @@ def test_containerds_configuration_is_toml_with_one_setting_more_than_a_masters(
     assert own == masters | {"conf_template": cni.TEMPLATE}
 
 
-def test_only_a_container_remounts_and_only_cgroup_v1_is_overlooked() -> None:
+def test_only_a_container_remounts_and_a_cloud_machine_ignores_no_check() -> None:
     assert "remount" in files(LOCAL)[worker.PREPARE]
     assert "remount" not in files(CLOUD)[worker.PREPARE]
     assert worker.join(described(LOCAL))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
@@ -103,10 +103,20 @@ def test_systemd_accepts_the_units(unit: str, accepted: Judge, tool: Tool) -> No
     accepted(text, tool("systemd-analyze"), "verify", "--recursive-errors=no", "{}", name=unit)
 
 
-def test_the_program_that_clients_in_pods_need_is_packed_as_cloud_init_unpacks_it() -> None:
+def test_the_program_that_clients_in_pods_need_is_plain_text_whatever_the_workstations_zlib() -> None:
     packed = next(file for file in config()["write_files"] if file["path"] == failover.PROGRAM)
+    assert packed == {"path": failover.PROGRAM, "permissions": "0755", "content": bare(failover.program())}
+
+
+def test_a_compressed_program_is_packed_as_cloud_init_unpacks_it() -> None:
+    packed = worker.packed(failover.PROGRAM, failover.program(), compressed=True)
     assert packed["encoding"] == "gz+b64"
     assert gzip.decompress(base64.b64decode(packed["content"])).decode() == bare(failover.program())
+
+
+def test_a_container_on_cgroup_v2_skips_the_check_that_needs_the_kernels_files() -> None:
+    host = Host(container=True, cgroup_v1=False, swap=False)
+    assert worker.join(described(host))["nodeRegistration"]["ignorePreflightErrors"] == ["SystemVerification"]
 
 
 def test_binaries_are_found_where_packages_put_them_and_where_the_image_has_them() -> None:

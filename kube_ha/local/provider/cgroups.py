@@ -19,36 +19,99 @@ what else the host runs must not starve them. But the threads which write to the
 outside of the group, and wait for a heavy one also where all that it runs is `yielding`: flushes took up to 220 ms
 (docs/timeouts.md). So the group is as heavy as one task while a machine of it yields."""
 
+REQUIRED = ("cpu", "cpuset", "memory", "pids")
+"""The controllers without which the kubelet and runc start no pod."""
+MOUNTS = Path("/proc/self/mounts")
+
+JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1" || exit; shift; done; shift; exec "$@"'
+"""Shell script that joins the cgroups named before `--`, and then becomes the command after it."""
+
 _weighing = threading.Lock()
+_making = threading.Lock()
+
+
+class ControllerError(OSError):
+    """A machine cannot get the cgroup controllers that it needs."""
+
+
+def _mounts() -> Iterator[tuple[Path, str, list[str]]]:
+    """Yield the mount point, type and options of each cgroup hierarchy."""
+    for _, point, kind, options, *_ in map(str.split, MOUNTS.read_text().splitlines()):
+        if kind in ("cgroup", "cgroup2"):
+            yield Path(point), kind, options.split(",")
 
 
 def hierarchies() -> list[Path]:
-    """Mount points of all cgroup hierarchies."""
-    mounts = (line.split() for line in Path("/proc/self/mounts").read_text().splitlines())
-    return [Path(fields[1]) for fields in mounts if fields[2] in ("cgroup", "cgroup2")]
+    """Return the mount points of all cgroup hierarchies."""
+    return [point for point, _, _ in _mounts()]
+
+
+def missing_controllers() -> tuple[str, ...]:
+    """Return the required controllers that no hierarchy has."""
+    available = {
+        name for point, kind, options in _mounts() for name in (options if kind == "cgroup" else _controllers(point))
+    }
+    return tuple(name for name in REQUIRED if name not in available)
 
 
 def make(name: str, memory_mb: int) -> list[Path]:
-    """Make a machine's cgroups with a memory limit in MiB; the files into which its first process writes its pid.
+    """Create a machine's cgroups with a memory limit in MiB; return the files that its first process joins.
 
-    It has only what processors others leave idle until `yielding` says otherwise.
+    The machine gets only idle processor time until `yielding` changes that.
+
+    Raises:
+        ControllerError: the host lacks a required controller, or refuses to enable one.
     """
+    if missing := missing_controllers():
+        raise ControllerError(
+            f"this host has no cgroup controller {', '.join(missing)}. Remove cgroup_disable from the kernel's command"
+            " line, and reboot"
+        )
+    limits = {"memory.limit_in_bytes": memory_mb << 20, "memory.max": memory_mb << 20, "memory.swap.max": 0}
     joins = []
     for hierarchy in hierarchies():
         group = hierarchy / PARENT / name
-        group.parent.mkdir(exist_ok=True)
-        if (hierarchy / "cpuset.cpus").exists() and (group.parent / "cgroup.clone_children").exists():
-            # A new v1 cpuset is empty, and an empty one takes no process.
-            for file in ("cpuset.cpus", "cpuset.mems"):
-                (group.parent / file).write_text((hierarchy / file).read_text())
-            (group.parent / "cgroup.clone_children").write_text("1")
-        group.mkdir(exist_ok=True)
-        for file in ("memory.limit_in_bytes", "memory.max"):
+        with _making:
+            _make_parent(hierarchy)
+            group.mkdir(exist_ok=True)
+        for file, limit in limits.items():
             if (group / file).exists():
-                (group / file).write_text(str(memory_mb * 1024 * 1024))
+                (group / file).write_text(str(limit))
         joins.append(group / "cgroup.procs")
     yielding(name, only_idle=True)
     return joins
+
+
+def _make_parent(hierarchy: Path) -> None:
+    parent = hierarchy / PARENT
+    parent.mkdir(exist_ok=True)
+    if (hierarchy / "cgroup.controllers").exists():
+        _delegate(hierarchy)
+        _delegate(parent)
+    elif (hierarchy / "cpuset.cpus").exists():
+        # A new v1 cpuset is empty, and an empty one takes no process.
+        for file in ("cpuset.cpus", "cpuset.mems"):
+            (parent / file).write_text((hierarchy / file).read_text())
+        (parent / "cgroup.clone_children").write_text("1")
+
+
+def _controllers(group: Path) -> list[str]:
+    return (group / "cgroup.controllers").read_text().split()
+
+
+def _delegate(group: Path) -> None:
+    """Enable a v2 group's controllers for its children, which otherwise have none."""
+    file = group / "cgroup.subtree_control"
+    enabled = file.read_text().split()
+    for name in (name for name in _controllers(group) if name not in enabled):
+        try:
+            file.write_text(f"+{name}")
+        except OSError as error:
+            if name in REQUIRED:
+                raise ControllerError(
+                    f"cannot enable the cgroup controller {name} in {file}: {error.strerror}. Run kube-ha on the host"
+                    " or in a virtual machine, not in a container"
+                ) from error
 
 
 def yielding(name: str, *, only_idle: bool) -> None:
@@ -99,7 +162,7 @@ def remove(name: str) -> None:
             time.sleep(0.05)
         with _weighing:
             _weigh_all(hierarchy / PARENT)
-        with contextlib.suppress(OSError):
+        with _making, contextlib.suppress(OSError):
             (hierarchy / PARENT).rmdir()
 
 

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import secrets
+import shutil
 import signal
 import subprocess
 import time
@@ -12,11 +13,12 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict
 
-from kube_ha.local.provider import cgroups
+from kube_ha.local.provider import cgroups, host_kernel
 from kube_ha.local.provider.addresses import Addresses
 from kube_ha.local.provider.netns import path as namespace_path
 from kube_ha.local.provider.processes import POWER_OFF_SIGNAL, Process, arguments, children, process
-from kube_ha.local.provider.roots import Disk, seed
+from kube_ha.local.provider.processors import extended
+from kube_ha.local.provider.roots import Disk, seed, unmount
 from kube_ha.local.provider.specs import MachineGroup, Slot
 from kube_ha.node.kubernetes import local_storage
 
@@ -26,9 +28,6 @@ INIT_TIMEOUT = 20.0
 INIT_YIELDS = 4.0
 """Seconds after which a machine whose init has not started takes its share of the processors: where others leave none
 idle it would never start."""
-
-# Joins the cgroups and becomes nspawn: the machine must be in them before its first process runs.
-JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec "$@"'
 
 
 class BootError(Exception):
@@ -72,7 +71,9 @@ def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
     Raises:
         BootError: its init did not start; the message has the end of its console.
         CommandError: its disk could not be made.
+        OSError: the host's kernel lacks a module or a cgroup controller.
     """
+    host_kernel.prepare()
     identity = f"i-{secrets.token_hex(6)}"
     slot, gateway = place.slot, place.addresses.segment(place.slot).gateway
     place.disk.prepare(Path(group.image), seed(slot, identity, str(gateway), group.user_data))
@@ -82,7 +83,7 @@ def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
         console.write(f"--- {slot.machine}, incarnation {number}, {identity} ---\n".encode())
         console.flush()
         started = subprocess.Popen(
-            ["sh", "-c", JOIN, "sh", *joins, "--", *_nspawn(place)],
+            ["sh", "-c", cgroups.JOIN, "sh", *joins, "--", *_nspawn(place)],
             stdin=subprocess.DEVNULL,
             stdout=console,
             stderr=subprocess.STDOUT,
@@ -116,7 +117,7 @@ def _nspawn(place: Place) -> Iterator[str]:
 
 def _init(place: Place, container: Process) -> Process:
     begun = time.monotonic()
-    while container.alive() and time.monotonic() < begun + INIT_TIMEOUT:
+    while container.alive() and time.monotonic() < begun + extended(INIT_TIMEOUT):
         if time.monotonic() > begun + INIT_YIELDS:
             cgroups.yielding(place.label, only_idle=False)
         for pid in children(container.pid):
@@ -159,6 +160,12 @@ def forget(place: Place) -> None:
     """Remove what nspawn leaves in /run when its machine is killed; the machine's root must still be mounted."""
     with contextlib.suppress(FileNotFoundError):
         (NSPAWN_RUN / "propagate" / place.label).rmdir()
+    # systemd 256 and newer refuses to start a machine while this mount point exists. Its path depends on the version.
+    for export in (NSPAWN_RUN / "unix-export" / place.label, NSPAWN_RUN / place.label / "unix-export"):
+        unmount(export)
+        shutil.rmtree(export, ignore_errors=True)
+    with contextlib.suppress(OSError):
+        (NSPAWN_RUN / place.label).rmdir()
     if place.disk.root.is_dir():
         status = place.disk.root.stat()
         (NSPAWN_RUN / "locks" / f"inode-{status.st_dev}:{status.st_ino}").unlink(missing_ok=True)

@@ -1,6 +1,7 @@
 """How much of this host's processors is taken."""
 
 import os
+import re
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
@@ -8,6 +9,16 @@ from typing import Self
 STAT = Path("/proc/stat")
 CROWD = 4
 """Machines on each core. Ten of a critical stack take one of two cores while nobody asks anything (measured)."""
+TIMEOUT_FACTOR = "KUBE_HA_TIMEOUT_FACTOR"
+"""Environment variable that multiplies the time limits for booting machines, for a slow or emulated host."""
+
+
+def extended(seconds: float) -> float:
+    """Return a time limit multiplied by `KUBE_HA_TIMEOUT_FACTOR`, or raise `ValueError` if that is no valid factor."""
+    text = os.environ.get(TIMEOUT_FACTOR, "").strip() or "1"
+    if not re.fullmatch(r"[1-9][0-9]{0,2}(\.[0-9]+)?", text):
+        raise ValueError(f"{TIMEOUT_FACTOR}={text}: expected a number from 1 to 999, such as 3")
+    return seconds * float(text)
 
 
 def crowded(machines: int) -> bool:

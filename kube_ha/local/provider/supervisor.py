@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
+from kube_ha.local.provider import host_kernel
 from kube_ha.local.provider.cloud import Cloud
 from kube_ha.local.provider.control import Control
 from kube_ha.local.provider.interrupts import Interrupts
@@ -41,6 +42,8 @@ def main(root: Path) -> None:
         AlreadyRunningError: there is one already.
     """
     root.mkdir(parents=True, exist_ok=True, mode=0o700)
+    # Files of a machine, such as /etc/resolv.conf, must be readable by its services whatever the user's umask is.
+    os.umask(0o022)
     interrupts = Interrupts()
     with _only_one(root):
         print(f"{time.strftime('%F %T')} supervisor, pid {os.getpid()}", flush=True)
@@ -52,9 +55,10 @@ def main(root: Path) -> None:
         _serve_until_idle(cloud, interrupts)
         server.shutdown()
         server.server_close()
-        (root / "supervisor.sock").unlink(missing_ok=True)
         if not cloud.state.resources:
             leave_nothing(root, cloud.state)
+        # Last, because `make down` returns when the socket is gone.
+        (root / "supervisor.sock").unlink(missing_ok=True)
 
 
 def _serve_until_idle(cloud: Cloud, interrupts: Interrupts) -> None:
@@ -83,6 +87,7 @@ def _raise_inotify_limit(cloud: Cloud) -> None:
 
 def leave_nothing(root: Path, records: State) -> None:
     """Put the host's own settings back and remove the supervisor's files, once no resource is left."""
+    host_kernel.restore()
     if records.inotify_instances is not None:
         INOTIFY_FILE.write_text(str(records.inotify_instances))
     for file in ("state.json", "supervisor.log", "wrapping.key"):

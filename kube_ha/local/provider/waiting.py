@@ -10,7 +10,7 @@ from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
 from kube_ha.local.provider import progress
 from kube_ha.local.provider.client import Client
-from kube_ha.local.provider.processors import Ticks
+from kube_ha.local.provider.processors import Ticks, extended
 from kube_ha.local.provider.specs import MachineGroup, Readiness
 from kube_ha.local.provider.view import MachineView
 
@@ -66,7 +66,7 @@ class Waiting:
                 verb="booted",
                 network=group.network,
                 machines=names,
-                seconds=BOOT_TIMEOUT,
+                seconds=extended(BOOT_TIMEOUT),
                 lacks=lambda view: None if view.started else progress.say(view),
                 hopeless=lambda view: view.quick_deaths >= MAX_QUICK_DEATHS,
             ),
@@ -81,7 +81,7 @@ class Waiting:
                 verb="ready",
                 network=spec.network,
                 machines=names,
-                seconds=spec.timeout_seconds,
+                seconds=extended(spec.timeout_seconds),
                 lacks=lambda view: progress.lacking(view, spec.templates),
                 # A machine that dies may yet come to itself when others do.
                 hopeless=lambda view: False,

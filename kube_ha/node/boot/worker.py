@@ -10,7 +10,7 @@ the reference CNI plugins in `/opt/cni/bin`, and nftables: its image has them, o
 import base64
 import gzip
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -123,8 +123,7 @@ def render(worker: Worker) -> str:
         "write_files": [
             *({"path": path, "permissions": "0600", "content": content} for path, content in files.items()),
             *({"path": path, "permissions": "0755", "content": content} for path, content in programs.items()),
-            *([] if fetches(worker, failover.PROGRAM) else [packed(failover.PROGRAM, failover.program())]),
-            *([packed(draining.PROGRAM, worker.drain_program)] if worker.drain_program else []),
+            *inline_programs(worker),
         ],
         **({"packages": list(worker_files.PACKAGES)} if worker.files else {}),
         "runcmd": [
@@ -136,6 +135,14 @@ def render(worker: Worker) -> str:
     # A line for each entry: clouds take 16 kB, of which indentation would be one.
     parts = (f'"{key}": [\n' + ",\n".join(map(json.dumps, entries)) + "]" for key, entries in config.items())
     return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
+
+
+def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
+    """Yield the cloud-init entries of our programs that the worker does not fetch from the bucket."""
+    if not fetches(worker, failover.PROGRAM):
+        yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
+    if worker.drain_program:
+        yield packed(draining.PROGRAM, worker.drain_program)
 
 
 def drains(worker: Worker) -> bool:
@@ -156,11 +163,16 @@ def group_units(worker: Worker) -> dict[str, str]:
     return {**ready, REGISTER_UNIT: register_service(worker)}
 
 
-def packed(path: str, source: str) -> dict[str, str]:
-    """A program's code as cloud-init unpacks it: user data is short, and a changed comment must replace no worker."""
-    # Without the time, equal content is an equal file.
-    text = base64.b64encode(gzip.compress(bare(source).encode(), mtime=0)).decode()
-    return {"path": path, "permissions": "0755", "encoding": "gz+b64", "content": text}
+def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
+    """Return the cloud-init entry of a program, without comments, so that a changed comment replaces no worker.
+
+    Compressed bytes depend on the workstation's Python and zlib, so they must not be part of a Pulumi resource. They
+    are only for `make worker` on an older cloud stack, whose bucket lacks the program and whose user data is limited.
+    """
+    entry = {"path": path, "permissions": "0755", "content": bare(source)}
+    if not compressed:
+        return entry
+    return {**entry, "encoding": "gz+b64", "content": base64.b64encode(gzip.compress(bare(source).encode())).decode()}
 
 
 def _unit(name: str) -> str:
@@ -184,7 +196,9 @@ def join(worker: Worker) -> dict[str, Any]:
     labels = ",".join(f"{name}={value}" for name, value in worker.labels.items())
     flags = {"node-labels": labels, **(identity(worker.cloud) if worker.secret else {})}
     # kubeadm takes cgroup v1 for a fault of the machine; the kubelet's configuration, which it fetches, allows it.
-    ignored = {"ignorePreflightErrors": ["SystemVerification"]} if worker.host.cgroup_v1 else {}
+    # In a container the same check fails, because it finds neither the kernel's configuration nor its modules.
+    unverifiable = worker.host.cgroup_v1 or worker.host.container
+    ignored = {"ignorePreflightErrors": ["SystemVerification"]} if unverifiable else {}
     return {
         "apiVersion": API_VERSION,
         "kind": "JoinConfiguration",

@@ -51,7 +51,8 @@ def render(machine: Machine, host: Host) -> dict[str, Any]:
         "nodeLeaseDurationSeconds": NODE_SILENT_SECONDS,
         "cgroupDriver": "cgroupfs" if host.cgroup_v1 or host.container else "systemd",
         **({"failCgroupV1": False} if host.cgroup_v1 else {}),
-        **({"failSwapOn": False} if host.swap else {}),
+        # A container sees the host's swap, which its owner may switch on at any time.
+        **({"failSwapOn": False} if host.swap or host.container else {}),
         **(_in_a_container() if host.container else {}),
     }
 

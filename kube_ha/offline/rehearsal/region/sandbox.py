@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from kube_ha.local.provider import cgroups
+from kube_ha.local.provider import cgroups, host_kernel
 from kube_ha.local.provider.processes import children
 
 VARIABLE: Final = "KUBE_HA_REGION"
@@ -27,9 +27,6 @@ mount -t tmpfs -o mode=755 tmpfs /run
 mkdir /run/lock
 exec "$@"
 """
-
-JOIN: Final = 'while [ "$1" != -- ]; do echo $$ > "$1"; shift; done; shift; exec "$@"'
-"""Enters cgroups and becomes what follows."""
 
 CLOUD_MB: Final = 8192
 """At most, for the emulator, the engine and what they hold in files."""
@@ -49,6 +46,7 @@ def run(*command: str) -> int:
     cgroups are in no namespace: they are removed afterwards, and those of rehearsals that were killed before.
     """
     sweep()
+    host_kernel.prepare()
     ours = f"{PREFIX}{os.getpid()}"
     with tempfile.TemporaryDirectory(prefix=f"{FOLDER}{os.getpid()}-", dir=DISK, ignore_cleanup_errors=True) as folder:
         return _run(command, ours, {**os.environ, VARIABLE: ours, "TMPDIR": folder})
@@ -75,13 +73,14 @@ def _run(command: Sequence[str], ours: str, env: Mapping[str, str]) -> int:
         process.kill()
         process.wait()
         remove(ours)
+        host_kernel.restore()
 
 
 def joined(group: str, memory_mb: int) -> Sequence[str]:
     """Put before a command, has it run in a new cgroup: what else this host does starves no part of a region alone."""
     files = [str(file) for file in cgroups.make(group, memory_mb)]
     cgroups.yielding(group, only_idle=False)
-    return ("sh", "-c", JOIN, "sh", *files, "--")
+    return ("sh", "-c", cgroups.JOIN, "sh", *files, "--")
 
 
 def weigh_cloud(machines: int) -> None:
