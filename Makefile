@@ -24,6 +24,18 @@ COMMANDS := up preview upgrade check drift cis down \
 # Python keeps what it compiled, also where a container's image says otherwise: a cloud's SDK takes it seconds each time.
 unexport PYTHONDONTWRITEBYTECODE
 
+# Under sudo, nothing in the clone may end up belonging to root: the user goes on working in it without sudo.
+ifneq ($(and $(ROOT),$(SUDO_UID)),)
+export PYTHONPYCACHEPREFIX ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kube-ha/pycache
+export UV_LINK_MODE := copy
+HAND_OVER := trap 'chown -hR --reference=. $(VENV) 2>/dev/null' EXIT;
+endif
+
+# An environment without a working Python or pip is made again, whatever its stamps say.
+ifeq ($(shell $(VENV)/bin/python -B -c 'import pip; print(1)' 2>/dev/null),)
+.PHONY: $(SYNCED) $(DEVELOP)
+endif
+
 # uv trusts only the CAs that it brings: that of a company's proxy is in the system's store.
 export UV_SYSTEM_CERTS ?= true
 
@@ -53,7 +65,7 @@ FAST = 'not machines and not campaign$(if $(CI),, and not slow)'
 
 test-fast: $(DEVELOP)
 	@$(PY) -m kube_ha.toolchain tools --quiet $(if $(ROOT),,pulumi kubectl)
-	@$(if $(and $(CI),$(ROOT)),$(PY) -m kube_ha.toolchain tools --quiet aws-cloud-controller-manager nginx promtool pulumi-language-yaml)
+	@$(if $(and $(CI),$(ROOT)),$(PY) -m kube_ha.toolchain tools --quiet aws-cloud-controller-manager docker-registry nginx promtool pulumi-language-yaml)
 	@$(WITH) $(PY) -m pytest --numprocesses auto --dist worksteal $(SLOWEST) -m $(FAST) || \
 		$(PY) -m pytest --last-failed --last-failed-no-failures none -m $(FAST)
 
@@ -95,14 +107,16 @@ format: $(DEVELOP) ## let ruff rewrite what it can
 	@$(PY) -m ruff check --fix .
 	@$(PY) -m ruff format .
 
+# `make up` checks the host before the first download. Later runs leave that to the command itself.
+# A Python without tomllib is too old, which the next line reports.
 $(SYNCED):
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "kube-ha needs Python 3.11 or newer, this is " + sys.version)'
-	@test -x $(PY) || $(PYTHON) -m venv $(VENV)
-	@$(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
-	@echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock
+	@$(if $(filter up,$(MAKECMDGOALS)),if $(PYTHON) -c 'import tomllib' 2>/dev/null; then $(PYTHON) -m kube_ha.local.host_check; fi)
+	@$(HAND_OVER) $(PYTHON) -I kube_ha/toolchain/python_environment.py $(VENV)
+	@$(HAND_OVER) $(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
+	@$(HAND_OVER) echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock
 	@$(PY) -c 'import os, site; open(site.getsitepackages()[0] + "/kube-ha-former.pth", "w").write(os.getcwd() + "/former\n")'
-	@rm -f $(VENV)/.synced-* $(VENV)/.develop-* && touch $@
+	@$(HAND_OVER) rm -f $(VENV)/.synced-* $(VENV)/.develop-* && touch $@
 
 $(DEVELOP): | $(SYNCED)
-	@echo 'Python environment of the tests …' >&2 && $(SILENT) uv pip install --quiet --require-hashes --python $(PY) -r requirements-dev.lock
-	@touch $@
+	@$(HAND_OVER) echo 'Python environment of the tests …' >&2 && \
+		$(SILENT) uv pip install --quiet --require-hashes --python $(PY) -r requirements-dev.lock && touch $@

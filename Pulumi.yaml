@@ -3,6 +3,7 @@ description: A Kubernetes control plane that does not go down, and proves it
 runtime:
   name: python
   options:
+    toolchain: pip
     virtualenv: .venv
 stackConfigDir: stacks
 plugins:

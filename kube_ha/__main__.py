@@ -4,11 +4,15 @@ import os
 import re
 import subprocess
 import sys
+import time
 from collections.abc import Mapping, Sequence
 from difflib import get_close_matches
+from pathlib import Path
 from typing import Final
 
+from kube_ha import sudo
 from kube_ha.commands import COMMANDS, OFF, STACK, Command, WordsError, listing
+from kube_ha.places import project
 
 OF_MAKE: Final = "--make"
 """Before a command: its variables are in the environment, where `make` puts them."""
@@ -23,6 +27,10 @@ kube-ha COMMAND [STACK] [NAME=value …]
   kube-ha new prod-aws     begin here: a folder for Pulumi with this stack
 
 """
+WRITTEN: Final = (".state", "stacks", "build", "monitoring")
+"""Folders of the project that commands write to."""
+OUTPUTS: Final = ("FILE", "FOLDER", "OUTPUT")
+"""Variables that name a file or folder which a command writes."""
 REFUSED: Final = 2
 INTERRUPTED: Final = 130
 
@@ -57,7 +65,25 @@ def dispatch() -> int:
                 raise WordsError(f"{strange[0]}: {name} does not take it; accepted: {', '.join(accepted)}")
         case [name, *_]:
             return refuse(f"{name}: no such command; accepted: new, {', '.join(COMMANDS)}")
+    if (user := sudo.invoking_user(project())) is not None:
+        return run_for(user, given)
     return run(command, given)
+
+
+def run_for(user: tuple[int, int], given: Mapping[str, str]) -> int:
+    """Run this command again in a child process, then give its files to the user who ran sudo."""
+    from kube_ha.toolchain import cache  # noqa: PLC0415 - only needed under sudo
+
+    started = time.time() - 1  # File systems round times down.
+    env = {name: value for name, value in os.environ.items() if name != "SUDO_UID"}
+    # Root's bytecode in the user's folders could be neither updated nor deleted by the user.
+    env.setdefault("PYTHONPYCACHEPREFIX", str(cache.root() / "pycache"))
+    status = sudo.run_to_end([sys.executable, "-m", "kube_ha", *sys.argv[1:]], env)
+    if (project() / ".state").is_dir():
+        sudo.copy_clients(cache.bin_dir(), project())
+    sudo.hand_over([project() / name for name in WRITTEN], user)
+    sudo.hand_over([Path(given[name]) for name in OUTPUTS if given.get(name)], user, since=started)
+    return status
 
 
 def refuse_ignored(command: Command, given: Mapping[str, str]) -> None:
@@ -91,8 +117,11 @@ def variables(words: Sequence[str]) -> Mapping[str, str]:
 def run(command: Command, given: Mapping[str, str]) -> int:
     """Get the tools that a command takes, then run it."""
     words = command.arguments(given)
+    if not command.tools and STACK.name in command.variables() and runs_as_root(next(STACK.words(given))):
+        raise WordsError("the local stacks on this host belong to root: run this command with sudo")
     if command.tools:
         ready = [sys.executable, "-m", "kube_ha.toolchain", "ready", *STACK.words(given)]
+        ready += ["--emulated"] if command.emulated else []
         if (status := subprocess.run(ready, check=False).returncode) != 0:
             return status
     if not command.exports:
@@ -101,6 +130,20 @@ def run(command: Command, given: Mapping[str, str]) -> int:
     from kube_ha.cli import login  # noqa: PLC0415 - `make help` works without libraries
 
     return replace(command.module, words, login.environ_of(next(STACK.words(given))))
+
+
+def runs_as_root(stack: str) -> bool:
+    """Return whether a stack is local, and the local cloud has files that this user may not read."""
+    if os.geteuid() == 0:
+        return False
+    from kube_ha.toolchain import desk  # noqa: PLC0415 - `make help` works without libraries
+    from kube_ha.toolchain.image.stage import LOCAL_CLOUD  # noqa: PLC0415
+
+    try:
+        (LOCAL_CLOUD / "state.json").stat()
+    except OSError as error:
+        return isinstance(error, PermissionError) and desk.is_local(stack)
+    return False
 
 
 def replace(module: str, words: Sequence[str], env: Mapping[str, str]) -> int:

@@ -78,6 +78,8 @@ class Command:
     words: Sequence[Word]
     tools: bool = False
     """It takes tools that are got first."""
+    emulated: bool = False
+    """Whether it runs a cloud stack on an emulated cloud, where substitutes for downloads are allowed."""
     exports: bool = False
     """It runs in the environment that `env` prints."""
 
@@ -303,6 +305,7 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
             "kube_ha.bench",
             (OF_STACK,),
             tools=True,
+            emulated=True,
             exports=True,
         ),
         "rehearse": Command(
@@ -311,6 +314,7 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
             "kube_ha.offline.rehearsal",
             ("run", OF_STACK, Switch("BOOT", "--boot")),
             tools=True,
+            emulated=True,
         ),
     },
     "tools": {

@@ -2,15 +2,16 @@
 
 import gc
 import os
+import sys
 from collections.abc import Callable, Mapping
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import pulumi
 from pulumi.runtime import config as stack_configuration
 
-from kube_ha.control_plane import contract
+from kube_ha.control_plane import contract, getting
 from kube_ha.control_plane.clouds import Cloud, Management
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
@@ -20,19 +21,25 @@ from kube_ha.places import typed
 from kube_ha.settings import end_of_life, etcd_version, kubernetes_version, lasting, memory, stack_name, state_secrets
 from kube_ha.settings.stack import Settings, load
 
+ERROR_SHOWN: Final = 32
+"""Exit status that tells Pulumi's language host not to add a line about an unhandled error."""
+
 
 def run() -> None:
     """Register everything that the selected stack's file asks for.
 
-    Raises:
-        RunError: what it says cannot be, or the running stack cannot become it.
+    If the settings are refused, the reason is logged and the program exits.
     """
     # The program ends within seconds and leaves a few MiB of garbage. To look for it among the objects of a cloud's SDK
     # takes up to a second.
     gc.disable()
     stack = pulumi.get_stack()
     file = Path(pulumi.get_root_directory()) / "stacks" / f"Pulumi.{stack}.yaml"
-    plane = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
+    try:
+        plane = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
+    except pulumi.RunError as error:
+        pulumi.log.error(str(error))
+        sys.exit(ERROR_SHOWN)
     contract.export(plane)
     if declarations := for_own_balancer(stack, plane):
         pulumi.export("balancer", declarations)
@@ -75,6 +82,7 @@ def control_plane(
     try:
         settings = load(config)
         stack_name.check(name, settings.cloud)
+        getting.refuse_mock_providers(settings)
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
         before = memory.recall(name)

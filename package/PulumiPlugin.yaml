@@ -2,4 +2,5 @@ description: A Kubernetes control plane that stays available
 runtime:
   name: python
   options:
+    toolchain: pip
     virtualenv: ../.venv

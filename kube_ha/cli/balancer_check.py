@@ -14,6 +14,7 @@ from typing import Final
 
 import yaml
 
+from kube_ha import cluster_tls
 from kube_ha.cli import kubeconfig
 from kube_ha.cli.finding import Finding, fact, note, problem
 from kube_ha.node.boot.machine import Peer
@@ -73,7 +74,7 @@ def findings(
     host, own_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
     authority = kubeconfig.authorities(text).decode()
-    front = Front(host, own_port, ssl.create_default_context(cadata=authority))
+    front = Front(host, own_port, cluster_tls.trusting(authority))
     if (wrong := unreachable(front) or refused(front, authority, document["users"][0]["user"])) is not None:
         yield wrong
         return
@@ -114,7 +115,7 @@ def no_api(front: Front, error: object) -> Finding:
 
 def refused(front: Front, authority: str, user: Mapping[str, str]) -> Finding | None:
     """Whether the administrator is somebody else behind it."""
-    tls = ssl.create_default_context(cadata=authority)
+    tls = cluster_tls.trusting(authority)
     # Python takes them from a file alone, and only its owner reads a temporary one.
     with tempfile.NamedTemporaryFile() as pair:
         pair.write(b"".join(base64.b64decode(user[f"client-{part}-data"]) for part in ("certificate", "key")))

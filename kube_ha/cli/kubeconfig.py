@@ -4,7 +4,6 @@ import base64
 import os
 import shutil
 import socket
-import ssl
 import sys
 from pathlib import Path
 from typing import Any, Final
@@ -12,6 +11,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
+from kube_ha import cluster_tls
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.toolchain import environment
 
@@ -64,9 +64,7 @@ def answers(kubeconfig: str) -> bool:
     try:
         with (
             socket.create_connection((host, port), PATIENCE_SECONDS) as plain,
-            ssl.create_default_context(cadata=own).wrap_socket(
-                plain, server_hostname=found.get("tls-server-name", host)
-            ),
+            cluster_tls.trusting(own).wrap_socket(plain, server_hostname=found.get("tls-server-name", host)),
         ):
             return True
     except OSError:

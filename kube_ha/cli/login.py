@@ -19,7 +19,7 @@ CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
 def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[str, str]:
     """The environment of a stack's commands."""
     found = {} if desk.is_local(stack) else variables(stack, repository, os.environ)
-    return {**os.environ, **environment.variables(), **found}
+    return {**os.environ, **environment.variables(mocks=desk.allows_substitutes(stack)), **found}
 
 
 def variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:

@@ -64,7 +64,7 @@ def project(python: Path) -> dict[str, Any]:
     return {
         "name": "kube-ha",
         "description": "Kubernetes control planes that stay available",
-        "runtime": {"name": "python", "options": {"virtualenv": str(python)}},
+        "runtime": {"name": "python", "options": {"toolchain": "pip", "virtualenv": str(python)}},
         "stackConfigDir": "stacks",
     }
 

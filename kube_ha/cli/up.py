@@ -1,5 +1,6 @@
 """`make up`: the stack, then what the user needs to go on. `make preview`: what that would change."""
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -28,13 +29,14 @@ from kube_ha.toolchain.progress import console, say, step
 
 LOCAL_NEXT = """\
 Try next:
+  eval "$(make -s env)"
   export KUBECONFIG={kubeconfig}
   kubectl get pods --all-namespaces
-  make machines{stack}
-  make kill MACHINE=master-1{stack}     it comes back by itself
-  make cut ZONE=zone-a{stack}           then: make heal{stack}
-  make drill{stack}
-  make down{stack}"""
+  {make} machines{stack}
+  {make} kill MACHINE=master-1{stack}     it comes back by itself
+  {make} cut ZONE=zone-a{stack}           then: {make} heal{stack}
+  {make} drill{stack}
+  {make} down{stack}"""
 CLOUD_NEXT = """\
 Try next:
 {connect}  export KUBECONFIG={kubeconfig}
@@ -120,7 +122,9 @@ def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True
     """The next steps, as commands that can be copied."""
     suffix = "" if stack == "local" else f" STACK={stack}"
     connect = "" if direct else CONNECT.format(stack=suffix)
-    steps = (LOCAL_NEXT if local else CLOUD_NEXT).format(kubeconfig=kubeconfig, stack=suffix, connect=connect)
+    make = "sudo make" if os.environ.get("SUDO_USER") else "make"
+    template = LOCAL_NEXT if local else CLOUD_NEXT
+    steps = template.format(kubeconfig=kubeconfig, stack=suffix, connect=connect, make=make)
     return OWN_PLUGIN + steps if own_plugin else steps
 
 

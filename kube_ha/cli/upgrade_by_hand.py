@@ -21,8 +21,9 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.places import typed
 from kube_ha.settings import memory
 from kube_ha.settings.kubernetes_version import UNCHECKED
-from kube_ha.toolchain import store, versions
+from kube_ha.toolchain import desk, store, versions
 from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
 
@@ -100,5 +101,6 @@ def checked(engine: Engine, told: Told, target: str) -> bool:
 
 def get_kubectl() -> None:
     """A user who never typed `make` may have none. Raises `WayError`."""
+    substitutes = Substitutes(allowed=desk.allows_substitutes(pulumi.get_stack()))
     with store.lock(pulumi.info):
-        Installer().install(versions.tool("kubectl"))
+        Installer(substitutes=substitutes).install(versions.tool("kubectl"))

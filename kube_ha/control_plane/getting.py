@@ -1,11 +1,17 @@
-"""Obtains the machines' files while the engine runs."""
+"""Obtains the machines' files while the engine runs, and keeps substitutes away from real clouds."""
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 import pulumi
+from pulumi.runtime.mocks import MockMonitor
+from pulumi.runtime.settings import get_monitor
 
-from kube_ha.toolchain import progress
+from kube_ha.control_plane.clouds import Cloud
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.toolchain import plugins, progress, substitutes
 from kube_ha.toolchain.artifacts import MissingArtifactsError
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.way_error import WayError
@@ -19,7 +25,29 @@ def shown() -> Iterator[None]:
         RunError: something can be had in no way; says what was tried, or which command makes it.
     """
     try:
-        with progress.shown_by(lambda message: pulumi.log.info(message, ephemeral=True)):
+        with progress.shown_by(lambda message: pulumi.log.info(message, ephemeral=True), pulumi.warn):
             yield
     except (MissingArtifactsError, MissingToolError, WayError) as error:
         raise pulumi.RunError(str(error)) from None
+
+
+def substitutes_allowed(settings: Settings) -> bool:
+    """Return whether a stack may use source builds, home-made images and mock providers."""
+    provider = "azure-native" if settings.cloud is Cloud.AZURE else str(settings.cloud)
+    emulated = isinstance(get_monitor(), MockMonitor) or plugins.is_mock(pulumi_home(), provider)
+    return settings.cloud is Cloud.LOCAL or settings.allow_substitutes or emulated
+
+
+def refuse_mock_providers(settings: Settings) -> None:
+    """Raise `SettingsError` if a mock provider would generate the keys of a cluster in a real cloud."""
+    mocks = [name for name in plugins.NAMES if plugins.is_mock(pulumi_home(), name)]
+    if mocks and not substitutes_allowed(settings):
+        raise SettingsError(
+            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate the keys of"
+            " a cloud stack. Use `make up`, or a shell in which you have not run `make env`. To accept them, set"
+            f" `{NAMESPACE}:{substitutes.SETTING}: true`"
+        )
+
+
+def pulumi_home() -> Path:
+    return Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from kube_ha import cluster_tls
 from kube_ha.drills.errors import DrillError
 from kube_ha.settings.text_files import UnreadableError, read_yaml
 
@@ -27,7 +28,7 @@ class Access:
 
     def tls(self, *protocols: str) -> ssl.SSLContext:
         """A client context that trusts only the cluster's CA; it offers these protocols (ALPN), if any."""
-        context = ssl.create_default_context(cadata=self.ca)
+        context = cluster_tls.trusting(self.ca)
         if protocols:
             context.set_alpn_protocols(list(protocols))
         if self.certificate and self.key:

@@ -78,6 +78,8 @@ class Settings(Group):
     """Of a managed control plane a minor one, such as 1.36; `managed_version` is it."""
     allow_end_of_life: bool = False
     """Whether it may be one that gets no security fixes any more."""
+    allow_substitutes: bool = False
+    """Whether a cloud stack may use source builds and mock providers when the official hosts are unreachable."""
     masters: int | None = None
     """Default: the scenario's."""
     etcd: EtcdSettings = EtcdSettings()

@@ -1,34 +1,69 @@
-"""Lines of the table of versions: what runs in pods beside what kubeadm installs.
+"""Programs that run in pods in addition to what kubeadm installs.
 
-The modules of metrics-server and local-path-provisioner name the same versions as that of AWS's controller manager:
-whoever builds all three compiles what they share, nearly everything, once.
+Their projects publish container images, so a local stack takes each program out of its official image. Without internet
+access they are built in the Go module of Kubernetes, which compiles their shared libraries only once.
 """
 
 from typing import Final
 
-from kube_ha.toolchain.tool import built
+from kube_ha.toolchain.tool import DOCKER_HUB, GoModules, ImageFile, ImageFiles, Match, Tool, flat
 
 NETWORK_POLICIES: Final = "0.8.0"
 METRICS_SERVER: Final = "0.9.0"
-"""The last that Go 1.26.6 builds."""
+"""The last version that Go 1.26.6 builds."""
 LOCAL_PATH_PROVISIONER: Final = "0.0.37"
 
+KUBERNETES_REGISTRY: Final = "https://registry.k8s.io"
+
+NETWORK_POLICIES_IMAGE: Final = ImageFile(
+    image=f"registry.k8s.io/networking/kube-network-policies:v{NETWORK_POLICIES}",
+    digest="1098ef1f4597f14550654df8a658128d5654e0523dfec3c0660dccf5cc905263",
+    path="/bin/netpol",
+)
+METRICS_SERVER_IMAGE: Final = ImageFile(
+    image=f"registry.k8s.io/metrics-server/metrics-server:v{METRICS_SERVER}",
+    digest="d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0",
+    path="/metrics-server",
+)
+LOCAL_PATH_IMAGE: Final = ImageFile(
+    image=f"docker.io/rancher/local-path-provisioner:v{LOCAL_PATH_PROVISIONER}",
+    digest="e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f",
+    path="/usr/bin/local-path-provisioner",
+)
+
+
+def add_on(
+    name: str, version: str, registry: str, file: ImageFile, package: str, *, stamp: str = "", patched: str = ""
+) -> Tool:
+    """Describe an add-on. `stamp` is the Go variable that holds its version."""
+    ldflags = f"-s -w -X {stamp}=v{version}" if stamp else GoModules.ldflags
+    build = GoModules(module="kubernetes", packages={name: package}, ldflags=ldflags, patched=patched)
+    ways = (ImageFiles(url=registry, files={name: file}), build)
+    return Tool(name=name, version=version, binaries=flat(name), match=Match.NEVER, ways=ways)
+
+
 TOOLS: Final = (
-    built(
+    add_on(
         "kube-network-policies",
         NETWORK_POLICIES,
+        KUBERNETES_REGISTRY,
+        NETWORK_POLICIES_IMAGE,
         "sigs.k8s.io/kube-network-policies/cmd",
         patched="github.com/google/nftables",
     ),
-    built(
+    add_on(
         "metrics-server",
         METRICS_SERVER,
+        KUBERNETES_REGISTRY,
+        METRICS_SERVER_IMAGE,
         "sigs.k8s.io/metrics-server/cmd/metrics-server",
         stamp="k8s.io/client-go/pkg/version.gitVersion",
     ),
-    built(
+    add_on(
         "local-path-provisioner",
         LOCAL_PATH_PROVISIONER,
+        DOCKER_HUB,
+        LOCAL_PATH_IMAGE,
         "github.com/rancher/local-path-provisioner",
         stamp="main.VERSION",
     ),

@@ -4,6 +4,7 @@
 <root>/bin/<binary>               links to the versions of the table: the folder to put on PATH
 <root>/cni/<plugin>               links to the CNI plugins, which must not be on PATH
 <root>/pulumi/                    PULUMI_HOME: provider plugins
+<root>/go/                        Go's caches, if anything was built from source
 <root>/lock                       held by the run that installs
 """
 
@@ -65,3 +66,16 @@ def binary(name: str) -> Path:
         if place.exists():
             return place.resolve()
     raise MissingToolError(f"{name} is not in {places[0].parent}: run `{versions.command(name)}` first")
+
+
+def pinned(name: str) -> Path:
+    """Return the pinned build of an executable. Unlike `binary`, this is never a program from PATH.
+
+    Raises:
+        MissingToolError: the executable is not installed.
+    """
+    tool = next(tool for tool in versions.tools() if name in tool.binaries)
+    path = folder(tool) / tool.binaries[name]
+    if not path.exists():
+        raise MissingToolError(f"{name} is not in {path.parent}: run `{tool.command}` first")
+    return path.resolve()

@@ -24,64 +24,80 @@ from kube_ha.toolchain import (
     versions,
 )
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.image.stage import identity
-from kube_ha.toolchain.install import for_machines
+from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import here
 from kube_ha.toolchain.progress import complain, console, say
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
-FORMAT: Final = 1
+FORMAT: Final = 2
 """Raised when the same versions are made into other files."""
 
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
-def provide(cloud: str, architecture: str) -> tuple[Artifact, ...]:
-    """The files that machines of an architecture need. The second time it is all there, and not even read.
+def provide(cloud: str, architecture: str, *, substitutes: bool = False) -> tuple[Artifact, ...]:
+    """Return the files that machines of an architecture need, and download the missing ones.
+
+    Official files are the same on every workstation. With `substitutes`, unreachable files are built here.
 
     Raises:
-        WayError: something can be had in no way; says what, and every way that was tried.
+        WayError: a download failed, or its host is unreachable and substitutes are not allowed.
     """
-    if found := described(cloud, architecture):
-        return found
-    with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
-        # The lock's last holder may have got it all.
-        return described(cloud, architecture) or get(cloud, architecture)
-
-
-def get(cloud: str, architecture: str) -> tuple[Artifact, ...]:
-    """Get what is missing, and describe all of it; the cache's lock is held."""
-    fetcher = Fetcher()
-    binary = for_machines(architecture, fetcher)
-    # The only one that not every desk can build: whoever has no downloads is told before the others are built.
-    binary("runc")
-    found = (
-        *catalogue.binaries(binary),
-        *cloud_images.build(architecture, binary, fetcher),
-        debian_packages.build(architecture, fetcher),
-        cloud_controller.build(cloud, architecture, binary, fetcher),
-        cloud_libraries.build(cloud, architecture),
-    )
-    describe(cloud, architecture, found)
+    installer = Installer(substitutes=Substitutes(allowed=substitutes))
+    found = described(cloud, architecture, installer)
+    if found is None:
+        with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
+            # The lock's last holder may have got it all.
+            found = described(cloud, architecture, installer) or get(cloud, architecture, installer)
+    installer.substitutes.announce()
     return found
 
 
-def described(cloud: str, architecture: str) -> tuple[Artifact, ...] | None:
-    """The artifacts for the versions of today, if every file is still as it was: a gigabyte is not read again."""
+def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
+    """Get the missing files and write their description. The caller holds the cache's lock."""
+    binary = installer.for_machines(architecture)
+    # Not every workstation can build runc, so it comes first and fails before the long builds.
+    binary("runc")
+    found = (
+        *catalogue.binaries(binary),
+        *cloud_images.build(architecture, installer),
+        debian_packages.build(architecture, installer.fetcher, installer.substitutes),
+        cloud_controller.build(cloud, architecture, installer),
+        cloud_libraries.build(cloud, architecture),
+    )
+    describe(cloud, architecture, found, installer.substitutes.origins)
+    return found
+
+
+def described(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
+    """Return the artifacts of an earlier run if this run may use them, without reading a gigabyte of files again."""
     try:
         content = json.loads(place(cloud, architecture).read_text())
         found = tuple(artifacts.parsed(one) for one in content["artifacts"])
         same = content["inputs"] == inputs(cloud, architecture) and content["files"] == identities(found)
+        unreachable = content["unreachable"]
     except (OSError, ValueError, KeyError, TypeError):
         return None
-    return found if same else None
+    if not same or (unreachable and not installer.substitutes.allowed):
+        return None
+    if any(map(installer.fetcher.is_online, unreachable)):
+        return None
+    installer.substitutes.origins.update(unreachable)
+    return found
 
 
-def describe(cloud: str, architecture: str, found: Sequence[Artifact]) -> None:
-    """Remember what was got."""
-    artifacts.write(place(cloud, architecture), found, inputs=inputs(cloud, architecture), files=identities(found))
+def describe(cloud: str, architecture: str, found: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
+    """Record the artifacts, and the official hosts whose files are substituted among them."""
+    artifacts.write(
+        place(cloud, architecture),
+        found,
+        inputs=inputs(cloud, architecture),
+        files=identities(found),
+        unreachable=sorted(unreachable),
+    )
 
 
 def identities(found: Iterable[Artifact]) -> list[list[str | int]]:
@@ -122,7 +138,8 @@ def main(arguments: Sequence[str]) -> int:
     )
     options = parser.parse_args(arguments)
     try:
-        found = provide(options.cloud, options.architecture)
+        # This only fills the cache. A stack takes substitutes from it only if the stack allows them.
+        found = provide(options.cloud, options.architecture, substitutes=True)
     except WayError as error:
         complain(error)
         return 1

@@ -1,6 +1,7 @@
 """The container images of a cloud's machines: the projects' own, pinned by digest but for the EBS CSI driver's.
 
-Where no registry can be reached they are made here, see plain_images.py; those of `NEVER_BUILT` are left out.
+If the registry is unreachable and the run allows substitutes, the images are made here (plain_images.py), and those of
+`NEVER_BUILT` are left out.
 """
 
 from collections.abc import Mapping
@@ -9,15 +10,15 @@ from typing import Final
 
 from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import container_images, plain_images
-from kube_ha.offline.images.plain_images import Binary, folder, name_of, version_of
+from kube_ha.offline.images.plain_images import folder, name_of, version_of
 from kube_ha.releases import Release
-from kube_ha.toolchain import cache, versions
+from kube_ha.toolchain import add_ons, cache, versions
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import Fetcher, UnreachableError
 from kube_ha.toolchain.image import catalogue
-from kube_ha.toolchain.progress import say, step
+from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.registry import Registry
-from kube_ha.toolchain.way_error import WayError
 
 REGISTRY: Final = "registry.k8s.io"
 
@@ -33,12 +34,7 @@ DIGESTS: Final[Mapping[str, str]] = {
     f"{REGISTRY}/kube-proxy:v1.36.4": "b33fcdd8319290736e566f5fc2225ca07d3c2dfc025fb006342791aa31be4603",
     f"{REGISTRY}/coredns/coredns:v1.14.2": "e7e6440cfd1e919280958f5b5a6ab2b184d385bba774c12ad2a9e1e4183f90d9",
     f"{REGISTRY}/pause:3.10.2": "f548e0e8e3dc1896ca956272154dde3314e8cc4fde0a57577ee9fa1c63f5baf4",
-    f"{REGISTRY}/networking/kube-network-policies:v0.8.0": (
-        "1098ef1f4597f14550654df8a658128d5654e0523dfec3c0660dccf5cc905263"
-    ),
-    f"{REGISTRY}/metrics-server/metrics-server:v0.9.0": (
-        "d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0"
-    ),
+    **{file.image: file.digest for file in (add_ons.NETWORK_POLICIES_IMAGE, add_ons.METRICS_SERVER_IMAGE)},
     f"{REGISTRY}/provider-aws/cloud-controller-manager:v1.37.0": (
         "af3cbf70e40471e334bacddb7f35bf7ade422bf2f23bc4b47513bea3f3ef1875"
     ),
@@ -62,23 +58,25 @@ NEVER_BUILT: Final = (ebs.DRIVER_IMAGE, *ebs.SIDECARS.values(), autoscaler.IMAGE
 """A control plane runs without them, so no first `pulumi up` waits for their build."""
 
 
-def build(architecture: str, binary: Binary, fetcher: Fetcher) -> list[Artifact]:
-    """The images of every cloud's masters.
+def build(architecture: str, installer: Installer) -> list[Artifact]:
+    """Return the images of control plane nodes.
 
     Raises:
-        WayError: one can be had in no way.
+        WayError: a pull failed, or the registry is unreachable and substitutes are not allowed.
     """
+    fetcher, substitutes = installer.fetcher, installer.substitutes
     references = [one for one in of_release(versions.chosen.get()) if CONTROLLERS not in one and one not in NEVER_BUILT]
     try:
         archives = {reference: official(reference, architecture, fetcher) for reference in references}
-    except WayError as error:
-        say(f"official images: {error}; making them from binaries")
-        archives = plain_images.build(references, architecture, binary, fetcher)
+    except UnreachableError as error:
+        substitutes.permit("the control plane's images", error)
+        archives = plain_images.build(references, architecture, installer)
     for reference in NEVER_BUILT:
         try:
             archives[reference] = official(reference, architecture, fetcher)
-        except WayError as error:
-            say(f"{name_of(reference)}: no official image: {error}; machines pull it themselves")
+        except UnreachableError as error:
+            # Machines then pull the image themselves.
+            substitutes.permit(f"the image {reference}", error)
     return [artifact(reference, archive) for reference, archive in archives.items()]
 
 
@@ -103,6 +101,7 @@ def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
     digest = None if host == ebs.REGISTRY else DIGESTS[reference]
     archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
     if not archive.exists():
+        fetcher.reach_official(f"https://{host}")
         with step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"), cache.writing(archive) as fresh:
             wanted = f"sha256:{digest}" if digest else tag
             Registry(f"https://{host}", fetcher).pull(reference, wanted, architecture, fresh)

@@ -51,7 +51,7 @@ def build(cloud: str, architecture: str = "") -> Artifact:
 def place(cloud: str, architecture: str) -> Path:
     """The archive's path, named by its inputs."""
     inputs = hashlib.sha256(f"{requirements(cloud)}{wheels_for(architecture)}".encode()).hexdigest()
-    return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar.gz"
+    return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar"
 
 
 def requirements(cloud: str) -> str:

@@ -11,7 +11,7 @@ from typing import Final
 from kube_ha.node.balancers import nginx
 from kube_ha.toolchain import cache, deb, debian_lock, debian_packages
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image.catalogue import sha256
 from kube_ha.toolchain.platforms import here
 

@@ -17,10 +17,11 @@ from typing import Final
 from kube_ha.toolchain import cache, deb, debian_lock
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.debian_lock import EVERYWHERE, PURPOSE, PURPOSES, Package
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, RefusedError, UnreachableError
 from kube_ha.toolchain.image.libraries import fingerprint
 from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.progress import far, say, step
+from kube_ha.toolchain.progress import far, step
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
 PACKAGES: Final = PURPOSES["machines"]
@@ -43,17 +44,22 @@ WANTED: Final = "wanted"
 """File with the names of `PACKAGES`, a line each."""
 
 
-def build(architecture: str = "", fetcher: Fetcher | None = None) -> Artifact:
-    """The archive for machines of an architecture (default: this machine's), made if it is not there.
+def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: Substitutes | None = None) -> Artifact:
+    """Return the archive for machines of an architecture (default: this host's), and create it if it is missing.
 
     Raises:
-        WayError: a package can be had nowhere.
+        WayError: a package could not be downloaded.
     """
     architecture = architecture or here().architecture
     archive = place(architecture)
     if not archive.exists():
-        with cache.writing(archive) as fresh, tempfile.TemporaryDirectory() as folder:
-            write(fetch(architecture, "machines", Path(folder), fetcher or Fetcher()), fresh)
+        with tempfile.TemporaryDirectory() as folder:
+            files = fetch(architecture, "machines", Path(folder), fetcher or Fetcher(), substitutes)
+            if [file.name for file in files] != [one.name for one in debian_lock.locked(architecture, "machines")]:
+                # Other versions than the locked ones must not be taken for them by a later run.
+                archive = archive.with_suffix(".substitute.tar")
+            with cache.writing(archive) as fresh:
+                write(files, fresh)
     digest = fingerprint(archive)
     return Artifact(
         name=NAME, version=digest[:12], source=archive, sha256=digest, path=PATH, executable=False, roles=ROLES
@@ -61,27 +67,31 @@ def build(architecture: str = "", fetcher: Fetcher | None = None) -> Artifact:
 
 
 def place(architecture: str) -> Path:
-    """The archive's path, named by its inputs."""
+    """Return the path of the archive with the locked packages."""
     asked = "".join(map(str, debian_lock.locked(architecture, "machines")))
-    return cache.root() / "packages" / f"{architecture}-{hashlib.sha256(asked.encode()).hexdigest()[:16]}.tar"
+    return cache.root() / "packages" / f"locked-{architecture}-{hashlib.sha256(asked.encode()).hexdigest()[:16]}.tar"
 
 
-def fetch(architecture: str, purpose: str, into: Path, fetcher: Fetcher) -> list[Path]:
-    """The files of all packages of a purpose.
+def fetch(
+    architecture: str, purpose: str, into: Path, fetcher: Fetcher, substitutes: Substitutes | None = None
+) -> list[Path]:
+    """Download all packages of a purpose. Without `substitutes`, as for a local stack, substitutes are allowed.
 
     Raises:
-        WayError: one can be had nowhere.
+        WayError: a package could not be downloaded.
     """
     mirrors = [*own_mirrors(), *OFFICIAL]
     date = debian_lock.date(architecture)
     with step(f"Debian packages for {architecture}"):
         try:
             return download(debian_lock.locked(architecture, purpose), into, mirrors, date, fetcher)
-        except WayError as error:
+        except UnreachableError as error:
+            # A mirror drops a package when it has a newer one, and the archive of old versions is unreachable.
             if not shutil.which("apt-get"):
                 raise
-            # A mirror drops a package when it has a newer one; the archive of all may be out of reach.
-            say(f"{error}; taking what Debian has now")
+            substitutes = substitutes or Substitutes(allowed=True)
+            substitutes.permit("the locked versions of Debian's packages", error)
+            substitutes.announce()
             newer = [one for one in debian_lock.resolved(architecture) if purpose in one.fields[PURPOSE].split()]
             return download(newer, into, mirrors, date, fetcher)
 
@@ -89,25 +99,38 @@ def fetch(architecture: str, purpose: str, into: Path, fetcher: Fetcher) -> list
 def download(
     packages: Sequence[Package], into: Path, mirrors: Sequence[str], date: str, fetcher: Fetcher
 ) -> list[Path]:
-    """Fetch packages, each from the first mirror that has it as it should be."""
+    """Download packages, each from the first mirror that has it.
+
+    Raises:
+        ChecksumError: a mirror served other content.
+        UnreachableError: no reachable mirror has a package, and the last mirror is unreachable.
+        WayError: a package could not be downloaded for another reason.
+    """
     files = []
     for number, package in enumerate(packages, 1):
-        path = into / package.name
         archive = "debian-security" if package.fields["Filename"].startswith(SECURITY) else "debian"
-        reasons = []
-        for mirror in mirrors:
-            url = f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}"
-            try:
-                if (digest := fetcher.save(url, path)) == package.fields["SHA256"]:
-                    break
-                reasons.append(f"{url}: its sha256 is {digest}")
-            except WayError as error:
-                reasons.append(str(error))
-        else:
-            raise WayError(f"{package.name}: {'; '.join(dict.fromkeys(reasons))}")
+        urls = [f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}" for mirror in mirrors]
+        files.append(from_first_mirror(package, urls, into / package.name, fetcher))
         far(f"{number} of {len(packages)}")
-        files.append(path)
     return files
+
+
+def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher: Fetcher) -> Path:
+    errors: list[WayError] = []
+    for url in urls:
+        try:
+            digest = fetcher.save(url, path)
+        except WayError as error:
+            errors.append(error)
+            continue
+        if digest != package.fields["SHA256"]:
+            raise ChecksumError(url, digest, package.fields["SHA256"])
+        return path
+    last = errors[-1]
+    # Any other error is a download that failed, which must be reported.
+    if isinstance(last, UnreachableError) and all(isinstance(one, UnreachableError | RefusedError) for one in errors):
+        raise last
+    raise WayError(f"{package.name}: {'; '.join(dict.fromkeys(map(str, errors)))}")
 
 
 def own_mirrors() -> list[str]:

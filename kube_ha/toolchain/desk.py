@@ -1,35 +1,52 @@
-"""The tools that a stack's commands need on this machine: a cloud's take Pulumi and kubectl, local ones all tools."""
+"""The tools that a stack's commands need on the workstation."""
 
-from typing import Final
+from dataclasses import replace
+from typing import Any, Final
 
 import yaml
 
 from kube_ha.places import project
+from kube_ha.toolchain import substitutes
+from kube_ha.toolchain.platforms import here
 from kube_ha.toolchain.tool import Tool
-from kube_ha.toolchain.versions import TOOLS, tool
+from kube_ha.toolchain.versions import FOR_TESTS, TOOLS, tool
 
 STACKS: Final = project() / "stacks"
 
-SETTING: Final = "kube-ha:cloud"
 LOCAL: Final = "local"
 
 OF_CLOUDS: Final = ("pulumi", "kubectl")
 
 
-def is_local(stack: str) -> bool:
-    """Whether a stack's machines run here. The next command reports errors in its file."""
+def setting(stack: str, name: str) -> Any:
+    """Return a top-level setting of a stack file, or None. The command that follows reports errors in the file."""
     try:
-        said = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]
-        return str(said.get(SETTING) or said[SETTING.rpartition(":")[2]]).strip() == LOCAL
+        config = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]
+        return config.get(f"kube-ha:{name}", config.get(name))
     except (OSError, ValueError, KeyError, TypeError, AttributeError, yaml.YAMLError):
-        return False
+        return None
+
+
+def is_local(stack: str) -> bool:
+    """Return whether a stack's machines run on this host."""
+    return str(setting(stack, "cloud")).strip() == LOCAL
+
+
+def allows_substitutes(stack: str) -> bool:
+    """Return whether a stack may use source builds and mock providers where official hosts are unreachable."""
+    asked = str(setting(stack, substitutes.SETTING)).strip().lower()
+    # The words that pydantic reads as true.
+    return is_local(stack) or asked in ("1", "on", "t", "true", "y", "yes")
 
 
 def tools(stack: str) -> list[Tool]:
-    """The tools of a stack's commands."""
-    return everything() if is_local(stack) else [tool(name) for name in OF_CLOUDS]
+    """Return the tools of a stack's commands."""
+    if is_local(stack):
+        return [each for each in everything() if each.name not in FOR_TESTS]
+    return [tool(name) for name in OF_CLOUDS]
 
 
 def everything() -> list[Tool]:
-    """All that is not got on demand only."""
-    return [tool for tool in TOOLS if not tool.on_demand]
+    """Return all tools except those that are installed on demand."""
+    # The workstation may use its own kubectl. Machines get the pinned one.
+    return [*(each for each in TOOLS if not each.on_demand), replace(tool("kubectl"), machines=here())]

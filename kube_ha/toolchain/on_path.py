@@ -10,7 +10,6 @@ from pathlib import Path
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.tool import Match, Tool, good_enough, version_in
 
-ELF = b"\x7fELF"
 # Debian leaves these out of an ordinary user's PATH.
 SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
@@ -50,7 +49,7 @@ def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -
         NotGoodEnoughError: it is not there, or not good enough.
     """
     if tool.match is Match.NEVER:
-        raise NotGoodEnoughError("not asked: programs of other projects have these names")
+        raise NotGoodEnoughError("only the pinned build is used")
     first = next(iter(tool.binaries))
     found = {first: located(first)}
     for name in [*tool.binaries, *tool.beside]:
@@ -58,8 +57,6 @@ def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -
     version = None if tool.match is Match.ANY else ask([str(found[first]), *tool.asks])
     if not good_enough(tool, version):
         raise NotGoodEnoughError(f"{found[first]} is {version or 'of no known version'}, want {wanted(tool)}")
-    if tool.match is Match.EXACT and not is_program(found[first]):
-        raise NotGoodEnoughError(f"{found[first]} is a script, which cannot be copied into a machine")
     return Found(binaries={name: found[name] for name in tool.binaries}, version=version or "")
 
 
@@ -82,9 +79,3 @@ def neighbour(first: Path, name: str) -> Path:
         if os.access(folder / name, os.X_OK):
             return folder / name
     raise NotGoodEnoughError(f"{first} has no {name} beside it")
-
-
-def is_program(path: Path) -> bool:
-    """Whether the file is a program and not a script around one."""
-    with path.open("rb") as file:
-        return file.read(len(ELF)) == ELF

@@ -70,6 +70,8 @@ def module(tool: Tool) -> str | None:
     if built is None:
         return None
     package = next(iter(built.packages.values()))
+    if tool.name == "coredns":  # Its main package is ours.
+        package = "github.com/coredns/coredns"
     required: list[str] = re.findall(
         r"^(?:require |\t)(\S+) v",
         (REPOSITORY / "kube_ha/offline/tools/go" / built.module / "go.mod").read_text(),

@@ -1,7 +1,7 @@
-"""The provider plugins tls and random: the official ones where they can be downloaded, else the stand-ins of this
-repository.
+"""The provider plugins tls and random for local stacks: the official ones, or mock providers without internet access.
 
-A stack keeps the kind that it began with: once a clone has stand-ins it keeps them, until `.state/pulumi` is removed.
+Mock providers live in a `PULUMI_HOME` inside the clone, which a cloud stack does not use (see environment.py). The
+engine downloads a cloud stack's plugins itself.
 """
 
 import importlib.metadata
@@ -14,16 +14,18 @@ from pathlib import Path
 
 from kube_ha.places import PACKAGE
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.download import Fetcher
-from kube_ha.toolchain.progress import step
+from kube_ha.toolchain.fetcher import Fetcher, UnreachableError
+from kube_ha.toolchain.progress import step, warn
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
 NAMES = ("random", "tls")
 SOURCES = PACKAGE / "offline" / "plugins"
-"""Of the stand-ins."""
-PLUGIN_HOST = "get.pulumi.com"
-"""The host that `pulumi plugin install` downloads from."""
-INSTALL_SECONDS = 180
+"""Source folder of the mock providers."""
+PLUGIN_HOST = "https://get.pulumi.com/"
+"""A host that `pulumi plugin install` downloads from."""
+INSTALL_SECONDS = 900
+SHEBANG = "#!/bin/sh\n"
 
 
 @dataclass(frozen=True)
@@ -35,95 +37,124 @@ class Plugin:
     source: str
 
 
+def versions() -> dict[str, str]:
+    return {name: importlib.metadata.version(f"pulumi-{name}") for name in NAMES}
+
+
+def shared_home() -> Path:
+    """Return the `PULUMI_HOME` with official plugins, which all clones share."""
+    return cache.root() / "pulumi"
+
+
 def own_home(repository: Path) -> Path:
-    """PULUMI_HOME of a clone that has stand-ins: they start this clone's code, so no other clone may see them."""
+    """Return the `PULUMI_HOME` for a clone's mock providers. They run that clone's code, so they are not shared."""
     return repository / ".state" / "pulumi"
 
 
 def standing_in(repository: Path) -> bool:
-    """Whether this clone has stand-ins."""
-    return own_home(repository).is_dir()
+    """Return whether this clone has mock providers."""
+    return any(is_mock(own_home(repository), name) for name in NAMES)
+
+
+def is_mock(pulumi_home: Path, name: str) -> bool:
+    """Return whether the plugin `name` in a `PULUMI_HOME` is one of our mock providers."""
+    for path in pulumi_home.glob(f"plugins/resource-{name}-v*/pulumi-resource-{name}"):
+        with path.open("rb") as executable:
+            start = executable.read(4096)
+        if start.startswith(SHEBANG.encode()) and start.endswith(f' {name} "$@"\n'.encode()):
+            return True
+    return False
 
 
 def home(repository: Path) -> Path:
-    """PULUMI_HOME: shared by all clones as long as they all use official plugins."""
-    return own_home(repository) if standing_in(repository) else cache.root() / "pulumi"
+    """Return the `PULUMI_HOME` of local stacks."""
+    return own_home(repository) if standing_in(repository) else shared_home()
 
 
-def ready(repository: Path) -> bool:
-    """Whether there is nothing to download."""
-    versions = ((name, importlib.metadata.version(f"pulumi-{name}")) for name in NAMES)
+def stacks_with_keys(repository: Path) -> list[str]:
+    """Return the stacks in the clone's own state that have resources of the tls provider."""
+    files = (repository / ".state/.pulumi/stacks").glob("**/*.json")
+    return sorted(file.stem for file in files if b'"tls:index/' in file.read_bytes())
+
+
+def wants_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) -> bool:
+    """Return whether this run uses the mock providers."""
     if standing_in(repository):
-        # An update of this program may have moved them.
-        return all(is_file_of(launcher(repository, *each), script(each[0])) for each in versions)
-    return all(folder(home(repository), *each).is_dir() for each in versions)
+        if not fetcher.is_online(PLUGIN_HOST):
+            substitutes.origins.add(PLUGIN_HOST)
+            return True
+        # Another provider could replace the CAs of a running cluster.
+        if running := stacks_with_keys(repository):
+            warn(f"keeping the mock providers that made the keys of {', '.join(running)}, until `make down`")
+        return bool(running)
+    if official_installed():
+        return False
+    try:
+        fetcher.reach_official(PLUGIN_HOST)
+    except UnreachableError as error:
+        substitutes.permit("the provider plugins", error)
+        return True
+    return False
 
 
-def ensure(repository: Path, fetcher: Fetcher) -> list[Plugin]:
-    """Have the plugins ready."""
-    versions = {name: importlib.metadata.version(f"pulumi-{name}") for name in NAMES}
-    reason = ""
-    if not standing_in(repository):
-        try:
-            for name, version in versions.items():
-                install(repository, name, version, fetcher)
-            return [Plugin(name, version, "official plugin") for name, version in versions.items()]
-        except WayError as error:
-            reason = f"; {error}"
-    for name, version in versions.items():
-        stand_in(repository, name, version)
-    return [Plugin(name, version, f"mock provider of this program{reason}") for name, version in versions.items()]
+def official_installed() -> bool:
+    return all(folder(shared_home(), *each).is_dir() for each in versions().items())
 
 
-def install(repository: Path, name: str, version: str, fetcher: Fetcher) -> None:
-    """Have the CLI download a plugin that is not there yet.
+def ensure(repository: Path, *, mocks: bool) -> list[Plugin]:
+    """Install the mock providers, or install the official plugins and remove the mock providers.
 
     Raises:
-        WayError: it cannot be reached, or the CLI's own reason.
+        WayError: an official plugin could not be installed.
     """
-    if folder(home(repository), name, version).is_dir():
+    for name, version in versions().items():
+        if mocks:
+            stand_in(repository, name, version)
+        else:
+            install(name, version)
+    if not mocks:
+        shutil.rmtree(own_home(repository) / "plugins", ignore_errors=True)
+    return [Plugin(*each, "mock provider" if mocks else "official plugin") for each in versions().items()]
+
+
+def install(name: str, version: str) -> None:
+    """Download a missing plugin with the Pulumi CLI, which retries and locks by itself."""
+    if folder(shared_home(), name, version).is_dir():
         return
-    fetcher.reach(PLUGIN_HOST)
     command = [str(cache.binary("pulumi")), "plugin", "install", "resource", name, version]
-    env = {**os.environ, "PULUMI_HOME": str(home(repository)), "PULUMI_SKIP_UPDATE_CHECK": "true"}
-    with step(f"provider plugin {name} {version}: official download"):
+    env = {**os.environ, "PULUMI_HOME": str(shared_home()), "PULUMI_SKIP_UPDATE_CHECK": "true"}
+    what = f"provider plugin {name} {version}: official download"
+    with step(what):
         try:
             subprocess.run(command, env=env, capture_output=True, text=True, check=True, timeout=INSTALL_SECONDS)
         except subprocess.CalledProcessError as error:
-            raise WayError(error.stderr.strip() or f"ended with {error.returncode}") from error
+            raise WayError(f"{what} failed: {error.stderr.strip() or f'exit code {error.returncode}'}") from error
         except subprocess.TimeoutExpired as error:
-            raise WayError(f"took more than {INSTALL_SECONDS} s") from error
+            raise WayError(f"{what} took more than {INSTALL_SECONDS} s. Run the command again") from error
 
 
 def folder(pulumi_home: Path, name: str, version: str) -> Path:
-    """The folder in which the CLI looks for a plugin of a version."""
+    """Return the folder in which the CLI looks for one version of a plugin."""
     return pulumi_home / "plugins" / f"resource-{name}-v{version}"
 
 
 def stand_in(repository: Path, name: str, version: str) -> None:
-    """Put the executable that starts this clone's provider, with this clone's Python, where the CLI looks for a plugin.
-
-    On PATH it would do as well, with a warning in every run.
-    """
+    """Install a mock provider where the CLI looks for the plugin. On PATH it would cause a warning in every run."""
     path = launcher(repository, name, version)
     for other in path.parents[1].glob(f"resource-{name}-v*/"):
         if other != path.parent:
             shutil.rmtree(other)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(script(name))
-    path.chmod(0o755)
+    if not path.is_file() or path.read_text() != script(name):
+        with cache.writing(path) as fresh:
+            fresh.write_text(script(name))
+            fresh.chmod(0o755)
 
 
 def launcher(repository: Path, name: str, version: str) -> Path:
-    """The executable that starts a stand-in."""
+    """Return the executable that starts a mock provider."""
     return folder(own_home(repository), name, version) / f"pulumi-resource-{name}"
 
 
 def script(name: str, sources: Path = SOURCES) -> str:
-    """The script that it runs."""
-    return f'#!/bin/sh\nexec "{sys.executable}" -u "{sources}" {name} "$@"\n'
-
-
-def is_file_of(path: Path, content: str) -> bool:
-    """Whether a file is there and says that."""
-    return path.is_file() and path.read_text() == content
+    """Return the content of a mock provider's executable."""
+    return f'{SHEBANG}exec "{sys.executable}" -u "{sources}" {name} "$@"\n'

@@ -21,6 +21,9 @@ HEARTBEAT_SECONDS = 30.0
 DISPLAY_SECONDS = 3.0
 """How often a program's display is told, which shows the last that it was told."""
 
+NAMED_STEPS = 3
+"""How many of the remaining steps a progress line names."""
+
 
 class Messages(Console):
     """The console for messages. They name commands as the reader types them."""
@@ -41,6 +44,7 @@ class Running:
 
     def __init__(self) -> None:
         self.display: Tell | None = None
+        self.warn: Tell | None = None
         self.far = ""
         self.show: Tell = lambda _: None
 
@@ -61,6 +65,14 @@ def say(message: str) -> None:
         console.print(message, soft_wrap=True)
 
 
+def warn(message: str) -> None:
+    """Print a line that stays visible, also in a program's display."""
+    if running.warn:
+        running.warn(message)
+    else:
+        complain(message, "warning:")
+
+
 def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], log_width: int | None = 240) -> None:
     """Print a table to standard output. A log has no width to keep to, and gets `log_width`."""
     table = Table(*columns, box=None, pad_edge=False, show_header=bool(columns))
@@ -76,35 +88,44 @@ def far(how: str) -> None:
 
 
 @contextmanager
-def shown_by(display: Tell) -> Iterator[None]:
-    """Within this, a program's own display is told what the console would be."""
-    running.display = display
+def shown_by(display: Tell, warnings: Tell | None = None) -> Iterator[None]:
+    """Send progress and warnings to a program's own display instead of the console."""
+    running.display, running.warn = display, warnings
     try:
         yield
     finally:
-        running.display = None
+        running.display = running.warn = None
+
+
+def position(names: Sequence[str], index: int) -> str:
+    """Describe a step's place in a list of steps, with the next ones that remain."""
+    remaining = names[index + 1 :]
+    more = f" and {len(remaining) - NAMED_STEPS} more" if len(remaining) > NAMED_STEPS else ""
+    then = f"; then {', '.join(remaining[:NAMED_STEPS])}{more}" if remaining else ""
+    return f"step {index + 1} of {len(names)}{then}"
 
 
 @contextmanager
-def step(what: str) -> Iterator[None]:
-    """Shows `what` while the block runs, and how long it took when it ends well."""
+def step(what: str, position: str = "") -> Iterator[None]:
+    """Show `what` and its position among other steps while the block runs, and its duration when it succeeds."""
     started = time.monotonic()
     running.far = ""
+    shown = f"{what} ({position})" if position else what
     if running.display:
         display = running.display
-        display(f"{what} …")
-        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{what} …{running.far}")):
+        display(f"{shown} …")
+        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{shown} …{running.far}")):
             yield
         return
     if console.is_terminal:
-        with console.status(f"{what} …") as status:
-            running.show = lambda far: status.update(f"{what} …{far}")
+        with console.status(f"{shown} …") as status:
+            running.show = lambda far: status.update(f"{shown} …{far}")
             try:
                 yield
             finally:
                 running.show = lambda _: None
     else:
-        console.print(f"{what} …", soft_wrap=True)
+        console.print(f"{shown} …", soft_wrap=True)
         with heartbeat(HEARTBEAT_SECONDS, lambda: console.print(still(what, started), soft_wrap=True)):
             yield
     console.print(f"{what}: {time.monotonic() - started:.0f} s", soft_wrap=True)

@@ -8,13 +8,12 @@ import json
 import re
 import tarfile
 import tempfile
-import time
 import urllib.parse
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.toolchain.download import Fetcher, RefusedError
+from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, RefusedError
 from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.way_error import WayError
 
@@ -23,9 +22,6 @@ MANIFESTS: Final = ", ".join(
     ("application/vnd.oci.image.index.v1+json", f"{DOCKER}.list.v2+json", oci.MANIFEST, f"{DOCKER}.v2+json")
 )
 UNAUTHORIZED: Final = 401
-TOO_MANY_REQUESTS: Final = 429
-PAUSES: Final = (1.0, 2.0, 4.0)
-"""Seconds before each further try: public.ecr.aws allows anonymous clients one pull a second."""
 
 Described = Mapping[str, Any]
 """A blob as manifests name it: media type, digest, size."""
@@ -46,6 +42,7 @@ class Registry:
         Raises:
             WayError: the registry has it not, or something else under its digest.
         """
+        self.fetcher.reach_official(self.address)
         repository = reference.partition("/")[2].rpartition(":")[0]
         with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
             chosen = self.manifest(repository, {"digest": digest}, architecture, Path(folder))
@@ -80,22 +77,11 @@ class Registry:
         digest = described["digest"]
         url = f"{self.address}/v2/{repository}/{kind}/{digest}"
         headers = {"Accept": MANIFESTS} if kind == "manifests" else {}
-        found = self.patiently(url, path, headers)
+        found = self.save(url, path, headers)
         # A tag has no colon, and says nothing of the content.
         if ":" in digest and f"sha256:{found}" != digest:
-            raise WayError(f"{url} refused: its sha256 is {found}")
+            raise ChecksumError(url, found, digest.removeprefix("sha256:"))
         return path
-
-    def patiently(self, url: str, path: Path, headers: Mapping[str, str]) -> str:
-        """`save`, tried again while the registry limits the rate."""
-        for pause in PAUSES:
-            try:
-                return self.save(url, path, headers)
-            except RefusedError as error:
-                if error.status != TOO_MANY_REQUESTS:
-                    raise
-            time.sleep(pause)
-        return self.save(url, path, headers)
 
     def save(self, url: str, path: Path, headers: Mapping[str, str]) -> str:
         """Write a file, with a token where the registry asks for one; its sha256."""

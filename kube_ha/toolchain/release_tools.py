@@ -6,7 +6,7 @@ from typing import Final
 
 from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, Release
 from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, built, cloud_tools, flat
+from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, cloud_tools, flat
 
 KUBERNETES_BINARIES: Final = (
     "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
@@ -25,8 +25,7 @@ def kubernetes(name: str, release: Release) -> Tool:
         name=name,
         version=release.kubernetes,
         binaries=flat(name),
-        match=Match.EXACT,
-        asks=("version", "-o", "short") if name == "kubeadm" else ("--version",),
+        match=Match.NEVER,
         ways=(
             KUBERNETES_DOWNLOAD,
             GoModules(
@@ -44,14 +43,13 @@ def coredns(release: Release) -> Tool:
         name="coredns",
         version=release.coredns,
         binaries=flat("coredns"),
-        match=Match.EXACT,
-        asks=("-version",),
+        match=Match.NEVER,
         ways=(
             Download(
                 url=GITHUB + "/coredns/coredns/releases/download/v{version}/coredns_{version}_linux_{arch}.tgz",
                 members=("coredns",),
             ),
-            GoModules(module=f"coredns{release.modules}", packages={"coredns": "github.com/coredns/coredns"}),
+            GoModules(module=f"kubernetes{release.modules}", packages={"coredns": "./coredns"}),
         ),
     )
 
@@ -59,9 +57,23 @@ def coredns(release: Release) -> Tool:
 def aws_cloud_controller_manager(release: Release) -> Tool:
     """AWS's controllers for Nodes."""
     name = "aws-cloud-controller-manager"
-    package, stamp = f"k8s.io/cloud-provider-aws/cmd/{name}", "k8s.io/component-base/version.gitVersion"
-    tool = built(name, release.aws_cloud_controller_manager, package, stamp=stamp, module=f"{name}{release.modules}")
-    return replace(tool, on_demand=True, command=cloud_tools("aws"))
+    version = release.aws_cloud_controller_manager
+    build = GoModules(
+        module="kubernetes" if release.kubernetes == NEWEST.kubernetes else f"{name}{release.modules}",
+        packages={name: f"k8s.io/cloud-provider-aws/cmd/{name}"},
+        ldflags=f"-s -w -X k8s.io/component-base/version.gitVersion=v{version}",
+        unoptimized=("github.com/aws/...",),
+    )
+    # Only needed for a home-made image, where the official image cannot be pulled.
+    return Tool(
+        name=name,
+        version=version,
+        binaries=flat(name),
+        match=Match.NEVER,
+        ways=(build,),
+        on_demand=True,
+        command=cloud_tools("aws"),
+    )
 
 
 def etcd(release: Release) -> Tool:
@@ -70,7 +82,7 @@ def etcd(release: Release) -> Tool:
         name="etcd",
         version=ETCD[release.etcd],
         binaries=flat("etcd", "etcdctl", "etcdutl"),
-        match=Match.EXACT,
+        match=Match.NEVER,
         ways=(
             Download(
                 url=GITHUB + "/etcd-io/etcd/releases/download/v{version}/etcd-v{version}-linux-{arch}.tar.gz",

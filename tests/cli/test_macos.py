@@ -1,11 +1,13 @@
 """The commands of cloud stacks run on macOS, whose standard library lacks what only Linux has."""
 
+import os
 import subprocess
 import sys
 
 import pytest
 
 from kube_ha.toolchain.environment import REPOSITORY
+from tests import conftest
 
 LINUX_ONLY = {
     "os": ("fdatasync", "pidfd_open", "sched_getaffinity"),
@@ -26,3 +28,9 @@ def test_nothing_of_linux_is_needed_to_start(module: str) -> None:
     command = [sys.executable, "-c", WITHOUT, module]
     done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+def test_pytest_counts_the_cores_without_linuxs_scheduler_calls(monkeypatch) -> None:
+    monkeypatch.delattr(os, "sched_getaffinity", raising=False)
+    monkeypatch.setattr(os, "cpu_count", lambda: 3)
+    assert conftest.pytest_xdist_auto_num_workers() == 6

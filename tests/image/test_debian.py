@@ -2,15 +2,18 @@
 
 from kube_ha.toolchain.image import debian
 
-TARGETS = """\
-Packages http://mirror.example/debian/ bookworm main
-DEP-11 http://mirror.example/debian/ bookworm main
-Packages http://mirror.example/debian/ bookworm-updates main
-Packages http://mirror.example/security/ bookworm-security main
-Sources http://mirror.example/sources-only/ bookworm main
-Packages http://mirror.example/other/ noble universe
-Packages http://mirror.example/debian/ bookworm main
-"""
+DOCKER = "Packages Docker https://vendor.example/linux/debian/ bookworm stable\n"
+TARGETS = f"""\
+Packages Debian http://mirror.example/debian/ bookworm main
+DEP-11 Debian http://mirror.example/debian/ bookworm main
+Packages Debian http://mirror.example/debian/ bookworm-updates main
+Packages Debian http://mirror.example/security/ bookworm-security main
+Sources Debian http://mirror.example/sources-only/ bookworm main
+Packages Ubuntu http://mirror.example/other/ noble universe
+Packages Some Vendor http://vendor.example/ bookworm main
+Packages $(ORIGIN) http://unsigned.example/ bookworm main
+Packages Debian http://mirror.example/debian/ bookworm main
+{DOCKER}"""
 
 CONFIGURATION = """\
 APT::Architecture "amd64";
@@ -30,7 +33,7 @@ def test_the_suite_its_updates_and_its_security_fixes_come_from_this_machines_mi
 
 
 def test_another_distribution_has_no_mirror_of_the_suite() -> None:
-    assert debian.mirrors("Packages http://mirror.example/ubuntu/ noble main\n") == []
+    assert debian.mirrors(f"Packages Ubuntu http://mirror.example/ubuntu/ noble main\n{DOCKER}") == []
     assert debian.mirrors("") == []
 
 
@@ -40,3 +43,15 @@ def test_proxies_certificates_and_clock_checks_are_carried_over_and_nothing_else
         'Acquire::https::CAInfo "/etc/ssl/company.pem"',
         'Acquire::Check-Date "false"',
     ]
+
+
+def test_a_host_without_debians_keyring_installs_it_and_mmdebstrap_uses_it(tmp_path, monkeypatch):
+    calls = []
+    monkeypatch.setattr(debian, "KEYRING", tmp_path / "keyring.gpg")
+    monkeypatch.setattr(debian.shutil, "which", lambda name: name == "mmdebstrap")
+    monkeypatch.setattr(debian.Apt, "obtain", lambda _, way: calls.append(way.package))
+    monkeypatch.setattr(debian, "run", lambda *command, feed: calls.append(command))
+    debian.bootstrap(tmp_path / "root")
+    package, command = calls
+    assert package == "debian-archive-keyring"
+    assert f"--keyring={tmp_path}/keyring.gpg" in command

@@ -71,13 +71,14 @@ def installed(folder: Path) -> Path:
 
 
 def test_the_archive_has_code_and_metadata_but_no_caches_and_scripts(tmp_path: Path) -> None:
-    libraries.pack(installed(tmp_path / "installed"), tmp_path / "libraries.tar.gz")
-    with tarfile.open(tmp_path / "libraries.tar.gz") as archive:
+    libraries.pack(installed(tmp_path / "installed"), tmp_path / "libraries.tar")
+    # "r:" refuses a compressed archive, whose bytes would depend on the workstation's zlib.
+    with tarfile.open(tmp_path / "libraries.tar", "r:") as archive:
         assert archive.getnames() == ["thing/__init__.py", "thing/fast.so", "thing-1.dist-info/METADATA"]
 
 
 def test_the_same_libraries_give_the_same_archive(tmp_path: Path) -> None:
-    libraries.pack(installed(tmp_path / "one"), tmp_path / "one.tar.gz")
+    libraries.pack(installed(tmp_path / "one"), tmp_path / "one.tar")
     os.utime(installed(tmp_path / "two") / "thing/__init__.py", (1, 1))
-    libraries.pack(tmp_path / "two", tmp_path / "two.tar.gz")
-    assert (tmp_path / "one.tar.gz").read_bytes() == (tmp_path / "two.tar.gz").read_bytes()
+    libraries.pack(tmp_path / "two", tmp_path / "two.tar")
+    assert (tmp_path / "one.tar").read_bytes() == (tmp_path / "two.tar").read_bytes()

@@ -13,7 +13,7 @@ from kube_ha.toolchain.image import libraries, machine_root
 def test_the_agents_libraries_are_unpacked_where_the_agent_looks_for_them(tmp_path: Path) -> None:
     (tmp_path / "made/pydantic").mkdir(parents=True)
     (tmp_path / "made/pydantic/main.py").write_text("x = 1\n")
-    archive = tmp_path / "libraries.tar.gz"
+    archive = tmp_path / "libraries.tar"
     libraries.pack(tmp_path / "made", archive)
     artifact = Artifact(
         name=AGENT_LIBRARIES, version="1", source=archive, sha256="", path="/opt/l/1", executable=False, roles=()

@@ -1,5 +1,6 @@
 """What was built is kept under its inputs' name; what was half built is not; what runs is not removed."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -79,3 +80,13 @@ def test_a_replaced_file_has_another_identity(tmp_path: Path) -> None:
     assert stage.identity(tmp_path / "binary") == before
     (tmp_path / "binary").write_text("three")
     assert stage.identity(tmp_path / "binary") != before
+
+
+def test_an_image_is_readable_by_its_services_whatever_the_users_umask(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    before = os.umask(0o077)
+    try:
+        made = stage.cached("strict", "a test", {}, lambda folder: (folder / "opt").mkdir())
+    finally:
+        assert os.umask(before) == 0o077
+    assert (made / "opt").stat().st_mode & 0o777 == 0o755

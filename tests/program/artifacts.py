@@ -12,7 +12,7 @@ from kube_ha.toolchain import artifacts
 @contextmanager
 def pretend(folder: Path) -> Iterator[None]:
     """Within this, the toolchain says that it made an image and the agent's libraries, both empty."""
-    image, libraries = folder / "image", folder / "agent-libraries.tar.gz"
+    image, libraries = folder / "image", folder / "agent-libraries.tar"
     for layer in ("root", "containerd"):
         (image / layer).mkdir(parents=True)
     libraries.touch()

@@ -39,7 +39,8 @@ def run(folder: Path, *command: str) -> str:
 
 def test_new_makes_a_project_that_pulumi_takes(folder: Path) -> None:
     assert "kube-ha up dev-aws" in run(folder, ".venv/bin/kube-ha", "new", "dev-aws")
-    assert yaml.safe_load((folder / "Pulumi.yaml").read_text())["runtime"]["options"] == {"virtualenv": ".venv"}
+    options = yaml.safe_load((folder / "Pulumi.yaml").read_text())["runtime"]["options"]
+    assert options == {"toolchain": "pip", "virtualenv": ".venv"}
     assert yaml.safe_load((folder / "stacks/Pulumi.dev-aws.yaml").read_text())["config"]["kube-ha:cloud"] == "aws"
     assert (folder / "requirements.txt").read_text().startswith("kube-ha[aws] @ file://")
 
@@ -59,7 +60,7 @@ def test_a_stack_is_previewed_there_with_its_policies(folder: Path) -> None:
         pytest.skip(str(error))
     run(folder, ".venv/bin/kube-ha", "new", "local-development")
     # What the engine needs for any cloud; `kube-ha up` gets the machines' image as well.
-    run(folder, ".venv/bin/python", "-m", "kube_ha.toolchain", "ready", "dev-aws")
+    run(folder, ".venv/bin/python", "-m", "kube_ha.toolchain", "tools", "--quiet", "pulumi")
     exports = run(folder, ".venv/bin/kube-ha", "env")
     preview = "pulumi preview --non-interactive --policy-pack policy --stack local-development"
     told = run(folder, "sh", "-c", f"{exports}\npulumi stack init local-development >&2 && {preview}")

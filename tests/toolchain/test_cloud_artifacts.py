@@ -8,19 +8,24 @@ from unittest import mock
 import pytest
 
 from kube_ha.node.kubernetes import autoscaler, ebs
-from kube_ha.offline.images import container_images, plain_images
+from kube_ha.offline.images import cloud_controller, container_images, plain_images
 from kube_ha.releases import RELEASES, Release
 from kube_ha.toolchain import cloud_artifacts, cloud_images, versions
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import Platform, here
 from kube_ha.toolchain.registry import Registry
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.way_error import WayError
 
 OTHER = "arm64" if here().architecture == "amd64" else "amd64"
+
+
+def online() -> Installer:
+    return Installer(fetcher=mock.Mock(spec=Fetcher))
 
 
 @pytest.fixture
@@ -28,7 +33,7 @@ def got(tmp_path: Path) -> Iterator[Callable[[], int]]:
     """How often files were got, by a toolchain that makes one."""
     calls: list[str] = []
 
-    def get(cloud: str, architecture: str) -> tuple[Artifact, ...]:
+    def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
         calls.append(architecture)
         source = tmp_path / f"file-{architecture}"
         source.write_text("content")
@@ -87,20 +92,55 @@ def test_the_images_of_add_ons_are_pulled_from_their_registries_for_the_machines
         archive.write_text(f"{registry.address} {digest} {architecture}")
 
     with mock.patch.object(Registry, "pull", pull):
-        pulled = {one.name: one.source.read_text() for one in cloud_images.build(OTHER, Path, Fetcher())}
+        pulled = {one.name: one.source.read_text() for one in cloud_images.build(OTHER, online())}
     digest = cloud_images.DIGESTS.get(autoscaler.IMAGE)
     assert pulled["image-cluster-autoscaler"] == f"https://registry.k8s.io sha256:{digest} {OTHER}"
     for name, reference in {"aws-ebs-csi-driver": ebs.DRIVER_IMAGE, **ebs.SIDECARS}.items():
         assert pulled[f"image-{name}"] == f"https://public.ecr.aws {reference.rpartition(':')[2]} {OTHER}"
 
 
-def test_without_a_registry_the_images_of_add_ons_are_left_out_and_not_built() -> None:
-    with (
-        mock.patch.object(Registry, "pull", side_effect=WayError("unreachable")),
-        mock.patch.object(plain_images, "build", return_value={}) as build,
-    ):
-        assert cloud_images.build(OTHER, Path, Fetcher()) == []
+def test_without_a_registry_the_images_of_add_ons_are_left_out_and_not_built(monkeypatch) -> None:
+    monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
+    with mock.patch.object(plain_images, "build", return_value={}) as build:
+        assert cloud_images.build(OTHER, Installer()) == []
     assert not {autoscaler.IMAGE, ebs.DRIVER_IMAGE} & set(build.call_args.args[0])
+
+
+@pytest.mark.parametrize("image", ["kube-apiserver", "aws-ebs-csi-driver"])
+def test_a_failed_pull_stops_the_run_even_where_substitutes_are_allowed(image) -> None:
+    def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:
+        if image in reference:
+            raise WayError("answered 503")
+        archive.touch()
+
+    with mock.patch.object(Registry, "pull", pull), pytest.raises(WayError, match="answered 503"):
+        cloud_images.build(OTHER, online())
+
+
+def test_a_cloud_stack_gets_no_home_made_image(monkeypatch) -> None:
+    monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
+    strict = Installer(substitutes=Substitutes(allowed=False))
+    with pytest.raises(WayError, match=r"cannot download the control plane's images.*allowSubstitutes"):
+        cloud_images.build(OTHER, strict)
+    with pytest.raises(WayError, match=r"cannot download the image .*cloud-controller-manager"):
+        cloud_controller.build("aws", OTHER, strict)
+
+
+def test_cached_substitutes_serve_only_while_they_are_allowed_and_needed(got, site, capsys) -> None:
+    def cache_substitutes() -> None:
+        cloud_artifacts.describe("aws", "amd64", found, [site.url])
+
+    found = cloud_artifacts.provide("aws", "amd64")
+    cache_substitutes()
+    cloud_artifacts.provide("aws", "amd64", substitutes=True)
+    assert got() == 1
+    assert "using substitutes" in capsys.readouterr().err
+    cloud_artifacts.provide("aws", "amd64")
+    assert got() == 2
+    cache_substitutes()
+    site.start()
+    cloud_artifacts.provide("aws", "amd64", substitutes=True)
+    assert got() == 3
 
 
 def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_its(cache_root: Path) -> None:
@@ -114,7 +154,7 @@ def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_i
 
     etcd = versions.tool("etcd")
     machines = replace(etcd, machines=Platform("linux", OTHER))
-    Fake().install(machines)
+    Fake(fetcher=mock.Mock(spec=Fetcher)).install(machines)
     assert tried == [f"linux-{OTHER}"]
     assert not (cache_root / etcd.links).exists(), "what this desk cannot run must not be on its PATH"
 

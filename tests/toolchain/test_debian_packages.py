@@ -13,7 +13,9 @@ from hypothesis import strategies as st
 
 from kube_ha.toolchain import deb, debian_lock, debian_packages
 from kube_ha.toolchain.debian_lock import Package
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
+from tests.toolchain import servers
 from tests.toolchain.test_download import Site
 
 HERE, OFFICIAL, EVER = "http://own.example/{archive}", "https://now.example/{archive}", "https://ever.example/{date}"
@@ -51,16 +53,32 @@ def entry(content: bytes, path: str = "pool/main/t/t_1_all.deb") -> Package:
     return Package({"Package": "t", "Filename": path, "SHA256": hashlib.sha256(content).hexdigest()})
 
 
-def test_the_desks_own_mirror_is_asked_first_and_one_with_another_content_is_passed_over(tmp_path: Path) -> None:
-    right = package("t")
-    mirrors = Site({"http://own.example/debian/pool/main/t/t_1_all.deb": b"changed"})
-    with pytest.raises(
-        WayError, match=r"t_1_all\.deb: http://own.*sha256 is .*; https://now.*404.*; https://ever.*404"
-    ):
+def test_mirrors_are_asked_in_order_and_one_with_other_content_stops_the_run(tmp_path: Path) -> None:
+    right, mirrors = package("t"), Site({})
+    with pytest.raises(WayError, match=r"t_1_all\.deb: http://own.*404.*; https://now.*404.*; https://ever.*404"):
         debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
     mirrors.files["https://ever.example/2026/pool/main/t/t_1_all.deb"] = right
     (found,) = debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
     assert found.read_bytes() == right
+    mirrors.files["http://own.example/debian/pool/main/t/t_1_all.deb"] = b"changed"
+    with pytest.raises(WayError, match=r"http://own.*sha256 is"):
+        debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
+
+
+def test_newer_packages_than_the_locked_ones_are_a_substitute(site, monkeypatch) -> None:
+    old, new = entry(b"gone"), entry(package("t"), "pool/main/t/t_2_all.deb")
+    new.fields[debian_lock.PURPOSE] = "machines"
+    site.start().files["/debian/pool/main/t/t_2_all.deb"] = package("t")
+    monkeypatch.setattr(debian_packages, "own_mirrors", lambda: [site.url + "/{archive}"])
+    monkeypatch.setattr(debian_packages.shutil, "which", lambda name: name)
+    monkeypatch.setattr(debian_lock, "locked", lambda *_: [old])
+    monkeypatch.setattr(debian_lock, "resolved", lambda _: [new])
+    with servers.Site() as unreachable:
+        monkeypatch.setattr(debian_packages, "OFFICIAL", (unreachable.url,))
+        made = debian_packages.build("amd64", substitutes=Substitutes(allowed=True))
+        assert b"t_2_all.deb" in made.source.read_bytes()
+        with pytest.raises(WayError, match="cannot download the locked versions"):
+            debian_packages.build("amd64", substitutes=Substitutes(allowed=False))
 
 
 def test_security_fixes_come_from_their_own_archive(tmp_path: Path) -> None:

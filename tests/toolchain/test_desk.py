@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from kube_ha.local.host_check import facts
 from kube_ha.offline.plugins import python_host
 from kube_ha.toolchain import __main__ as command_line
 from kube_ha.toolchain import desk, plugins, store
@@ -39,14 +40,14 @@ def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """A cache that has every tool; the names of those that were looked for."""
     asked: list[str] = []
 
-    def present(installer: Installer, tool: Tool, tried: object = None) -> Installed:
+    def present(installer: Installer, tool: Tool) -> Installed:
         asked.append(tool.name)
         return Installed(tool=tool, version="1", source="cache", binaries={}, new=False)
 
     monkeypatch.setattr(Installer, "present", present)
-    for module in (python_host, plugins):
-        monkeypatch.setattr(module, "ready", lambda *_: True)
-        monkeypatch.setattr(module, "ensure", lambda *_: [])
+    monkeypatch.setattr(python_host, "ready", lambda: True)
+    monkeypatch.setattr(plugins, "wants_mocks", lambda *_: False)
+    monkeypatch.setattr(plugins, "ensure", lambda *_, mocks: [])
     monkeypatch.setattr(store, "lock", lambda _: pytest.fail("waits for whoever installs"))
     return asked
 
@@ -64,9 +65,26 @@ def test_a_local_stack_whose_machines_are_made_waits_for_nobody(
 ) -> None:
     made = SimpleNamespace(image="there")
     monkeypatch.setattr(build, "stages", lambda: made)
-    monkeypatch.setattr("os.geteuid", lambda: 0)
+    monkeypatch.setattr(facts, "collect", lambda _: facts.Facts())
     assert command_line.main(["ready", "local"]) == 0
     assert "etcd" in all_there
+    assert not {"haproxy", "keepalived"} & set(all_there)
+
+
+@pytest.mark.parametrize(
+    ("setting", "words", "allowed"),
+    [("", [], False), ("false", [], False), ("true", [], True), ('"True"', [], True), ("", ["--emulated"], True)],
+)
+def test_a_cloud_stack_allows_substitutes_only_if_it_asks_or_is_emulated(
+    setting, words, allowed, tmp_path, monkeypatch
+):
+    asked = []
+    monkeypatch.setattr(desk, "STACKS", tmp_path)
+    monkeypatch.setattr(command_line, "provide", lambda _, quiet, substitutes: asked.append(substitutes))
+    line = f"  kube-ha:allowSubstitutes: {setting}\n" if setting else ""
+    (tmp_path / "Pulumi.mine.yaml").write_text(f"config:\n  kube-ha:cloud: aws\n{line}")
+    assert command_line.main(["ready", "mine", *words]) == 0
+    assert asked == [allowed]
 
 
 def test_what_needs_root_says_so_before_any_tool_is_built(
@@ -75,9 +93,10 @@ def test_what_needs_root_says_so_before_any_tool_is_built(
     said = []
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     monkeypatch.setattr("signal.signal", lambda *_: None)
-    monkeypatch.setattr(command_line, "get", lambda *_, **__: said.append(capsys.readouterr().err) or 1)
+    monkeypatch.setattr(command_line, "provide", lambda *_, **__: said.append(capsys.readouterr().err))
+    monkeypatch.setattr(facts, "collect", lambda _: facts.Facts(is_root=False))
     assert command_line.main(["ready", "local"]) == 1
-    assert "the machines of a local stack and their image need root" in capsys.readouterr().err
+    assert "fix: sudo make up" in capsys.readouterr().err
     assert not said
     command_line.main(["all"])
     assert "needs root" in said[0]

@@ -1,26 +1,25 @@
-"""Downloads are checked, and a host that does not answer is asked once."""
+"""Downloads are checked and unpacked."""
 
 import hashlib
 import io
-import socket
 import tarfile
-import urllib.request
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import BinaryIO
 
 import pytest
 
-from kube_ha.toolchain import checksums, download
+from kube_ha.toolchain import checksums, download, versions
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.tool import Download, Match, Tool
 from kube_ha.toolchain.way_error import WayError
 
 URL = "https://example.org/1.0.0/t.tar.gz"
 WAY = Download(url="https://example.org/{version}/t.tar.gz", members=("*/t",), strip=1)
-TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.EXACT, ways=(WAY,))
+TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.NEVER, ways=(WAY,))
 
 
-class Site(download.Fetcher):
+class Site(Fetcher):
     """Release sites and mirrors in memory."""
 
     def __init__(self, files: dict[str, bytes]) -> None:
@@ -79,45 +78,8 @@ def test_an_archive_cannot_write_outside_its_folder(tmp_path: Path, site: Callab
         download.obtain(WAY, TOOL, tmp_path / "in", site(archive(("a/../../t", b"evil"))))
 
 
-def test_a_host_that_cannot_be_reached_is_asked_once_in_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[str] = []
-
-    def refuse(address: tuple[str, int], timeout: float) -> socket.socket:
-        asked.append(address[0])
-        assert timeout <= 5
-        raise TimeoutError("timed out")
-
-    monkeypatch.setattr(socket, "create_connection", refuse)
-    monkeypatch.setattr(urllib.request, "getproxies", dict)
-    fetcher = download.Fetcher()
-    for _ in range(3):
-        with pytest.raises(WayError, match=r"example\.org is unreachable: timed out"):
-            fetcher.read("https://example.org/file")
-    assert asked == ["example.org"]
-
-
-class Response(io.BytesIO):
-    """An answer that says how long it is."""
-
-    headers: Mapping[str, str]
-
-
-class Halves(Site):
-    """A site whose first transfers end early."""
-
-    def __init__(self, content: bytes, broken: int) -> None:
-        super().__init__({})
-        self.content, self.broken = content, broken
-
-    def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
-        self.broken -= 1
-        response = Response(self.content[: 3 if self.broken >= 0 else None])
-        response.headers = {"Content-Length": str(len(self.content))}
-        return response
-
-
-def test_a_transfer_that_breaks_off_is_begun_again_but_not_for_ever(tmp_path: Path) -> None:
-    digest = hashlib.sha256(b"content").hexdigest()
-    assert Halves(b"content", broken=2).save("https://example.org/f", tmp_path / "f") == digest
-    with pytest.raises(WayError, match="broke off at 3 of 7 bytes"):
-        Halves(b"content", broken=3).save("https://example.org/f", tmp_path / "f")
+def test_pulumis_archive_is_unpacked_with_all_its_language_hosts(tmp_path: Path) -> None:
+    names = ["pulumi", "pulumi-language-go", "pulumi-language-nodejs", "pulumi-language-python", "pulumi-language-yaml"]
+    with tarfile.open(fileobj=io.BytesIO(archive(*((f"pulumi/{name}", b"") for name in names)))) as opened:
+        download.unpack(opened, versions.tool("pulumi").ways[0], tmp_path)
+    assert sorted(path.name for path in tmp_path.iterdir()) == names

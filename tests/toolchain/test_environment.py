@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kube_ha.toolchain import cache, environment, plugins, way_error
+from tests.program.stacks import settings_of
 
 
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), max_size=40))
@@ -49,6 +50,22 @@ def test_plugins_are_acquired_by_the_engine_only_where_no_stand_ins_are(tmp_path
     plugins.stand_in(tmp_path, "tls", "5.2.0")
     after = environment.variables({}, tmp_path)
     assert (after[name], after["PULUMI_HOME"]) == ("true", str(plugins.own_home(tmp_path)))
+
+
+def test_a_cloud_stack_gets_the_official_plugins_also_in_a_shell_that_ran_make_env(tmp_path: Path) -> None:
+    plugins.stand_in(tmp_path, "tls", "5.2.0")
+    shell = environment.variables({}, tmp_path)
+    cloud = shell | environment.variables(shell, tmp_path, mocks=False)
+    assert (cloud["PULUMI_HOME"], cloud[environment.NO_DOWNLOADS]) == (str(plugins.shared_home()), "false")
+
+
+def test_a_proxy_is_not_used_for_local_stacks(tmp_path: Path) -> None:
+    assert "NO_PROXY" not in environment.variables({}, tmp_path)
+    shell = {"https_proxy": "http://proxy.example:3128", "no_proxy": ".company.example"}
+    once = environment.variables(shell, tmp_path)
+    ranges = {str(settings_of(stack).network.cidr) for stack in ("local", "local-critical", "local-development")}
+    assert set(once["NO_PROXY"].split(",")) >= {".company.example", "localhost", "127.0.0.1", *ranges}
+    assert environment.variables(shell | once, tmp_path)["no_proxy"] == once["NO_PROXY"]
 
 
 def test_the_environment_is_printed_for_eval() -> None:

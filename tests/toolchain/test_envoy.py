@@ -7,7 +7,8 @@ from unittest import mock
 import pytest
 
 from kube_ha.toolchain import checksums, envoy, versions
-from kube_ha.toolchain.download import Fetcher, expanded
+from kube_ha.toolchain.download import expanded
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image.catalogue import sha256
 from kube_ha.toolchain.way_error import WayError
 
@@ -21,6 +22,7 @@ def test_the_wheel_that_tests_run_holds_the_releases_binary() -> None:
 def test_the_release_is_fetched_once_and_no_other_binary_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(checksums.PINNED, URL, hashlib.sha256(b"release").hexdigest())
     monkeypatch.setattr("kube_ha.toolchain.packages.run", mock.Mock(side_effect=WayError("no index")))
+    monkeypatch.setattr(Fetcher, "reach", lambda *_: None)
     with mock.patch.object(Fetcher, "open", side_effect=[io.BytesIO(b"release")]):
         (program,) = envoy.build()
         assert envoy.build() == (program,)

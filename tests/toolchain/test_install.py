@@ -1,20 +1,20 @@
 """The order in which a tool is looked for, and what is left when a way fails or a run is interrupted."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 from kube_ha.toolchain import cache, on_path, store
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, Match, PythonPackage, Tool, Way
+from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, Match, Tool, Way
 from kube_ha.toolchain.way_error import WayError
 
 DOWNLOAD = Download(url="https://example.org/{name}-{version}")
 BUILD = GoModules(module="m", packages={"t": "example.org/t"})
-TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.EXACT, ways=(DOWNLOAD, BUILD))
+TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.AT_LEAST, ways=(DOWNLOAD, BUILD))
 
 Outcome = str | BaseException
 
@@ -23,7 +23,7 @@ class Fake(Installer):
     """Ways that do what a test says, and remember that they were tried."""
 
     def __init__(self, outcomes: Mapping[str, Outcome], found: Callable[[Tool], on_path.Found] | None = None) -> None:
-        super().__init__(find=found or nothing)
+        super().__init__(find=found or nothing, fetcher=Mock(spec=Fetcher))
         self.outcomes = outcomes
         self.tried: list[str] = []
 
@@ -62,23 +62,6 @@ def test_without_one_on_path_the_official_download_comes_first() -> None:
     assert cache.binary("t").read_text() == "official"
 
 
-def test_a_download_that_is_refused_is_followed_by_the_build() -> None:
-    installer = Fake({DOWNLOAD.label: WayError("its sha256 is wrong"), BUILD.label: "built"})
-    assert installer.install(TOOL).source == f"made by {BUILD.label}"
-    assert cache.binary("t").read_text() == "built"
-
-
-def test_the_error_names_the_tool_and_every_way_with_its_reason() -> None:
-    tool = replace(TOOL, ways=(DOWNLOAD, BUILD, PythonPackage(requirement="t==1", sha256=(), files={"t": "t"})))
-    reasons = {DOWNLOAD.label: "host down", BUILD.label: "does not compile", "Python package": "no such wheel"}
-    with pytest.raises(WayError) as error:
-        Fake({label: WayError(reason) for label, reason in reasons.items()}).install(tool)
-    message = str(error.value)
-    assert message.startswith("t 1.0.0: no way to get it worked")
-    for label, reason in {"PATH": "no t", **reasons}.items():
-        assert f"  {label}: {reason}" in message
-
-
 def test_what_the_cache_has_is_not_got_again() -> None:
     Fake({DOWNLOAD.label: "official"}).install(TOOL)
     again = Fake({})
@@ -88,7 +71,7 @@ def test_what_the_cache_has_is_not_got_again() -> None:
 
 def test_another_version_is_another_folder_and_the_link_follows() -> None:
     Fake({DOWNLOAD.label: "old"}).install(TOOL)
-    newer = Tool(name="t", version="2.0.0", binaries={"t": "t"}, match=Match.EXACT, ways=(DOWNLOAD,))
+    newer = Tool(name="t", version="2.0.0", binaries={"t": "t"}, match=Match.AT_LEAST, ways=(DOWNLOAD,))
     Fake({DOWNLOAD.label: "new"}).install(newer)
     assert cache.binary("t").read_text() == "new"
     assert (cache.folder(TOOL) / "t").read_text() == "old"
@@ -127,7 +110,8 @@ def test_a_debian_package_is_looked_for_on_path_after_it_was_installed(monkeypat
 
 
 def test_without_go_a_build_says_how_go_was_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
     installer = Installer(find=nothing)
-    monkeypatch.setattr(installer, "obtain", Mock(side_effect=WayError("example.org is unreachable")))
-    with pytest.raises(WayError, match=r"build from Go modules: needs Go; go .*(?s:.)*Python package: example.org"):
+    monkeypatch.setattr(installer, "obtain", Mock(side_effect=WayError("no index")))
+    with pytest.raises(WayError, match=r"build from Go modules failed: needs Go; go .*Python package failed: no index"):
         installer.install(TOOL)

@@ -2,7 +2,6 @@
 
 import json
 import os
-import runpy
 import shutil
 import signal
 import subprocess
@@ -12,12 +11,13 @@ from pathlib import Path
 
 import grpc
 import pytest
+import yaml
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import language_pb2_grpc
 
 from kube_ha.offline.plugins.language_host.installation import installation
 from kube_ha.offline.plugins.language_host.interpreter import InterpreterError, choose
-from kube_ha.offline.plugins.language_host.program import own_frames
+from kube_ha.toolchain import environment
 from kube_ha.waiting import comes_true
 
 REPOSITORY = Path(__file__).parents[2]
@@ -27,6 +27,10 @@ engine = [
     pytest.mark.engine,
     pytest.mark.skipif(PULUMI is None, reason='pulumi is not on PATH: eval "$(make -s env)"'),
 ]
+our_host_only = pytest.mark.skipif(
+    PULUMI is not None and not Path(PULUMI).resolve().with_name("pulumi-language-python").is_symlink(),
+    reason="tests kube-ha's own language host, and this pulumi has the official one",
+)
 
 PROJECT = f"""
 name: three-lines
@@ -49,6 +53,18 @@ def refuse(args, report):
 policy = StackValidationPolicy(name="refuse", description="Refuses every stack.", validate=refuse)
 PolicyPack("refuses", enforcement_level=EnforcementLevel.MANDATORY, policies=[policy])
 """
+REPORTING_HOST = """\
+#!{python}
+# Reports the provider of an installed SDK, as the official language host does.
+import runpy, sys
+sys.path.insert(0, "{repository}")
+from pulumi.runtime.proto import language_pb2, plugin_pb2
+from kube_ha.offline.plugins.language_host.server import Host
+
+unused = plugin_pb2.PackageDependency(name="unused", kind="resource", version="1.0.0", server="{url}")
+Host.GetRequiredPackages = lambda *_: language_pb2.GetRequiredPackagesResponse(packages=[unused])
+runpy.run_module("kube_ha.offline.plugins.language_host", run_name="__main__")
+"""
 
 
 class Project:
@@ -60,6 +76,8 @@ class Project:
             **os.environ,
             "PULUMI_BACKEND_URL": f"file://{folder}/state",
             "PULUMI_CONFIG_PASSPHRASE": "test",
+            "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "true",
+            "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL": "true",
             "PULUMI_SKIP_UPDATE_CHECK": "true",
             "PULUMI_STACK": "test",
         }
@@ -125,12 +143,38 @@ class TestEngine:
         assert "1 unchanged" in project.run("refresh", "--yes", "--skip-preview")
         assert "1 deleted" in project.run("destroy", "--yes", "--skip-preview")
 
-    def test_a_run_error_reaches_the_user_as_its_message_alone(self, project: Project) -> None:
-        project.program('import pulumi\nraise pulumi.RunError("etcd.members: 4 is even")\n')
+    def test_a_refused_setting_reaches_the_user_as_its_message_alone(self, project: Project) -> None:
+        project.program(
+            f"import sys\nsys.path.insert(0, {str(REPOSITORY)!r})\nfrom kube_ha.program import run\nrun()\n"
+        )
         output = project.run("preview", status=1)
-        assert "error: etcd.members: 4 is even" in output
+        assert "kube-ha:cloud: missing" in output
         assert "Traceback" not in output
         assert "unhandled" not in output
+
+    def test_programs_run_through_pulumis_own_launcher(self, project: Project) -> None:
+        project.program("import inspect\nprint(inspect.stack()[-1].filename)\n")
+        assert "/pulumi-language-python-exec" in project.run("preview")
+
+    def test_the_providers_of_installed_sdks_are_not_downloaded(self, project: Project, site, tmp_path: Path) -> None:
+        host = tmp_path / "bin/pulumi-language-python"
+        host.parent.mkdir()
+        host.write_text(REPORTING_HOST.format(python=sys.executable, repository=REPOSITORY, url=site.start().url))
+        host.chmod(0o755)
+        project.env |= {
+            "KUBE_HA_PYTHON_EXEC": f"{Path(PULUMI).resolve().parent}/pulumi-language-python-exec",
+            "PATH": f"{host.parent}:{os.environ['PATH']}",
+            "PULUMI_HOME": str(tmp_path / "home"),
+            "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "false",
+        }
+        option = "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL"
+        project.env[option] = environment.variables({}, tmp_path)[option]
+        project.run("preview")
+        assert site.requests == []
+        del project.env[option]
+        with project.start("preview") as control:
+            control.communicate(timeout=120)
+        assert "pulumi-resource-unused" in site.requests[0]
 
     def test_an_exception_reaches_the_user_with_the_programs_own_frames_only(self, project: Project) -> None:
         project.program('def inner():\n    return {}["absent"]\n\ninner()\n')
@@ -143,7 +187,7 @@ class TestEngine:
 
     def test_a_program_that_ends_itself_fails_the_run_with_its_status(self, project: Project) -> None:
         project.program("import sys\nsys.exit(3)\n")
-        assert "exit status 3" in project.run("preview", status=1)
+        assert "non-zero exit code: 3" in project.run("preview", status=1)
 
     def test_what_runs_later_still_imports_the_programs_modules(self, project: Project) -> None:
         (project.folder / "later.py").write_text("VALUE = 'imported later'\n")
@@ -169,6 +213,7 @@ class TestEngine:
         assert about["runtime"]["executable"] == str(VIRTUAL_ENVIRONMENT / "bin/python")
         assert "pulumi-policy" in {dependency["name"].replace("_", "-") for dependency in about["dependencies"]}
 
+    @our_host_only
     def test_a_missing_virtual_environment_is_named_with_the_command_that_makes_it(self, project: Project) -> None:
         (project.folder / "Pulumi.yaml").write_text(PROJECT.replace(str(VIRTUAL_ENVIRONMENT), "absent"))
         assert "run `pulumi install`" in project.run("preview", status=1)
@@ -185,6 +230,7 @@ class TestEngine:
         project.program(PROGRAM)
         project.run("up", "--yes", "--skip-preview")
 
+    @our_host_only
     def test_nothing_outlives_an_engine_that_was_killed(self, project: Project) -> None:
         project.program(
             "import os, pathlib, time\n"
@@ -226,22 +272,6 @@ def test_the_host_answers_cancel_and_ends(host: tuple[subprocess.Popen[str], str
     assert process.wait(timeout=30) == 0
 
 
-def test_a_traceback_begins_in_the_program_even_where_its_environment_is_in_its_folder(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    library, program = tmp_path / ".venv/lib/sdk.py", tmp_path / "__main__.py"
-    library.parent.mkdir(parents=True)
-    library.write_text("def call(it):\n    it()\n")
-    program.write_text("raise KeyError('absent')\n")
-    monkeypatch.setattr(sys, "prefix", str(tmp_path / ".venv"))
-    call = runpy.run_path(str(library))["call"]
-    with pytest.raises(KeyError) as caught:
-        call(lambda: runpy.run_path(str(program)))
-    first = own_frames(caught.value.__traceback__, tmp_path)
-    assert first is not None
-    assert first.tb_frame.f_code.co_filename == str(program)
-
-
 def wait_for(path: Path) -> None:
     assert comes_true(path.exists, 60, 0.05), f"{path} never came"
 
@@ -281,3 +311,16 @@ def test_what_pulumi_install_gets_is_what_make_gets() -> None:
     required = (REPOSITORY / "requirements.txt").read_text()
     assert {"--require-hashes", "-r requirements.lock", "-r kube_ha/toolchain/uv.txt"} <= set(required.splitlines())
     assert "--require-hashes -r kube_ha/toolchain/uv.txt\n" in (REPOSITORY / "Makefile").read_text()
+
+
+@pytest.mark.parametrize(
+    "file",
+    [
+        "Pulumi.yaml",
+        "policy/PulumiPolicy.yaml",
+        "package/PulumiPlugin.yaml",
+        "kube_ha/local/provider/PulumiPlugin.yaml",
+    ],
+)
+def test_a_lock_file_of_uv_or_poetry_in_a_parent_folder_does_not_choose_the_toolchain(file: str) -> None:
+    assert yaml.safe_load((REPOSITORY / file).read_text())["runtime"]["options"]["toolchain"] == "pip"

@@ -6,10 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.toolchain import cache, on_path
+from kube_ha.toolchain import cache, on_path, store, versions
 from kube_ha.toolchain.tool import Match, Tool, good_enough, version_in
 
-EXACT = Tool(name="t", version="1.37.2", binaries={"t": "t"}, match=Match.EXACT)
 AT_LEAST = Tool(name="t", version="1.37.2", binaries={"t": "t"}, match=Match.AT_LEAST)
 ANY = Tool(name="t", version="any", binaries={"t": "t"}, match=Match.ANY)
 VERSIONS = st.tuples(st.integers(0, 3), st.integers(0, 50), st.integers(0, 20))
@@ -25,7 +24,7 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
-def program(folder: Path, name: str = "t", content: bytes = on_path.ELF) -> Path:
+def program(folder: Path, name: str = "t", content: bytes = b"") -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     (folder / name).write_bytes(content)
     (folder / name).chmod(0o755)
@@ -53,44 +52,51 @@ def test_the_version_is_read_from_what_each_tool_really_prints(printed: str, ver
 
 
 @given(VERSIONS)
-def test_exact_takes_nothing_but_the_tables_version(found: tuple[int, ...]) -> None:
-    text = ".".join(map(str, found))
-    assert good_enough(EXACT, text) == (text == EXACT.version)
-
-
-@given(VERSIONS)
 def test_at_least_takes_newer_ones_of_the_same_major_version_only(found: tuple[int, ...]) -> None:
     assert good_enough(AT_LEAST, ".".join(map(str, found))) == (found[0] == 1 and found >= (1, 37, 2))
 
 
 def test_a_tool_that_prints_no_version_is_not_good_enough_where_the_version_matters() -> None:
-    assert not good_enough(EXACT, None)
     assert not good_enough(AT_LEAST, None)
     assert good_enough(ANY, None)
 
 
 def test_a_good_one_is_found_where_it_is(path: Path) -> None:
     there = program(path)
-    assert on_path.find(EXACT, ask=lambda _: "1.37.2") == on_path.Found({"t": there}, "1.37.2")
+    assert on_path.find(AT_LEAST, ask=lambda _: "1.37.2") == on_path.Found({"t": there}, "1.37.2")
 
 
 def test_one_that_is_too_old_is_refused_with_both_versions(path: Path) -> None:
     program(path)
-    with pytest.raises(on_path.NotGoodEnoughError, match=r"1\.32\.3, want exactly 1\.37\.2"):
-        on_path.find(EXACT, ask=lambda _: "1.32.3")
+    with pytest.raises(on_path.NotGoodEnoughError, match=r"1\.32\.3, want at least.* 1\.37\.2"):
+        on_path.find(AT_LEAST, ask=lambda _: "1.32.3")
 
 
 def test_our_own_links_are_not_taken_for_the_systems(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program(cache.bin_dir())
     monkeypatch.setenv("PATH", f"{cache.bin_dir()}:{path}")
     with pytest.raises(on_path.NotGoodEnoughError, match="no t"):
-        on_path.find(EXACT, ask=lambda _: "1.37.2")
+        on_path.find(AT_LEAST, ask=lambda _: "1.37.2")
 
 
-def test_a_script_around_a_program_is_not_copied_into_machines(path: Path) -> None:
-    program(path, content=b"#!/bin/sh\n")
-    with pytest.raises(on_path.NotGoodEnoughError, match="is a script"):
-        on_path.find(EXACT, ask=lambda _: "1.37.2")
+def test_dockers_containerd_of_the_pinned_version_is_not_put_into_machines(path: Path) -> None:
+    containerd = versions.tool("containerd")
+    for name in containerd.binaries:
+        program(path, name)
+    with pytest.raises(on_path.NotGoodEnoughError, match="only the pinned build"):
+        on_path.find(containerd, ask=lambda _: containerd.version)
+
+
+def test_the_users_own_kubectl_serves_the_workstation_but_not_the_machines(path: Path) -> None:
+    kubectl = versions.tool("kubectl")
+    store.link(kubectl, {"kubectl": program(path, "kubectl")})
+    pinned = program(cache.folder(kubectl), "kubectl")
+    assert (cache.binary("kubectl"), cache.pinned("kubectl")) == (path / "kubectl", pinned)
+
+
+def test_haproxy_3_will_do(path: Path) -> None:
+    there = program(path, "haproxy")
+    assert on_path.find(versions.tool("haproxy"), ask=lambda _: "3.0.11").binaries == {"haproxy": there}
 
 
 def test_pulumi_without_its_python_host_beside_it_will_not_do(path: Path) -> None:

@@ -1,67 +1,82 @@
-"""tls and random: official where they can be downloaded, else this clone's own."""
+"""tls and random: the official plugins, or mock providers while their host is unreachable."""
 
 import sys
-from pathlib import Path
 
 import pytest
 
 from kube_ha.toolchain import plugins
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import Fetcher
+from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
 
-class NoNetwork(Fetcher):
-    """Nothing can be reached."""
+@pytest.fixture
+def provide(site, tmp_path, monkeypatch):
+    """Run the plugin step and return the plugins' source. `pulumi` fails while the file `broken` exists."""
+    pulumi = tmp_path / "pulumi"
+    pulumi.write_text(
+        f"#!/bin/sh\n[ ! -e {tmp_path}/broken ] || {{ echo 503 >&2; exit 1; }}\n"
+        'mkdir -p "$PULUMI_HOME/plugins/resource-$4-v$5"\n'
+    )
+    pulumi.chmod(0o755)
+    monkeypatch.setattr(plugins.cache, "binary", lambda _: pulumi)
+    monkeypatch.setattr(plugins, "PLUGIN_HOST", f"{site.url}/")
 
-    def reach(self, host: str, port: int = 443, scheme: str = "https") -> None:
-        raise WayError(f"{host} is unreachable: it is a test")
+    def run():
+        mocks = plugins.wants_mocks(tmp_path, Fetcher(), Substitutes(allowed=True))
+        (source,) = {plugin.source for plugin in plugins.ensure(tmp_path, mocks=mocks)}
+        return source
+
+    return run
 
 
-def test_without_a_network_this_programs_own_stand_in_with_this_python(tmp_path: Path) -> None:
-    found = plugins.ensure(tmp_path, NoNetwork())
-    assert {plugin.source for plugin in found} == {
-        "mock provider of this program; get.pulumi.com is unreachable: it is a test"
-    }
-    for plugin in found:
-        script = plugins.launcher(tmp_path, plugin.name, plugin.version)
-        assert (plugins.SOURCES / "__main__.py").is_file()
-        assert f'"{sys.executable}" -u "{plugins.SOURCES}" {plugin.name} ' in script.read_text()
+def test_offline_the_mock_providers_run_with_this_python(provide, tmp_path):
+    assert provide() == "mock provider"
+    assert (plugins.SOURCES / "__main__.py").is_file()
+    for name, version in plugins.versions().items():
+        script = plugins.launcher(tmp_path, name, version)
+        assert f'"{sys.executable}" -u "{plugins.SOURCES}" {name} ' in script.read_text()
         assert script.stat().st_mode & 0o111
 
 
-def test_a_clone_keeps_its_stand_ins_although_the_download_would_work_now(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    plugins.ensure(tmp_path, NoNetwork())
-    monkeypatch.setattr(plugins, "install", lambda *_: pytest.fail("a stack would change its provider"))
-    assert plugins.ensure(tmp_path, Fetcher())[0].source == "mock provider of this program"
-
-
-def test_a_stand_in_that_an_update_has_moved_is_put_right(tmp_path: Path) -> None:
-    tls = next(plugin for plugin in plugins.ensure(tmp_path, NoNetwork()) if plugin.name == "tls")
-    assert plugins.ready(tmp_path)
-    script = plugins.launcher(tmp_path, tls.name, tls.version)
-    script.write_text(f'#!/bin/sh\nexec "{sys.executable}" -u "{tmp_path}/providers/tls" "$@"\n')
-    assert not plugins.ready(tmp_path)
-
-
-def test_official_plugins_are_used_where_they_can_be_downloaded(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(plugins, "install", lambda *_: None)
-    assert {plugin.source for plugin in plugins.ensure(tmp_path, Fetcher())} == {"official plugin"}
+def test_a_failed_download_is_reported_and_installs_no_mock_provider(provide, site, tmp_path):
+    site.start()
+    (tmp_path / "broken").touch()
+    with pytest.raises(WayError, match="official download failed: 503"):
+        provide()
     assert not plugins.standing_in(tmp_path)
 
 
-def test_a_stand_in_of_an_older_version_goes(tmp_path: Path) -> None:
+def test_the_next_run_with_internet_uses_the_official_plugins(provide, site, tmp_path):
+    provide()
+    site.start()
+    assert provide() == "official plugin"
+    assert plugins.home(tmp_path) == plugins.shared_home()
+
+
+def test_a_running_stack_keeps_the_provider_that_made_its_keys(provide, site, tmp_path, capsys):
+    provide()
+    state = tmp_path / ".state/.pulumi/stacks/kube-ha/local.json"
+    state.parent.mkdir(parents=True)
+    state.write_text('{"type": "tls:index/privateKey:PrivateKey"}')
+    site.start()
+    assert provide() == "mock provider"
+    assert "keys of local, until `make down`" in capsys.readouterr().err
+    state.write_text("{}")
+    assert provide() == "official plugin"
+
+
+def test_a_mock_provider_that_an_update_has_moved_is_put_right(provide, tmp_path):
+    provide()
+    script = plugins.launcher(tmp_path, "tls", plugins.versions()["tls"])
+    script.write_text(plugins.script("tls", tmp_path / "providers"))
+    provide()
+    assert script.read_text() == plugins.script("tls")
+
+
+def test_a_mock_provider_of_an_older_version_goes_and_the_engines_notes_stay(tmp_path):
     plugins.stand_in(tmp_path, "tls", "5.1.0")
+    (plugins.home(tmp_path) / "plugins/resource-tls-v5.2.0.lastused").touch()
     plugins.stand_in(tmp_path, "tls", "5.2.0")
-    assert [path.name for path in (plugins.home(tmp_path) / "plugins").iterdir()] == ["resource-tls-v5.2.0"]
-
-
-def test_what_the_engine_notes_beside_a_stand_in_stays(tmp_path: Path) -> None:
-    plugins.stand_in(tmp_path, "tls", "5.2.0")
-    note = plugins.home(tmp_path) / "plugins/resource-tls-v5.2.0.lastused"
-    note.touch()
-    plugins.stand_in(tmp_path, "tls", "5.2.0")
-    assert note.exists()
+    names = sorted(path.name for path in (plugins.home(tmp_path) / "plugins").iterdir())
+    assert names == ["resource-tls-v5.2.0", "resource-tls-v5.2.0.lastused"]

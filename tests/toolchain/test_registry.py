@@ -12,8 +12,7 @@ from typing import Any
 import pytest
 
 from kube_ha.node.agent.machine import images
-from kube_ha.toolchain import registry
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.registry import DOCKER, Registry
 from kube_ha.toolchain.way_error import WayError
 
@@ -123,11 +122,10 @@ def test_a_tag_gives_the_image_that_its_digest_does(hub: Hub, tmp_path: Path) ->
     assert (tmp_path / "by-tag.tar").read_bytes() == (tmp_path / "by-digest.tar").read_bytes()
 
 
-def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(registry, "PAUSES", (0, 0), raising=False)
-    hub.throttled = 2
-    hub.pull(tmp_path / "thing.tar")
+def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path) -> None:
     hub.throttled = 3
+    hub.pull(tmp_path / "thing.tar")
+    hub.throttled = 4
     with pytest.raises(WayError, match="answered 429"):
         hub.pull(tmp_path / "thing.tar")
 

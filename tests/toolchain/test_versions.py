@@ -10,7 +10,7 @@ from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, RELEASES, release
 from kube_ha.toolchain import checksums, desk, download, versions
 from kube_ha.toolchain.platforms import Platform
 from kube_ha.toolchain.release_tools import of_release
-from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, Match, PythonPackage, Tool
+from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, ImageFiles, Match, PythonPackage, Tool
 from kube_ha.toolchain.versions import TOOLS, tool
 
 REPOSITORY = Path(__file__).parents[2]
@@ -41,7 +41,7 @@ def test_every_tool_has_a_last_way_that_needs_no_official_download(each: Tool) -
 
 @EVERY_TOOL
 def test_the_official_download_is_tried_first(each: Tool) -> None:
-    downloads = [index for index, way in enumerate(each.ways) if isinstance(way, Download)]
+    downloads = [index for index, way in enumerate(each.ways) if isinstance(way, Download | ImageFiles)]
     assert downloads in ([], [0])
 
 
@@ -64,11 +64,13 @@ def test_a_build_makes_every_binary_of_its_tool_from_a_module_pinned_at_the_tabl
             assert set(way.packages) == set(each.binaries)
             folder = REPOSITORY / "kube_ha/offline/tools/go" / way.module
             required = re.findall(r"^\s*(?:require )?(\S+) (v\S+)$", (folder / "go.mod").read_text(), re.MULTILINE)
-            for package in way.packages.values():
-                versions = [version for module, version in required if package.startswith(module)]
+            # CoreDNS has a main package of our own, which imports the plugins.
+            packages = {"github.com/coredns/coredns/coremain"} if each.name == "coredns" else way.packages.values()
+            for package in packages:
+                versions = [version for module, version in required if f"{package}/".startswith(f"{module}/")]
                 assert versions == [f"v{each.version}"]
-            imported = (folder / "tools.go").read_text()
-            assert all(f'"{package}"' in imported for package in way.packages.values())
+            imported = (folder / ("coredns/main.go" if each.name == "coredns" else "tools.go")).read_text()
+            assert all(f'"{package}"' in imported for package in packages)
             assert (folder / "go.sum").stat().st_size > 0
 
 
@@ -81,9 +83,14 @@ def test_a_python_package_is_pinned_by_hash_and_brings_every_binary(each: Tool) 
             assert set(way.files) == set(each.binaries)
 
 
-@pytest.mark.parametrize("name", ["kubeadm", "kubelet", "kube-apiserver", "etcd", "containerd", "runc", "coredns"])
-def test_what_runs_in_machines_is_taken_from_path_only_in_exactly_the_tables_version(name: str) -> None:
-    assert tool(name).match is Match.EXACT
+@pytest.mark.parametrize("each", desk.tools("local"), ids=lambda tool: tool.name)
+def test_with_internet_a_local_stack_compiles_nothing(each: Tool) -> None:
+    assert isinstance(each.ways[0], Download | ImageFiles | DebianPackage)
+
+
+def test_only_workstation_tools_are_taken_from_path() -> None:
+    from_path = {each.name for each in TOOLS if each.match is not Match.NEVER and each.version != "any"}
+    assert from_path == {"go", "pulumi", "pulumi-language-yaml", "kubectl"}
 
 
 def test_cni_plugins_are_kept_off_path_where_they_would_hide_iproute2s_bridge() -> None:

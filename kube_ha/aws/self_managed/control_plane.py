@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import pulumi
@@ -23,7 +24,7 @@ from kube_ha.aws.self_managed.security_groups import SecurityGroups, SecurityGro
 from kube_ha.aws.self_managed.worker_group import WorkerGroup, WorkerGroupArgs
 from kube_ha.aws.self_managed.workers import Workers, WorkersArgs
 from kube_ha.aws.sizes import WORKERS
-from kube_ha.control_plane import machine_document, machine_groups, probe, worker_groups
+from kube_ha.control_plane import getting, machine_document, machine_groups, probe, worker_groups
 from kube_ha.control_plane.contract import ControlPlaneArgs, checking
 from kube_ha.control_plane.machine_document import Cluster, Identity
 from kube_ha.control_plane.pki import Pki, PkiArgs
@@ -52,14 +53,14 @@ class ControlPlane(ControlPlaneOnAws):
         etcd = self.settings.etcd.version
         with checking(self.name):
             own = probe.artifacts(self.settings.load_balancer.probe)
-        provisions = user_data.provisions(version, etcd, architecture)
+        allowed = getting.substitutes_allowed(self.settings)
+        provide = partial(user_data.provisions, etcd=etcd, architecture=architecture, substitutes=allowed)
+        provisions = provide(version)
         unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
         files = [file for file in provisions.files if file.name not in unused]
         self.provisions = replace(provisions, files=[*files, *own])
         of_workers = args.workers_version or version
-        self.for_workers = (
-            self.provisions if of_workers == version else user_data.provisions(of_workers, etcd, architecture)
-        ).for_workers
+        self.for_workers = (self.provisions if of_workers == version else provide(of_workers)).for_workers
         self.existing = self.look_at_existing()
         self.members_at = self.addresses_of_members()
 

@@ -53,7 +53,7 @@ class Provisions:
         return cloud_init.render(document(cluster, identity, wanted), source)
 
 
-def provisions(kubernetes: str, etcd: str, architecture: str = "") -> Provisions:
+def provisions(kubernetes: str, etcd: str, architecture: str = "", *, substitutes: bool = False) -> Provisions:
     """The downloads of machines of an architecture (default: this one's) for a version of Kubernetes and a minor one of
     etcd, got first where it is not in the cache.
 
@@ -61,7 +61,7 @@ def provisions(kubernetes: str, etcd: str, architecture: str = "") -> Provisions
         RunError: something can be had in no way; says what, and what was tried.
     """
     with getting.shown(), versions.of(kubernetes, etcd):
-        found = cloud_artifacts.provide("aws", architecture or here().architecture)
+        found = cloud_artifacts.provide("aws", architecture or here().architecture, substitutes=substitutes)
     libraries = next(file for file in found if file.name == LIBRARIES)
     files = [*(program(name) for name in PROGRAMS), *(file for file in found if file is not libraries)]
     return Provisions(files=files, libraries=libraries, agent=bundle.build(cache.root() / "agent"))

@@ -1,5 +1,6 @@
 runtime:
   name: python
   options:
+    toolchain: pip
     virtualenv: ../../../.venv
 description: A cloud whose region is this machine

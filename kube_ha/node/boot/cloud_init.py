@@ -44,7 +44,7 @@ class AgentSource:
     """A tar of the agent's source."""
     libraries_key: str
     libraries_sha256: str
-    """A tar.gz of the packages that the agent imports."""
+    """A tar of the packages that the agent imports."""
 
 
 def render(machine: Machine, agent: AgentSource) -> str:

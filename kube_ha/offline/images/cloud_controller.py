@@ -10,17 +10,14 @@ from typing import Final
 
 from kube_ha.offline.images import plain_images
 from kube_ha.offline.images.container_images import CERTIFICATES, UNPRIVILEGED, program
-from kube_ha.offline.images.plain_images import Binary
 from kube_ha.toolchain import cloud_images
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.download import Fetcher
+from kube_ha.toolchain.fetcher import UnreachableError
 from kube_ha.toolchain.image import oci
-from kube_ha.toolchain.install import for_machines
+from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.progress import say
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
-from kube_ha.toolchain.way_error import WayError
 
 TOOLS: Final = {"aws": "aws-cloud-controller-manager"}
 """Cloud → the tool of the table of versions."""
@@ -29,23 +26,23 @@ REPOSITORIES: Final = {"aws": "registry.k8s.io/provider-aws/cloud-controller-man
 """Cloud → what its project calls the image."""
 
 
-def build(cloud: str, architecture: str = "", binary: Binary | None = None, fetcher: Fetcher | None = None) -> Artifact:
-    """The image for masters of an architecture (default: this machine's), got if it is not there.
+def build(cloud: str, architecture: str = "", installer: Installer | None = None) -> Artifact:
+    """Return the image for an architecture (default: this host's), and pull or build it if it is missing.
 
     Raises:
-        WayError: it can be had in no way.
+        WayError: the pull failed, or the registry is unreachable and substitutes are not allowed.
     """
-    architecture, fetcher = architecture or here().architecture, fetcher or Fetcher()
+    architecture, installer = architecture or here().architecture, installer or Installer()
     reference = f"{REPOSITORIES[cloud]}:v{wanted(cloud).version}"
     try:
-        archive = cloud_images.official(reference, architecture, fetcher)
-    except WayError as error:
-        say(f"{TOOLS[cloud]}: no official image: {error}")
+        archive = cloud_images.official(reference, architecture, installer.fetcher)
+    except UnreachableError as error:
+        installer.substitutes.permit(f"the image {reference}", error)
         archive = plain_images.place(reference, architecture)
         if not archive.exists():
-            source = (binary or for_machines(architecture))(TOOLS[cloud])
+            source = installer.for_machines(architecture)(TOOLS[cloud])
             with tempfile.TemporaryDirectory() as folder:
-                root = plain_images.unpacked(architecture, Path(folder), fetcher)
+                root = plain_images.unpacked(architecture, Path(folder), installer)
                 plain_images.write(image(cloud, source, root / CERTIFICATES, architecture), archive)
     return cloud_images.artifact(reference, archive, TOOLS[cloud])
 

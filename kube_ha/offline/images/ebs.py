@@ -10,7 +10,7 @@ from typing import Final
 from kube_ha.node.kubernetes import ebs
 from kube_ha.offline.images import debian_programs, plain_images
 from kube_ha.offline.images.container_images import CERTIFICATES, program
-from kube_ha.toolchain import store
+from kube_ha.toolchain import cloud_artifacts, store
 from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.platforms import here
@@ -45,11 +45,16 @@ CALLED: Final = (
 
 
 def build(root: Path) -> list[Path]:
-    """The images' archives, made if they are not there; `root` is a Debian that has the programs.
+    """Return the archives of the images, and build them if they are missing. `root` is a Debian with the programs.
+
+    The result is empty if the official images were pulled: machines then get those from the stack's bucket.
 
     Raises:
         WayError: one can be had in no way.
     """
+    provided = cloud_artifacts.provide("aws", here().architecture, substitutes=True)
+    if any(artifact.name == f"image-{DRIVER}" for artifact in provided):
+        return []
     references = {DRIVER: ebs.DRIVER_IMAGE, **ebs.SIDECARS}
     archives = {name: plain_images.place(f"{name}:{VERSION}", here().architecture) for name in references}
     if not all(archive.exists() for archive in archives.values()):

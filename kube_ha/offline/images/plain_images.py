@@ -4,19 +4,16 @@ They are what the local cloud's masters have. No root is needed: packages are un
 """
 
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 from kube_ha.offline.images import container_images, debian_programs, netfilter
 from kube_ha.offline.images.container_images import CERTIFICATES
 from kube_ha.toolchain import cache, deb, debian_packages
-from kube_ha.toolchain.download import Fetcher
 from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.image.oci import File, Link
-
-Binary = Callable[[str], Path]
-"""The path of a program for the machines, obtained on demand."""
+from kube_ha.toolchain.install import Installer
 
 PURPOSE: Final = "images"
 
@@ -27,7 +24,7 @@ LOADED: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*"
 """The loader, and what Debian's programs load."""
 
 
-def build(references: Sequence[str], architecture: str, binary: Binary, fetcher: Fetcher) -> dict[str, Path]:
+def build(references: Sequence[str], architecture: str, installer: Installer) -> dict[str, Path]:
     """Reference → the image's archive, made if it is not there.
 
     Raises:
@@ -36,7 +33,8 @@ def build(references: Sequence[str], architecture: str, binary: Binary, fetcher:
     archives = {one: place(one, architecture) for one in references}
     if not all(archive.exists() for archive in archives.values()):
         with tempfile.TemporaryDirectory() as folder:
-            root = unpacked(architecture, Path(folder), fetcher)
+            root = unpacked(architecture, Path(folder), installer)
+            binary = installer.for_machines(architecture)
             for component in container_images.components(root, references, netfilter_of(root), architecture, binary):
                 write(component.image, archives[component.image.reference])
     return archives
@@ -47,10 +45,11 @@ def place(reference: str, architecture: str) -> Path:
     return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-r{REVISION}-made-here.tar"
 
 
-def unpacked(architecture: str, root: Path, fetcher: Fetcher) -> Path:
+def unpacked(architecture: str, root: Path, installer: Installer) -> Path:
     """Debian's packages below a folder, with the certificates that their installation would put together."""
     with tempfile.TemporaryDirectory() as packages:
-        for package in debian_packages.fetch(architecture, PURPOSE, Path(packages), fetcher):
+        files = debian_packages.fetch(architecture, PURPOSE, Path(packages), installer.fetcher, installer.substitutes)
+        for package in files:
             deb.unpack(package, root)
     trusted = sorted((root / "usr/share/ca-certificates").rglob("*.crt"))
     (root / CERTIFICATES).parent.mkdir(parents=True, exist_ok=True)

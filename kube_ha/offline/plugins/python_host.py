@@ -1,7 +1,8 @@
 """Puts the Python language host beside a pulumi that was built from Go modules.
 
 The official download carries its own. Ours is the program of `kube_ha/offline/plugins/language_host` in a virtual
-environment of its own, in the cache: it must outlive the clone that it was installed from.
+environment of its own, in the cache: it must outlive the clone that it was installed from. It runs programs through
+Pulumi's own launcher, which the build copies from the SDK's source.
 """
 
 import hashlib
@@ -24,7 +25,7 @@ LOCK = shipped("requirements.lock")
 
 def fingerprint() -> str:
     """A hash of the host's inputs: its sources, and the Python that runs it."""
-    digest = hashlib.sha256(f"{sys.base_prefix} {sys.version}".encode())
+    digest = hashlib.sha256(f"{sys.base_prefix} {sys.version} {beside()}".encode())
     for path in sorted(SOURCES.glob("*.py")):
         digest.update(path.read_bytes())
     return digest.hexdigest()[:12]
@@ -78,5 +79,8 @@ def make(into: Path, final: Path) -> None:
     shutil.copytree(SOURCES, package, ignore=shutil.ignore_patterns("__pycache__"))
     launcher = into / NAME
     # -I: neither the program's folder nor the user's environment may change what the host imports.
-    launcher.write_text(f'#!/bin/sh\nexec "{final}/venv/bin/python" -I -u -m language_host "$@"\n')
+    launcher.write_text(
+        f'#!/bin/sh\nexport KUBE_HA_PYTHON_EXEC="{beside()}-exec"\n'
+        f'exec "{final}/venv/bin/python" -I -u -m language_host "$@"\n'
+    )
     launcher.chmod(0o755)

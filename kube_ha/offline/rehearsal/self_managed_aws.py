@@ -41,7 +41,7 @@ def prepare() -> None:
     Raises:
         WayError: some of it can be had in no way.
     """
-    cloud_artifacts.provide(Cloud.AWS, here().architecture)
+    cloud_artifacts.provide(Cloud.AWS, here().architecture, substitutes=True)
 
 
 class SelfManagedAws(EmulatedAws):

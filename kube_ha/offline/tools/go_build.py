@@ -1,64 +1,96 @@
-"""Builds a tool from Go modules pinned under kube_ha/offline/tools/go."""
+"""Builds a tool from the Go modules pinned under kube_ha/offline/tools/go."""
 
+import os
 import shutil
 import tempfile
 from pathlib import Path
+from typing import Final
 
+from kube_ha.toolchain import cache
 from kube_ha.toolchain.platforms import Platform, here
 from kube_ha.toolchain.tool import GoModules
 from kube_ha.toolchain.way_error import WayError, run
 
-MODULES = Path(__file__).parent / "go"
+MODULES: Final = Path(__file__).parent / "go"
+
+SOURCE: Final = "built from Go modules"
+"""Start of the origin that is stored in the receipt of a built tool."""
+
+NO_DEBUG_INFORMATION: Final = "-dwarf=false"
+"""The linker drops debug information anyway, so the compiler need not write it."""
+UNOPTIMIZED: Final = f"{NO_DEBUG_INFORMATION} -N -l"
+
+COMPILER_MEMORY: Final = {"GOGC": "800", "GOMEMLIMIT": "1536MiB"}
+"""The compiler collects garbage less often. The soft limit applies to each compiler process."""
+MAX_COMPILERS: Final = 4
+"""Parallel compiler processes. With the limit above, they fit into the memory that a production stack needs."""
+
+
+def caches() -> Path:
+    """Return the folder of Go's module and build caches. It can be deleted without touching the user's own Go."""
+    return cache.root() / "go"
+
+
+def environment() -> dict[str, str]:
+    # -mod=readonly: a build that would change go.sum uses sources that nobody has pinned.
+    # -buildvcs=false: the modules live in a git checkout that is not theirs.
+    # -modcacherw: `rm -rf` can delete the module cache.
+    return {
+        "GOFLAGS": "-mod=readonly -buildvcs=false -modcacherw",
+        "GOCACHE": str(caches() / "build"),
+        "GOMODCACHE": str(caches() / "modules"),
+        "GOWORK": "off",
+    }
 
 
 def command(way: GoModules, go: Path, binary: str, into: Path, *more: str) -> list[str]:
-    """The command that builds one binary: paths trimmed, so that every clone shares Go's build cache."""
-    flags = ["-trimpath", *more]
+    """Return the command that builds one binary. Paths are trimmed, so that all clones share the build cache."""
+    flags = ["-trimpath", f"-p={min(MAX_COMPILERS, os.cpu_count() or 1)}", f"-gcflags=all={NO_DEBUG_INFORMATION}"]
+    flags += [f"-gcflags={pattern}={UNOPTIMIZED}" for pattern in way.unoptimized]
     if way.tags:
         flags += ["-tags", way.tags]
-    if way.ldflags:
-        flags += ["-ldflags", way.ldflags]
-    return [str(go), "build", *flags, "-o", str(into / binary), way.packages[binary]]
+    return [str(go), "build", *flags, *more, "-ldflags", way.ldflags, "-o", str(into / binary), way.packages[binary]]
 
 
 def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
-    """Build a tool's binaries into a folder, for any platform; where they came from, for the listing.
+    """Build a tool's binaries into a folder, and return their origin for the listing.
 
     Raises:
-        WayError: with the end of what the compiler said.
+        WayError: the build failed; the message ends with the compiler's output.
     """
-    # readonly: a build that would change go.sum is one of sources that nobody has pinned.
-    # buildvcs off: the modules live in a git checkout that is not theirs.
+    if way.cgo and target != here():
+        raise WayError(f"{way.module} contains C code: build it on {target}, or use its official download")
     env = {
+        **environment(),
+        **COMPILER_MEMORY,
         "CGO_ENABLED": "1" if way.cgo else "0",
-        "GOFLAGS": "-mod=readonly -buildvcs=false",
         "GOOS": target.system,
         "GOARCH": target.architecture,
     }
-    if way.cgo and target != here():
-        raise WayError(f"{way.module} has a part in C: build it on {target}, or have its official download")
     with tempfile.TemporaryDirectory() as folder:
         flags = [f"-modfile={patched(way, go, Path(folder))}"] if way.patched else []
         for binary in way.packages:
             run(command(way, go, binary, into, *flags), cwd=MODULES / way.module, env=env)
     if missing := [binary for binary in way.packages if not (into / binary).is_file()]:
         raise WayError(f"the build made no {', '.join(missing)}")
-    return f"built from Go modules (kube_ha/offline/tools/go/{way.module})"
+    for module, path in way.files:
+        shutil.copyfile(source_folder(way, go, module) / path, into / Path(path).name)
+    return f"{SOURCE} (kube_ha/offline/tools/go/{way.module})"
+
+
+def source_folder(way: GoModules, go: Path, module: str) -> Path:
+    """Return the folder with the source of a module, in the version that the build pins."""
+    home = MODULES / way.module
+    run([go, "mod", "download", module], cwd=home, env=environment())
+    return Path(run([go, "list", "-m", "-f", "{{.Dir}}", module], cwd=home, env=environment()).splitlines()[-1])
 
 
 def patched(way: GoModules, go: Path, folder: Path) -> Path:
-    """A go.mod beside a copy of the module `way.patched` that has our files in place of its own.
-
-    Raises:
-        WayError: the module cannot be had.
-    """
+    """Return a go.mod that replaces the module `way.patched` by a copy with the files from our `_patch` folder."""
     home, copy = MODULES / way.module, folder / "module"
-    run([go, "mod", "download", way.patched], cwd=home)
-    original = run([go, "list", "-m", "-f", "{{.Dir}}", way.patched], cwd=home).strip()
-    shutil.copytree(original, copy, copy_function=shutil.copyfile)
-    for ours in home.glob("*/**/*.go"):
-        shutil.copyfile(ours, copy / ours.relative_to(home))
+    shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)
+    shutil.copytree(home / "_patch", copy, dirs_exist_ok=True)
     for name in ("go.mod", "go.sum"):
         shutil.copyfile(home / name, folder / name)
-    run([go, "mod", "edit", f"-replace={way.patched}={copy}", folder / "go.mod"])
+    run([go, "mod", "edit", f"-replace={way.patched}={copy}", folder / "go.mod"], env=environment())
     return folder / "go.mod"

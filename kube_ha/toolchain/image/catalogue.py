@@ -49,7 +49,7 @@ FOR_WORKERS: Final = {
 """Artifact → where a worker has it."""
 
 
-def binaries(where: Callable[[str], Path] = cache.binary) -> list[Artifact]:
+def binaries(where: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
     """The binaries of all tools that run on machines; `where` says where one is.
 
     Raises:
@@ -81,7 +81,7 @@ def sources() -> list[Path]:
     Raises:
         MissingToolError: one has not been installed.
     """
-    return [cache.binary(name) for tool in (*ROLES, "cni-plugins") for name in versions.tool(tool).binaries]
+    return [cache.pinned(name) for tool in (*ROLES, "cni-plugins") for name in versions.tool(tool).binaries]
 
 
 def images(components: Iterable[Component], archives: Path) -> list[Artifact]:

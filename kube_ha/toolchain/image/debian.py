@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.toolchain.image.command import ImageError, run
+from kube_ha.toolchain.packages import Apt
+from kube_ha.toolchain.tool import DebianPackage
 
 SUITE: Final = "bookworm"
 
@@ -41,28 +43,35 @@ UNREAD: Final = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/info/*", "/
 CARRIED: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
 """This machine's apt settings that decide whether a mirror can be reached: proxies, certificates, clock checks."""
 
+KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
+"""The keys of Debian's archive. On Ubuntu, no other package installs them."""
 
-def bootstrap(folder: Path) -> None:
-    """Make a root file system in `folder`, from the mirrors that this machine's own apt uses.
+TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONENT)"
 
-    If apt here knows no mirror of the suite (another distribution), from mmdebstrap's own default.
+
+def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterable[str] = UNREAD) -> None:
+    """Create a Debian root file system in `folder`, without the files that match `excluded`.
+
+    The packages come from this host's Debian mirrors. Another distribution uses mmdebstrap's default mirror.
 
     Raises:
-        ImageError: mmdebstrap is not installed or failed.
+        WayError: mmdebstrap or the keyring is missing, or mmdebstrap failed.
     """
     if not shutil.which("mmdebstrap"):
         raise ImageError("mmdebstrap is not installed: apt-get install mmdebstrap, or run `make tools`")
-    sources = mirrors(asked("apt-get", "indextargets", "--format", "$(CREATED_BY) $(REPO_URI) $(RELEASE) $(COMPONENT)"))
-    settings = (f"--aptopt={setting}" for setting in carried(asked("apt-config", "dump")))
-    excluded = (f"--dpkgopt=path-exclude={pattern}" for pattern in UNREAD)
+    if not KEYRING.exists():
+        Apt().obtain(DebianPackage(package="debian-archive-keyring"))
+    sources = mirrors(asked("apt-get", "indextargets", "--format", TARGET_FORMAT))
     run(
         "mmdebstrap",
         "--mode=root",
         "--variant=minbase",
+        f"--keyring={KEYRING}",
         "--aptopt=APT::Install-Recommends false",
-        *settings,
-        *excluded,
-        f"--include={','.join(PACKAGES)}",
+        "--aptopt=Acquire::Retries 3",
+        *(f"--aptopt={setting}" for setting in carried(asked("apt-config", "dump"))),
+        *(f"--dpkgopt=path-exclude={pattern}" for pattern in excluded),
+        f"--include={','.join(packages)}",
         SUITE,
         folder,
         *(["-"] if sources else []),
@@ -80,19 +89,21 @@ def asked(*command: str) -> str:
 
 
 def mirrors(targets: str) -> list[str]:
-    """Lines of a sources.list for the suite, its updates and its security fixes, from apt's list of index targets.
+    """Return sources.list lines for Debian's own suite, updates and security fixes, from lines in `TARGET_FORMAT`.
 
-    One target a line: what created it, address, release, component.
+    Vendors such as Docker also publish a suite called bookworm, signed with their own keys. They are left out. If the
+    host has no mirror of the suite itself, the result is empty.
     """
     wanted = (SUITE, f"{SUITE}-updates", f"{SUITE}-security")
-    found = (line.split() for line in targets.splitlines())
-    return sorted(
-        {
-            f"deb {address} {release} {component}"
-            for created_by, address, release, component in (words for words in found if len(words) == 4)
-            if created_by == "Packages" and release in wanted
-        }
-    )
+    found = {
+        (address, release, component)
+        for created_by, origin, address, release, component in (
+            words for words in map(str.split, targets.splitlines()) if len(words) == 5
+        )
+        if (created_by, origin) == ("Packages", "Debian") and release in wanted
+    }
+    complete = any((release, component) == (SUITE, "main") for _, release, component in found)
+    return sorted(f"deb {' '.join(source)}" for source in found) if complete else []
 
 
 def carried(configuration: str) -> Iterable[str]:

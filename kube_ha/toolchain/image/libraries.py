@@ -1,6 +1,5 @@
 """The agent's Python dependencies, as one archive for the machines' Python."""
 
-import gzip
 import hashlib
 import platform
 import re
@@ -23,7 +22,7 @@ PLATFORM: Final = f"{platform.machine()}-manylinux_2_28"
 
 MODIFIED: Final = 0
 
-ARCHIVE: Final = "libraries.tar.gz"
+ARCHIVE: Final = "libraries.tar"
 
 
 def locked(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
@@ -45,7 +44,7 @@ def locked(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
 
 
 def write(requirements: str, archive: Path, wheels: str = PLATFORM) -> None:
-    """Install `requirements` and write them as a tar.gz to `archive`; any desk does it for any machine.
+    """Install `requirements` and write them as a tar to `archive`; any desk does it for any machine.
 
     Raises:
         WayError: uv failed.
@@ -64,13 +63,9 @@ def write(requirements: str, archive: Path, wheels: str = PLATFORM) -> None:
 
 
 def pack(folder: Path, archive: Path) -> None:
-    """A tar.gz of the files of a folder that is the same for the same files."""
+    """Write a tar that depends only on the files. It is not compressed, because zlib and zlib-ng give other bytes."""
     files = sorted(path for path in folder.rglob("*") if path.is_file() and belongs(path.relative_to(folder)))
-    with (
-        archive.open("wb") as opened,
-        gzip.GzipFile(filename="", fileobj=opened, mode="wb", mtime=MODIFIED) as compressed,
-        tarfile.open(fileobj=compressed, mode="w", format=tarfile.PAX_FORMAT) as tar,
-    ):
+    with tarfile.open(archive, mode="w", format=tarfile.PAX_FORMAT) as tar:
         for path in files:
             member = tarfile.TarInfo(str(path.relative_to(folder)))
             member.size = path.stat().st_size

@@ -50,12 +50,15 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
         raise NotBuiltError(name)
     partial = complete.with_name(f"{name}{PARTIAL}")
     remove([partial])
-    partial.mkdir(parents=True)
+    # Services in a machine run as other users, and must be able to read the image whatever the user's umask is.
+    umask = os.umask(0o022)
     try:
+        partial.mkdir(parents=True)
         with step(what):
             build(partial)
         partial.rename(complete)
     finally:
+        os.umask(umask)
         remove([partial])
     return complete
 

@@ -5,13 +5,11 @@ Packages are those of Debian's own lists for that image (salsa.debian.org/cloud-
 """
 
 import platform
-import shutil
 from pathlib import Path
 from typing import Final
 
 from kube_ha.toolchain import cache, store
 from kube_ha.toolchain.image import debian, stage
-from kube_ha.toolchain.image.command import ImageError, run
 from kube_ha.toolchain.progress import console, step
 
 PACKAGES: Final = (
@@ -67,35 +65,12 @@ def make(complete: Path) -> None:
     partial.mkdir()
     with step("stock image: Debian 12 as on EC2"):
         root = partial / "root"
-        bootstrap(root)
+        debian.bootstrap(root, PACKAGES, excluded=())
         for path, content in FILES.items():
             (root / path).write_text(content)
         for unit in LEFT_OUT:
             (root / "etc/systemd/system" / unit).symlink_to("/dev/null")
     partial.rename(complete)
-
-
-def bootstrap(root: Path) -> None:
-    """Have mmdebstrap install the packages, from the mirrors that this machine's own apt uses."""
-    if not shutil.which("mmdebstrap"):
-        raise ImageError("mmdebstrap is not installed: apt-get install mmdebstrap, or run `make tools`")
-    targets = debian.asked("apt-get", "indextargets", "--format", "$(CREATED_BY) $(REPO_URI) $(RELEASE) $(COMPONENT)")
-    sources = debian.mirrors(targets)
-    settings = (f"--aptopt={setting}" for setting in debian.carried(debian.asked("apt-config", "dump")))
-    run(
-        "mmdebstrap",
-        "--mode=root",
-        "--variant=minbase",
-        "--aptopt=APT::Install-Recommends false",
-        *settings,
-        f"--include={','.join(PACKAGES)}",
-        debian.SUITE,
-        root,
-        *(["-"] if sources else []),
-        feed="\n".join(sources),
-    )
-    # A machine is not this machine: neither its proxies nor its clock are the machine's own.
-    (root / "etc/apt/apt.conf.d/99mmdebstrap").unlink(missing_ok=True)
 
 
 if __name__ == "__main__":

@@ -14,9 +14,12 @@ from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 from .children import Children
 from .installation import installation
 from .interpreter import Interpreter, InterpreterError, ambient, choose
-from .program import SHOWN
 
 HERE = Path(__file__).parent
+LAUNCHER = "KUBE_HA_PYTHON_EXEC"
+"""Environment variable with the path of Pulumi's own launcher, `pulumi-language-python-exec`."""
+SHOWN = 32
+"""The launcher's exit status for an error that the user has already been shown."""
 # Enough for the answer to Cancel to reach the engine, which would report a broken connection otherwise.
 FAREWELL_SECONDS = 0.05
 
@@ -81,7 +84,6 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
     def Run(self, request: language_pb2.RunRequest, context: Context) -> language_pb2.RunResponse:
         python = chosen(request.info, context)
-        program = Path(request.info.program_directory, request.info.entry_point)
         arguments = {
             "project": request.project,
             "stack": request.stack,
@@ -89,19 +91,21 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
             "root_directory": request.info.root_directory,
             "monitor": request.monitor_address,
             "engine": self.engine_address,
+            "pwd": request.pwd,
             "parallel": request.parallel,
-            "dry_run": request.dryRun,
+            "dry_run": "true" if request.dryRun else "false",
         }
         env = {
             **python.env,
             "PULUMI_CONFIG": json.dumps(dict(request.config)),
             "PULUMI_CONFIG_SECRET_KEYS": json.dumps(list(request.configSecretKeys)),
         }
-        command = [python.python, "-u", str(HERE / "program.py"), json.dumps(arguments), str(program), *request.args]
+        flags = [f"--{name}={value}" for name, value in arguments.items() if value != ""]
+        command = [python.python, "-u", os.environ[LAUNCHER], *flags, request.info.entry_point, *request.args]
         status = self.children.run(command, request.pwd, env)
         if status == SHOWN:
             return language_pb2.RunResponse(bail=True)
-        return language_pb2.RunResponse(error=f"the program ended with exit status {status}" if status else "")
+        return language_pb2.RunResponse(error=f"Program exited with non-zero exit code: {status}" if status else "")
 
     def RunPlugin(
         self, request: language_pb2.RunPluginRequest, context: Context

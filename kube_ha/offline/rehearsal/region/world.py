@@ -29,7 +29,8 @@ def provide(machine: Machine, images: Sequence[Path]) -> None:
     folder = machine.disk.root / FOLDER
     folder.mkdir(parents=True)
     if machine.instance.worker:
-        files = {file.name: file.source for file in cloud_artifacts.provide(Cloud.AWS, here().architecture)}
+        provided = cloud_artifacts.provide(Cloud.AWS, here().architecture, substitutes=True)
+        files = {file.name: file.source for file in provided}
         packages(machine, files[debian_packages.NAME])
     for archive in images:
         place(archive, folder / archive.name)

@@ -1,0 +1,14 @@
+"""TLS settings for connections from a workstation to a cluster's API server."""
+
+import ssl
+
+
+def trusting(ca_pem: str | None) -> ssl.SSLContext:
+    """Return a client context that verifies servers against `ca_pem`, or against the system's CAs if that is None.
+
+    Python 3.13 and newer also refuse a certificate without key identifiers. kubectl accepts such certificates, and
+    older managed or kubeadm clusters have them.
+    """
+    context = ssl.create_default_context(cadata=ca_pem)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context

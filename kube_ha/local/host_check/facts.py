@@ -1,0 +1,122 @@
+"""Collects the facts about this host that the check judges."""
+
+import gzip
+import os
+import platform
+import re
+import shutil
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from kube_ha.local.provider import cgroups
+from kube_ha.toolchain import cache, on_path, versions
+from kube_ha.toolchain.tool import DebianPackage
+
+KERNEL_FEATURES: Final = {
+    "overlay": "OVERLAY_FS",
+    "br_netfilter": "BRIDGE_NETFILTER",
+    "bridge": "BRIDGE",
+    "veth": "VETH",
+    "tun": "TUN",
+    "loop": "BLK_DEV_LOOP",
+    "ext4": "EXT4_FS",
+    "nf_tables": "NF_TABLES",
+    "nf_conntrack": "NF_CONNTRACK",
+    "nf_nat": "NF_NAT",
+}
+"""Kernel module that local machines need → its option in the kernel's configuration."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Facts:
+    """State of a host. The defaults describe a host that lacks nothing."""
+
+    system: str = "Linux"
+    architecture: str = "x86_64"
+    distributions: tuple[str, ...] = ("debian",)
+    """`ID` and `ID_LIKE` of os-release."""
+    kernel: str = ""
+    is_root: bool = True
+    missing_modules: tuple[str, ...] = ()
+    missing_controllers: tuple[str, ...] = ()
+    cgroups_writable: bool = True
+    missing_packages: tuple[str, ...] = ()
+    """Debian's names of the packages whose programs are not installed."""
+    memory_mb: int = 1 << 20
+    """Memory available to new processes."""
+    disk_mb: int = 1 << 20
+    """Free space on the file system of `cache`."""
+    cache: Path = Path()
+    has_image: bool = False
+    """Whether an earlier run has built the machine image."""
+    is_running: bool = False
+    """Whether the stack already has machines, whose memory is then no longer available."""
+
+
+def collect(stack: str) -> Facts:
+    if platform.system() != "Linux":
+        return Facts(system=platform.system())
+    available = re.search(r"^MemAvailable: +(\d+)", Path("/proc/meminfo").read_text(), re.MULTILINE)
+    existing = next(folder for folder in (cache.root(), *cache.root().parents) if folder.exists())
+    hierarchies = cgroups.hierarchies()
+    return Facts(
+        architecture=platform.machine(),
+        distributions=distributions(),
+        kernel=platform.release(),
+        is_root=os.geteuid() == 0,
+        missing_modules=missing_modules(platform.release()),
+        missing_controllers=cgroups.missing_controllers(),
+        cgroups_writable=not any(os.statvfs(path).f_flag & os.ST_RDONLY for path in hierarchies),
+        missing_packages=missing_packages(),
+        memory_mb=int(available[1]) // 1024 if available else Facts.memory_mb,
+        disk_mb=shutil.disk_usage(existing).free >> 20,
+        cache=cache.root(),
+        has_image=(cache.root() / "artifacts.json").exists(),
+        is_running=bool(cgroups.names(f"kha-{stack}.")),
+    )
+
+
+def distributions() -> tuple[str, ...]:
+    try:
+        release = platform.freedesktop_os_release()
+    except OSError:
+        return ("linux",)
+    return (release["ID"], *release.get("ID_LIKE", "").split())
+
+
+def missing_modules(release: str, root: Path = Path("/")) -> tuple[str, ...]:
+    """Return the kernel features that are neither loaded, nor built in, nor installed as a module."""
+    configuration = kernel_configuration(release, root)
+    indexes = [root / "lib/modules" / release / name for name in ("modules.dep", "modules.builtin")]
+    listed = "".join(index.read_text() for index in indexes if index.exists())
+    if not configuration and not listed:
+        return ()  # Nothing describes this kernel, as in some containers. A machine that cannot boot reports why.
+    installed = {name.replace("-", "_") for name in re.findall(r"([\w-]+)\.ko\b", listed)}
+    return tuple(
+        module
+        for module, option in KERNEL_FEATURES.items()
+        if module not in installed
+        and f"CONFIG_{option}=y" not in configuration
+        and not (root / "sys/module" / module).exists()
+    )
+
+
+def kernel_configuration(release: str, root: Path) -> set[str]:
+    with suppress(OSError):
+        return set(gzip.decompress((root / "proc/config.gz").read_bytes()).decode().splitlines())
+    with suppress(OSError):
+        return set((root / f"boot/config-{release}").read_text().splitlines())
+    return set()
+
+
+def missing_packages() -> tuple[str, ...]:
+    needed = (tool for tool in versions.TOOLS if not tool.on_demand and tool.name not in versions.FOR_TESTS)
+    path = on_path.search_path()
+    return tuple(
+        way.package
+        for tool in needed
+        for way in tool.ways
+        if isinstance(way, DebianPackage) and not all(shutil.which(name, path=path) for name in tool.binaries)
+    )

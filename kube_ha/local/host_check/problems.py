@@ -1,0 +1,120 @@
+"""Decides what keeps a host from running a local stack, and which command fixes it. Pure."""
+
+import re
+import shlex
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from kube_ha.local.host_check.facts import Facts
+from kube_ha.toolchain.platforms import ARCHITECTURES
+
+SUPPORTED: Final = "Debian 12 or newer, or Ubuntu 24.04 or newer"
+
+SCENARIO_MB: Final = {"development": 2048, "production": 6144, "critical": 8704}
+"""Memory limits of the control plane nodes and etcd machines of each scenario."""
+BALANCERS_MB: Final = 512
+WORKER_MB: Final = 1024
+FIRST_RUN_DISK_MB: Final = 6 * 1024
+"""Tools, images and machines. A build from source needs more, and checks that itself."""
+DISK_MB: Final = 1024
+
+INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
+    "debian": ("apt-get install", {}),
+    "fedora": ("dnf install", {"iproute2": "iproute", "procps": "procps-ng"}),
+    "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
+    "suse": ("zypper install", {}),
+}
+"""Distribution family → its install command, and its package names where they differ from Debian's."""
+
+
+@dataclass(frozen=True)
+class Problem:
+    what: str
+    fix: str
+
+
+def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
+    """Yield every problem. `stack_file` is the text of the stack's file."""
+    if facts.system != "Linux":
+        name = "macOS" if facts.system == "Darwin" else facts.system
+        yield Problem(f"local stacks need Linux, and this is {name}", f"use a virtual machine with {SUPPORTED}")
+        return
+    if facts.architecture not in ARCHITECTURES:
+        yield Problem(f"there are no binaries for {facts.architecture}", "use an x86_64 or aarch64 host")
+    if not facts.is_root:
+        suffix = "" if stack == "local" else f" STACK={shlex.quote(stack)}"
+        yield Problem("local machines need root for their mounts, namespaces and cgroups", f"sudo make up{suffix}")
+    yield from of_kernel(facts)
+    yield from of_packages(facts)
+    if not facts.is_running and (needed := memory_mb(stack_file)) > facts.memory_mb:
+        smaller = ", or run the one-node stack: sudo make up STACK=local-development"
+        yield Problem(
+            f"the machines need {needed} MiB of memory, and {facts.memory_mb} MiB are available",
+            "close other programs" + (smaller if needed > SCENARIO_MB["development"] else ""),
+        )
+    if (needed := DISK_MB if facts.has_image else FIRST_RUN_DISK_MB) > facts.disk_mb:
+        yield Problem(
+            f"{facts.cache} needs {needed} MiB of disk, and {facts.disk_mb} MiB are free",
+            "free some space, or choose another disk: sudo make up XDG_CACHE_HOME=/path/on/that/disk",
+        )
+
+
+def of_kernel(facts: Facts) -> Iterator[Problem]:
+    if facts.missing_modules:
+        yield Problem(f"kernel {facts.kernel} lacks {', '.join(facts.missing_modules)}", kernel_fix(facts))
+    if facts.missing_controllers:
+        enable = " ".join(f"cgroup_enable={name}" for name in facts.missing_controllers)
+        yield Problem(
+            f"these cgroup controllers are not available: {', '.join(facts.missing_controllers)}",
+            f"remove cgroup_disable from the kernel's command line (on a Raspberry Pi, add {enable}), and reboot",
+        )
+    if not facts.cgroups_writable:
+        yield Problem("/sys/fs/cgroup is read-only, as in a container", "run on the host or in a virtual machine")
+
+
+def kernel_fix(facts: Facts) -> str:
+    if "ubuntu" in facts.distributions:
+        return f"sudo apt-get install linux-modules-{facts.kernel} linux-modules-extra-{facts.kernel}"
+    if "debian" in facts.distributions:
+        return f"sudo apt-get install linux-image-{ARCHITECTURES.get(facts.architecture, 'generic')}, then reboot"
+    if "fedora" in facts.distributions:
+        return f"sudo dnf install kernel-modules-{facts.kernel} kernel-modules-extra-{facts.kernel}"
+    return "reboot into your distribution's standard kernel"
+
+
+def of_packages(facts: Facts) -> Iterator[Problem]:
+    family = next((name for name in INSTALLERS if name in facts.distributions), None)
+    if "ubuntu" in facts.distributions:
+        family = "debian"
+    missing = list(dict.fromkeys(facts.missing_packages))
+    if family == "debian" and facts.is_root:
+        return  # `make up` installs them.
+    if family != "debian" and "mmdebstrap" in missing:
+        missing.remove("mmdebstrap")
+        yield Problem(
+            f"the machine image is built with mmdebstrap and apt, which {facts.distributions[0]} does not include",
+            f"use a virtual machine with {SUPPORTED}",
+        )
+    if missing:
+        command, names = INSTALLERS.get(family or "", ("", {}))
+        packages = " ".join(names.get(name, name) for name in missing)
+        fix = f"sudo {command} {packages}" if command else "install them with your distribution's package manager"
+        automatic = " (`sudo make up` does this for you)" if family == "debian" else ""
+        yield Problem(f"these packages are not installed: {packages}", fix + automatic)
+
+
+def value(stack_file: str, key: str) -> list[str]:
+    """Return the plain values of a key anywhere in a stack file. No YAML library is installed yet."""
+    text = re.sub(r"(^|\s)#.*", "", stack_file)
+    return re.findall(rf"""(?<![\w-]){key}["']?[ \t]*:\s*["']?([\w.-]+)""", text)
+
+
+def memory_mb(stack_file: str) -> int:
+    """Return the least memory that a stack's machines need. The provider checks the exact amount later."""
+    scenario = next(iter(value(stack_file, "scenario")), "")
+    if scenario not in SCENARIO_MB:
+        return 0  # The program reports the error in the file.
+    workers = sum(int(count) for count in value(stack_file, "count") if count.isdecimal())
+    balancers = scenario != "development" and not value(stack_file, "endpoint")
+    return SCENARIO_MB[scenario] + BALANCERS_MB * balancers + WORKER_MB * workers

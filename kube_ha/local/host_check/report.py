@@ -1,0 +1,33 @@
+"""Runs the host check for a stack and prints the result."""
+
+import codecs
+import sys
+from collections.abc import Iterable
+
+from kube_ha.local.host_check import facts, problems
+from kube_ha.local.provider import processors
+from kube_ha.places import project, typed
+
+
+def passes(stack: str, known: Iterable[problems.Problem] = ()) -> bool:
+    """Print every problem with its fix, including those already `known`, and return whether there is none."""
+    found = [*problems.find(facts.collect(stack), stack, stack_file(stack)), *known]
+    try:
+        processors.extended(1)
+    except ValueError as error:
+        found.append(problems.Problem(str(error), f"unset {processors.TIMEOUT_FACTOR}"))
+    if found:
+        lines = [f"  - {problem.what}\n    fix: {problem.fix}" for problem in found]
+        head = f"error: this host cannot run stack {stack} yet. Nothing was changed."
+        print(typed("\n".join([head, *lines])), file=sys.stderr)
+    return not found
+
+
+def stack_file(stack: str) -> str:
+    """Return the text of a stack's file, or an empty string if it cannot be read."""
+    try:
+        content = (project() / "stacks" / f"Pulumi.{stack}.yaml").read_bytes()
+    except OSError:
+        return ""
+    is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return content.decode("utf-16" if is_utf16 else "utf-8", errors="replace")

@@ -1,0 +1,64 @@
+"""Gives the files that a command writes under sudo to the user who ran sudo. Standard library only."""
+
+import os
+import shutil
+import signal
+import subprocess
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+CLIENTS: Final = ("kubectl", "etcdctl")
+"""Programs that the user runs without sudo. Root's cache is closed to other users, so they are copied."""
+
+
+def invoking_user(project: Path) -> tuple[int, int] | None:
+    """Return the user and group ID of the user who ran sudo, if this is root and the project belongs to that user."""
+    uid, gid = os.environ.get("SUDO_UID", ""), os.environ.get("SUDO_GID", "")
+    if os.geteuid() != 0 or not (uid.isdecimal() and gid.isdecimal()) or int(uid) == 0:
+        return None
+    return (int(uid), int(gid)) if project.stat().st_uid == int(uid) else None
+
+
+def user_tools(project: Path) -> Path:
+    """Return the folder with the user's copies of `CLIENTS`."""
+    return project / ".state" / "bin"
+
+
+def copy_clients(installed: Path, project: Path) -> None:
+    """Copy the clients that are in the folder `installed` into the project, unless the copies are current."""
+    for source in filter(Path.exists, (installed / name for name in CLIENTS)):
+        copy = user_tools(project) / source.name
+        if not copy.exists() or copy.stat().st_mtime_ns != source.stat().st_mtime_ns:
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.unlink(missing_ok=True)
+            shutil.copy2(source, copy)
+
+
+def hand_over(paths: Iterable[Path], owner: tuple[int, int], since: float = 0) -> None:
+    """Give root's files at and below `paths` to `owner`, if they changed at or after the Unix time `since`.
+
+    Symbolic links are not followed. Files with several names are left alone, because the other name may be root's.
+    """
+    for top in paths:
+        for path in (top, *(() if top.is_symlink() else below(top))):
+            with suppress(FileNotFoundError):
+                status = path.lstat()
+                if status.st_uid == 0 and status.st_mtime >= since and (status.st_nlink == 1 or path.is_dir()):
+                    os.lchown(path, *owner)
+
+
+def below(top: Path) -> Iterable[Path]:
+    return (Path(folder, name) for folder, folders, files in os.walk(top) for name in (*folders, *files))
+
+
+def run_to_end(command: Sequence[str], env: Mapping[str, str]) -> int:
+    """Run a command and outlive it, so that its files can be handed over; return its exit status."""
+    with subprocess.Popen(command, env=env) as child:
+        # A terminal sends Ctrl-C to the child too.
+        signal.signal(signal.SIGINT, lambda *_: None)
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, lambda received, _: child.send_signal(received))
+        status = child.wait()
+    return status if status >= 0 else 128 - status

@@ -1,0 +1,210 @@
+"""HTTP client for downloads. It retries, and it separates an unreachable host from a failed download.
+
+Only `UnreachableError` permits a substitute (see substitutes.py). A host that has answered once counts as reachable, so
+a failure in the middle of a run is reported and never changes what gets installed.
+"""
+
+import hashlib
+import os
+import ssl
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Callable, Mapping
+from http import HTTPStatus
+from http.client import HTTPException
+from pathlib import Path
+from typing import BinaryIO, Final, TypeVar
+
+from kube_ha.toolchain import progress
+from kube_ha.toolchain.way_error import WayError
+
+T = TypeVar("T")
+
+OFFLINE: Final = "KUBE_HA_OFFLINE"
+"""Environment variable that declares the official download hosts unreachable, without trying them."""
+
+PROBE_SECONDS: Final = (4.0, 8.0, 16.0)
+"""Timeout of each attempt to reach a host for the first time."""
+PROBE_PAUSE_SECONDS: Final = 1.0
+PAUSES: Final = (1.0, 2.0, 4.0, 8.0)
+"""Seconds before each retry of a download."""
+READ_SECONDS: Final = 30.0
+CHUNK: Final = 1 << 20
+USER_AGENT: Final = "kube-ha"
+"""Some content delivery networks refuse Python's default user agent."""
+RETRIED: Final = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
+"""Client errors that are retried, in addition to all server errors."""
+
+
+class UnreachableError(WayError):
+    """No connection to a host could be made in this run."""
+
+    def __init__(self, url: str, reason: str) -> None:
+        super().__init__(f"{host_of(url)} is unreachable: {reason}")
+        self.origin = origin_of(url)
+
+
+class ChecksumError(WayError):
+    """A download does not match its pinned checksum or digest."""
+
+    def __init__(self, url: str, got: str, pinned: str) -> None:
+        super().__init__(
+            f"{url} refused: its sha256 is {got}, and {pinned} is pinned. Nothing was installed from it. Check whether"
+            " a proxy or mirror changes downloads"
+        )
+
+
+class TransferError(WayError):
+    """A connection failed, or ended before the file did."""
+
+
+class RefusedError(WayError):
+    """A host answered with an HTTP error."""
+
+    def __init__(self, error: urllib.error.HTTPError) -> None:
+        super().__init__(f"{error.url} answered {error.code} {error.reason}")
+        self.url = error.url or ""
+        self.status = error.code
+        self.challenge = error.headers.get("WWW-Authenticate", "") if error.headers else ""
+
+
+class Fetcher:
+    """Downloads files. Each host is probed once for the life of the object."""
+
+    def __init__(self) -> None:
+        self._probed: dict[str, str] = {}
+        """Origin → why it is unreachable; empty if it answered."""
+        self._glanced: dict[str, bool] = {}
+
+    def read(self, url: str) -> bytes:
+        """Return the content of a small file."""
+
+        def attempt() -> bytes:
+            with self.open(url) as response:
+                return response.read()
+
+        return self._retried(url, attempt)
+
+    def save(self, url: str, path: Path, headers: Mapping[str, str] | None = None) -> str:
+        """Stream a file to `path` and return its sha256.
+
+        Raises:
+            UnreachableError: the host never answered.
+            RefusedError: the host gave an answer that a retry would not change, such as 404.
+            WayError: every attempt failed.
+        """
+        return self._retried(url, lambda: self._transfer(url, path, headers))
+
+    def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
+        """Start one request. The `Authorization` header is not sent on to the target of a redirect."""
+        self.reach(url)
+        request = urllib.request.Request(url, headers={"User-Agent": USER_AGENT})  # noqa: S310 - pinned http(s) URLs
+        for name, value in (headers or {}).items():
+            add = request.add_unredirected_header if name == "Authorization" else request.add_header
+            add(name, value)
+        try:
+            # A new opener reads the proxy variables as they are now.
+            response: BinaryIO = urllib.request.build_opener().open(request, timeout=READ_SECONDS)
+        except urllib.error.HTTPError as error:
+            raise RefusedError(error) from error
+        return response
+
+    def reach(self, url: str) -> None:
+        """Raise `UnreachableError` if the host of `url` answers none of several attempts."""
+        origin = origin_of(url)
+        if origin not in self._probed:
+            for number, seconds in enumerate(PROBE_SECONDS):
+                time.sleep(PROBE_PAUSE_SECONDS if number else 0)
+                self._probed[origin] = probe(origin, seconds)
+                if not self._probed[origin]:
+                    break
+        if self._probed[origin]:
+            raise UnreachableError(url, self._probed[origin])
+
+    def reach_official(self, url: str) -> None:
+        """Like `reach`, for a host that `KUBE_HA_OFFLINE` applies to. Package mirrors are always tried."""
+        if declared_offline():
+            raise UnreachableError(url, f"{OFFLINE} is set")
+        self.reach(url)
+
+    def is_online(self, url: str) -> bool:
+        """Return whether an official host answers a single quick attempt.
+
+        Use this where a substitute is already installed, so that every offline run does not wait for retries.
+        """
+        origin = origin_of(url)
+        if origin not in self._glanced:
+            self._glanced[origin] = not declared_offline() and not probe(origin, PROBE_SECONDS[0])
+        return self._glanced[origin]
+
+    def _transfer(self, url: str, path: Path, headers: Mapping[str, str] | None) -> str:
+        digest = hashlib.sha256()
+        with self.open(url, headers) as response, path.open("wb") as file:
+            size = int(getattr(response, "headers", {}).get("Content-Length") or 0)
+            while chunk := response.read(CHUNK):
+                digest.update(chunk)
+                file.write(chunk)
+                progress.far(f"{file.tell() >> 20} of {size >> 20} MiB" if size else f"{file.tell() >> 20} MiB")
+            if size and file.tell() != size:
+                raise TransferError(f"the transfer broke off at {file.tell()} of {size} bytes")
+        return digest.hexdigest()
+
+    def _retried(self, url: str, attempt: Callable[[], T]) -> T:
+        pauses = iter(PAUSES)
+        while True:
+            try:
+                return attempt()
+            except RefusedError as error:
+                if error.status < HTTPStatus.INTERNAL_SERVER_ERROR and error.status not in RETRIED:
+                    raise
+                failure: Exception = error
+            except (TransferError, OSError, HTTPException) as error:
+                failure = error
+            reason = getattr(failure, "reason", failure)
+            if isinstance(reason, ssl.SSLCertVerificationError):
+                raise WayError(
+                    f"{url}: {reason.verify_message}. If a proxy inspects TLS, set SSL_CERT_FILE to a bundle that"
+                    " contains its CA"
+                ) from failure
+            pause = next(pauses, None)
+            if pause is None:
+                raise WayError(
+                    f"download of {url} failed {len(PAUSES) + 1} times: {reason}. Run the command again later"
+                ) from failure
+            progress.far(f"{reason}; retrying")
+            time.sleep(pause)
+
+
+class _NoRedirects(urllib.request.HTTPRedirectHandler):
+    def redirect_request(self, *_: object, **__: object) -> None:
+        return None
+
+
+def probe(origin: str, seconds: float) -> str:
+    """Return why a host cannot be reached, directly or through the proxy; an empty string if it answers at all."""
+    request = urllib.request.Request(origin, headers={"User-Agent": USER_AGENT}, method="HEAD")  # noqa: S310 - as above
+    try:
+        urllib.request.build_opener(_NoRedirects).open(request, timeout=seconds).close()
+    except urllib.error.HTTPError as error:
+        error.close()
+    except (OSError, HTTPException) as error:
+        reason = getattr(error, "reason", error)
+        # An untrusted certificate or a missing proxy login is for the user to fix; the download reports it.
+        fixable = isinstance(reason, ssl.SSLCertVerificationError) or "Tunnel connection failed: 407" in str(reason)
+        return "" if fixable else str(reason) or type(reason).__name__
+    return ""
+
+
+def declared_offline() -> bool:
+    return os.environ.get(OFFLINE, "").strip().lower() not in ("", "0", "no", "false")
+
+
+def origin_of(url: str) -> str:
+    parts = urllib.parse.urlsplit(url)
+    return f"{parts.scheme}://{parts.netloc}/"
+
+
+def host_of(url: str) -> str:
+    return urllib.parse.urlsplit(url).hostname or url

@@ -1,0 +1,50 @@
+"""Extracts programs from official container images, for projects that publish no checksums of their binaries."""
+
+import json
+import shutil
+import tarfile
+import tempfile
+from pathlib import Path, PurePosixPath
+from typing import IO
+
+from kube_ha.toolchain.fetcher import Fetcher
+from kube_ha.toolchain.image import oci
+from kube_ha.toolchain.registry import Registry
+from kube_ha.toolchain.tool import ImageFiles, Tool
+from kube_ha.toolchain.way_error import WayError
+
+
+def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
+    """Put a tool's binaries into a folder, and return their origin for the listing."""
+    for name, file in way.files.items():
+        with tempfile.TemporaryDirectory(dir=into) as folder:
+            archive = Path(folder) / "image.tar"
+            Registry(way.url, fetcher).pull(file.image, f"sha256:{file.digest}", tool.target.architecture, archive)
+            if not extract(archive, file.path, into / tool.binaries[name]):
+                raise WayError(f"the image {file.image} has no file {file.path}")
+    return f"extracted from {', '.join(file.image for file in way.files.values())}, digest as pinned"
+
+
+def extract(archive: Path, path: str, target: Path) -> bool:
+    """Copy an executable out of the topmost layer that has it; return whether one did."""
+    # Where /bin is a link to /usr/bin in the base image, the layer stores the file below /usr.
+    wanted = {PurePosixPath(path), PurePosixPath(f"/usr{path}")}
+    with tarfile.open(archive) as image:
+        (described,) = json.load(member(image, "index.json"))["manifests"]
+        manifest = json.load(member(image, oci.blob(described["digest"])))
+        for layer in reversed(manifest["layers"]):
+            with tarfile.open(fileobj=member(image, oci.blob(layer["digest"])), mode="r|*") as files:
+                for entry in files:
+                    if entry.isfile() and PurePosixPath("/", entry.name) in wanted:
+                        with target.open("wb") as output:
+                            shutil.copyfileobj(member(files, entry), output)
+                        target.chmod(0o755)
+                        return True
+    return False
+
+
+def member(archive: tarfile.TarFile, entry: str | tarfile.TarInfo) -> IO[bytes]:
+    opened = archive.extractfile(entry)
+    if opened is None:
+        raise WayError(f"the image is damaged: {entry} is not a regular file")
+    return opened

@@ -1,0 +1,74 @@
+"""Installs a list of tools and what the Pulumi engine needs: plans first, then shows the remaining steps."""
+
+import shutil
+from collections.abc import Sequence
+from contextlib import nullcontext
+from typing import Final
+
+from kube_ha.offline.plugins import python_host
+from kube_ha.offline.tools import go_build
+from kube_ha.toolchain import cache, environment, plugins, store
+from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain.progress import console, position, print_table, say
+from kube_ha.toolchain.substitutes import Substitutes
+from kube_ha.toolchain.tool import GoModules, Tool
+from kube_ha.toolchain.way_error import WayError
+
+LOG_WIDTH: Final = 200
+GIB: Final = 1 << 30
+BUILD_GIB: Final = 14
+"""Free disk for the first source build: Go's caches, the programs and the machine image."""
+
+
+def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
+    """Install the missing tools. If none is missing, another installing process is not waited for.
+
+    Args:
+        tools: the tools to install.
+        quiet: whether the table of tools is left out when nothing is new.
+        substitutes: whether source builds and mock providers may replace unreachable downloads.
+        then: names of the caller's later steps, for the progress line.
+
+    Raises:
+        WayError: a tool could not be installed. The run stops there, and the next run resumes.
+    """
+    installer = Installer(substitutes=Substitutes(allowed=substitutes))
+    plan = {each.name: installer.choose(each) for each in tools if not installer.present(each)}
+    with_engine = any(each.name == "pulumi" for each in tools)
+    # A stack that allows no substitutes leaves its plugins to the engine.
+    with_plugins = with_engine and substitutes
+    mocks = with_plugins and plugins.wants_mocks(environment.REPOSITORY, installer.fetcher, installer.substitutes)
+    installer.substitutes.announce()
+    builds = any(isinstance(way, GoModules) for way in plan.values())
+    if builds:
+        check_room_for_builds()
+
+    steps = [*plan, *then]
+    positions = {name: position(steps, index) for index, name in enumerate(steps)}
+    with store.lock(waiting) if plan or not python_host.ready() else nullcontext():
+        installed = [installer.install(each, positions.get(each.name, "")) for each in tools]
+        if with_engine:
+            python_host.ensure()
+    rows = [(each.tool.name, each.version, each.source) for each in installed]
+    if with_plugins:
+        ready = plugins.ensure(environment.REPOSITORY, mocks=mocks)
+        rows += [(f"pulumi plugin {each.name}", each.version, each.source) for each in ready]
+    if plan or not quiet:
+        print_table(("tool", "version", "from"), dict.fromkeys(rows), LOG_WIDTH)
+    if builds:
+        say(f"Go's caches only speed up later builds. To free their disk space: rm -rf {go_build.caches()}")
+
+
+def waiting(holder: str) -> None:
+    console.print(f"waiting for {holder}, which is installing tools …")
+
+
+def check_room_for_builds() -> None:
+    """Raise `WayError` if a first source build would fill the disk."""
+    cache.root().mkdir(parents=True, exist_ok=True)
+    free = shutil.disk_usage(cache.root()).free / GIB
+    if free < BUILD_GIB and not go_build.caches().exists():
+        raise WayError(
+            f"building the tools from source needs {BUILD_GIB} GiB in {cache.root()}, and {free:.1f} GiB are free."
+            " Free some space, or set XDG_CACHE_HOME to a folder on a larger disk"
+        )
