@@ -23,8 +23,8 @@ SLOW_WRITES: Final = 20
 UNIFIED: Final = Path("/sys/fs/cgroup")
 """The cgroup v2 hierarchy, on a host that has no v1 hierarchy."""
 WRITES_PER_SYNC: Final = 4
-"""On cgroup v1 a sync takes this many limited writes, most of them for the file system's journal. On v2 the kernel's
-journal thread cannot be limited, and a sync takes one."""
+"""Writes that one sync of etcd's log waits for on cgroup v1, going by `SLOW_WRITES`. On v2 the kernel's journal thread
+cannot be limited, so the limit is divided by this number: a single write then takes as long as that sync."""
 LOOP: Final = 7
 """Major number of loop devices, which the local cloud's volumes are."""
 GONE: Final = frozenset({errno.ENODEV, errno.ENOENT})
