@@ -82,9 +82,9 @@ def control_plane(
     try:
         settings = load(config)
         stack_name.check(name, settings.cloud)
-        getting.refuse_mock_providers(settings)
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
+        getting.refuse_mock_providers(settings)
         before = memory.recall(name)
         target = kubernetes_version.asked_for(settings, before)
         settings = etcd_version.kept(kubernetes_version.kept(settings, before), before)

@@ -1,6 +1,7 @@
 """Under which passphrase the keys of a cluster may lie in Pulumi's state."""
 
 import contextvars
+import re
 import runpy
 from contextlib import nullcontext
 from pathlib import Path
@@ -68,8 +69,11 @@ def test_the_program_itself_refuses_whoever_runs_the_engine(tmp_path: Path, monk
     monkeypatch.setattr(pulumi, "get_root_directory", lambda: str(tmp_path))
     config = {**AWS, "kube-ha:scenario": "critical", "kube-ha:region": "eu-west-1"}
     monkeypatch.setenv("PULUMI_CONFIG_PASSPHRASE", LOCAL_PASSPHRASE)
-    with pytest.raises(pulumi.RunError, match=r"stack prod-aws:\nsecrets: .* passphrase `local`"):
+    logged = []
+    monkeypatch.setattr("pulumi.log.error", logged.append)
+    with pytest.raises(SystemExit, match=r"^32$"):
         contextvars.copy_context().run(run_program, config)
+    assert re.search(r"stack prod-aws:\nsecrets: .* passphrase `local`", logged[0])
 
 
 def run_program(config: dict[str, str]) -> None:

@@ -189,11 +189,13 @@ class TestEngine:
         project.program("import sys\nsys.exit(3)\n")
         assert "non-zero exit code: 3" in project.run("preview", status=1)
 
-    def test_what_runs_later_still_imports_the_programs_modules(self, project: Project) -> None:
-        (project.folder / "later.py").write_text("VALUE = 'imported later'\n")
+    def test_what_runs_later_still_imports_from_the_programs_namespace_package(self, project: Project) -> None:
+        # Pulumi's launcher takes the program's folder off sys.path when the program returns. kube_ha imports lazily.
+        (project.folder / "package").mkdir()
+        (project.folder / "package/later.py").write_text("VALUE = 'imported later'\n")
         project.program(
-            "import pulumi\n"
-            "def late(_):\n    import later\n    return later.VALUE\n"
+            "import pulumi, package\n"
+            "def late(_):\n    from package import later\n    return later.VALUE\n"
             'pulumi.export("late", pulumi.Output.from_input(1).apply(late))\n'
         )
         project.run("up", "--yes", "--skip-preview")
