@@ -14,6 +14,13 @@ from tests.qemu import image
 
 BOOT_SECONDS = 900
 
+FAKETIME = "/usr/$LIB/faketime/libfaketime.so.1"
+"""The dynamic loader expands `$LIB`."""
+
+SLOWDOWN = 6
+"""The guest's clocks run this many times slower than the host's. Emulation is so slow that at full speed, probes time
+out and polling uses up the processors before an API server has started."""
+
 
 class Guest:
     def __init__(self, address):
@@ -56,10 +63,12 @@ def booted(folder):
     disk, address = folder / "disk.raw", folder / "agent.sock"
     image.write(disk)
     command = [
-        "setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", "-accel", "tcg,thread=multi,tb-size=2048",
+        "setpriv", "--pdeathsig", "KILL", "env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME=+0 x{1 / SLOWDOWN}",
+        "qemu-system-x86_64", "-accel", "tcg,thread=multi,tb-size=2048",
         "-cpu", "max", "-smp", str(min(4, os.cpu_count())), "-m", "6144", "-nic", "none", "-display", "none",
         "-kernel", image.system() / "vmlinuz", "-initrd", image.system() / "initrd.img",
-        "-append", "root=/dev/vda rw console=ttyS0 mitigations=off", "-serial", f"file:{folder}/console.log",
+        # Without address randomization, QEMU translates the code of a program only once.
+        "-append", "root=/dev/vda rw console=ttyS0 mitigations=off norandmaps", "-serial", f"file:{folder}/console.log",
         "-drive", f"file={disk},format=raw,if=virtio,cache=unsafe", "-device", "virtio-rng-pci",
         "-chardev", f"socket,id=agent,path={address},server=on,wait=off", "-device", "virtio-serial",
         "-device", "virtserialport,chardev=agent,name=org.qemu.guest_agent.0",

@@ -1,7 +1,6 @@
 """The README's commands on Debian's stock kernel: cgroup v2, loadable modules, swap, and a user with sudo.
 
-Run with `pytest -m campaign tests/qemu -s`. The guest is emulated in software. The cluster test has not passed yet: two
-emulated processors are too slow for the API server (docs/measurements.md).
+Run with `pytest -m campaign tests/qemu -s`. The guest is emulated in software, with slowed clocks.
 """
 
 import json
@@ -20,7 +19,7 @@ from tests.qemu.guest import booted
 pytestmark = [pytest.mark.campaign, pytest.mark.machines, pytest.mark.timeout(5400)]
 
 STACK = "STACK=local-development"
-SUDO = f"sudo make XDG_CACHE_HOME={cache.root().parent} KUBE_HA_TIMEOUT_FACTOR=6 {STACK}"
+SUDO = f"sudo make XDG_CACHE_HOME={cache.root().parent} {STACK}"
 WORKER = "worker-general-1"
 SETTINGS = "sysctl kernel.keys kernel.panic kernel.panic_on_oops kernel.core_pattern kernel.pid_max vm fs.inotify"
 
@@ -40,7 +39,8 @@ print("limit", open("/sys/fs/cgroup/memory.max").read())
 @pytest.fixture(scope="module")
 def guest(tmp_path_factory):
     assert os.geteuid() == 0, "writing the guest's disk needs root"
-    Apt().obtain(DebianPackage(package="qemu-system-x86"))
+    for package in ("qemu-system-x86", "libfaketime"):
+        Apt().obtain(DebianPackage(package=package))
     with booted(tmp_path_factory.mktemp("guest")) as running:
         yield running
 
