@@ -40,11 +40,11 @@ endif
 export UV_SYSTEM_CERTS ?= true
 
 .DEFAULT_GOAL := help
-.PHONY: help $(COMMANDS) test test-fast test-machines campaign lint format
+.PHONY: help $(COMMANDS) test test-unit test-integration test-e2e test-long test-fast test-machines machines-alone campaign lint format
 
 help: ## this list
 	@$(PYTHON) -m kube_ha --make help
-	@awk -F ':.*## ' 'BEGIN {print "\ndevelopment"} /^[a-z-]+:.*## / {printf "  make %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' 'BEGIN {print "\ndevelopment"} /^[a-z0-9-]+:.*## / {printf "  make %-20s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@echo; echo 'STACK=local unless you say another: $(patsubst stacks/Pulumi.%.yaml,%,$(wildcard stacks/Pulumi.*.yaml))'
 
 # What its user gives reaches it through the environment, where make puts the variables that are typed.
@@ -54,49 +54,51 @@ $(COMMANDS): $(SYNCED)
 
 bench rehearse $(if $(REHEARSAL),env): $(DEVELOP)
 
-# CI runs the part that boots machines, what is slow, and what takes AWS's controller manager as well; a developer has an
-# answer in minutes, and asks for the rest with test-machines and test-fast CI=true.
-test: lint test-fast $(if $(CI),test-machines) ## lint, types, and the tests; with CI=true also what is slow, and the machines
+# The four tiers of tests are the folders of tests/ (docs/development.md). No test runs twice.
+PYTEST  := $(PY) -m pytest $(if $(CI),--durations=15 --durations-min=5) $(PYTEST_ARGS)
+INSTALL := $(PY) -m kube_ha.toolchain tools --quiet
+LONG    := $(notdir $(patsubst %/__init__.py,%,$(wildcard tests/long/*/__init__.py)))
+GROUP   ?= $(LONG)
+# Programs that only tests run.
+TEST_TOOLS := aws-cloud-controller-manager docker-registry nginx promtool pulumi-language-yaml
 
-SLOWEST = $(if $(CI),--durations=25 --durations-min=10)
+# A CI service sets CI=true in the environment. Typed as `make test CI=true`, it adds the next two tiers.
+test: lint ## linter, type checker and unit tests; needs no root and no tools
+	@$(MAKE) --no-print-directory test-unit
+	@$(if $(and $(CI),$(findstring command,$(origin CI))),$(MAKE) --no-print-directory --jobs=1 test-integration test-e2e)
 
-# Members of real etcd clusters compete for processors there: what fails is run once more, alone, and stays in the output.
-FAST = 'not machines and not campaign$(if $(CI),, and not slow)'
+test-unit: $(DEVELOP) ## the unit tests alone
+	@$(PYTEST) --numprocesses auto tests/unit
 
-test-fast: $(DEVELOP)
-	@$(PY) -m kube_ha.toolchain tools --quiet $(if $(ROOT),,pulumi kubectl)
-	@$(if $(and $(CI),$(ROOT)),$(PY) -m kube_ha.toolchain tools --quiet aws-cloud-controller-manager docker-registry nginx promtool pulumi-language-yaml)
-	@$(WITH) $(PY) -m pytest --numprocesses auto --dist worksteal $(SLOWEST) -m $(FAST) || \
-		$(PY) -m pytest --last-failed --last-failed-no-failures none -m $(FAST)
+test-integration: $(DEVELOP) ## the real engine, etcd and API servers, and emulated clouds
+	@$(INSTALL) $(if $(ROOT),,pulumi kubectl)
+	@$(if $(ROOT),$(INSTALL) $(TEST_TOOLS) && $(PY) -m kube_ha.toolchain ready local)
+	@$(WITH) $(PYTEST) --numprocesses auto --dist worksteal tests/integration
 
-# Failed tests run once more, alone.
-define machines
-	@$(WITH) $(PY) -m pytest --override-ini cache_dir=.pytest_cache/$@ $(SLOWEST) -m 'machines and not campaign' $(1) || \
-		env -u KUBE_HA_TESTS_UNTIL $(PY) -m pytest --override-ini cache_dir=.pytest_cache/$@ \
-		--last-failed --last-failed-no-failures none -m 'machines and not campaign' $(1)
-endef
+test-e2e: $(DEVELOP) ## one production stack on machines, through five faults (root)
+	@$(PY) -m kube_ha.toolchain ready local
+	@$(WITH) $(PYTEST) tests/e2e
 
-# With one control plane node they mostly wait, and have no failover that others would slow down.
-BESIDE = tests/rehearsal/test_booted.py tests/machines/development
+test-long: $(DEVELOP) ## long tests; GROUP="failover upgrade" selects folders of tests/long (root)
+	@$(if $(filter-out $(LONG),$(GROUP)),$(error GROUP=$(filter-out $(LONG),$(GROUP)): no such group; accepted: $(LONG)))
+	@$(PY) -m kube_ha.toolchain ready local && $(INSTALL) && $(INSTALL) $(TEST_TOOLS)
+	@$(WITH) failed=; for group in $(GROUP); do $(PYTEST) tests/long/$$group || failed="$$failed $$group"; done; \
+		test -z "$$failed" || { echo "failed groups:$$failed" >&2; exit 1; }
 
-test-machines: $(DEVELOP) ## the tests that boot machines (root)
+# Released names.
+test-fast: test-unit
+	@$(MAKE) --no-print-directory test-integration
+
+test-machines:
 ifeq ($(ROOT),0)
-	@$(MAKE) --no-print-directory tools
-	@$(MAKE) --no-print-directory --jobs=2 --keep-going $(BESIDE:%=machines-of/%); beside=$$?; \
-		$(MAKE) --no-print-directory machines-alone && exit $$beside
+	@$(MAKE) --no-print-directory --jobs=1 test-e2e test-long GROUP='provider development applications aws failover production critical'
 else
 	@echo 'test-machines: skipped, it needs root'
 endif
 
-machines-of/%: $(DEVELOP)
-	$(call machines,$*)
-
-machines-alone: $(DEVELOP)
-	$(call machines,$(BESIDE:%=--ignore=%))
-
-campaign: $(DEVELOP) ## what takes long, or is not seen to hold on machines yet, apart from CI (root)
-	@$(PY) -m kube_ha.toolchain ready local
-	@$(WITH) $(PY) -m pytest -m campaign
+machines-alone: test-machines
+machines-of/%: test-machines ;
+campaign: test-long
 
 lint: $(DEVELOP) ## ruff and mypy
 	@$(PY) -m ruff check .

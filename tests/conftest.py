@@ -1,11 +1,10 @@
-"""How a run goes about it, and what it says at its end."""
+"""Settings, fixtures and reports that all tiers share."""
 
 import dataclasses
 import gc
 import os
 import signal
 import sys
-import time
 import urllib.request
 from collections.abc import Generator
 from typing import Any, Final
@@ -13,11 +12,15 @@ from typing import Any, Final
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.healing import table
+pytest.register_assert_rewrite("tests.support")
 
-# The SDKs of the clouds are a million objects that stay as long as the run: collecting among them after every 700 new
-# ones, as Python does by itself, takes two thirds of the time in which a stack is built.
-gc.set_threshold(100_000, 50, 100)
+from tests.support.healing import table  # noqa: E402 - after the call above
+
+pytest_plugins = ["pytester", "tests.support.skips"]
+
+# The clouds' SDKs are a million objects that live until the run ends. With Python's defaults, looking for garbage among
+# them takes two thirds of the time to build a stack. So collect rarely, and only among new objects.
+gc.set_threshold(100_000, 1_000_000)
 
 # To compile them takes longer still, in each of the many processes that tests start: Python keeps what it compiled.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -31,13 +34,9 @@ settings.register_profile("seeded", derandomize=True, deadline=None, suppress_he
 settings.load_profile("seeded")
 
 WORKERS_PER_CORE: Final = 2
-"""Half of the tests wait, for etcd's elections and for other processes."""
+"""Integration tests mostly wait, for etcd's elections and for other processes. Unit tests get one worker per core."""
 MOST_WORKERS: Final = 8
-"""One that has read the SDKs of all clouds takes half a gigabyte."""
-
-UNTIL: Final = "KUBE_HA_TESTS_UNTIL"
-"""Unix time after which no test begins. On a host a fifth as fast as usual not all of them fit into CI's time, and a
-run that is not over then says nothing at all."""
+"""A worker that has imported the SDKs of all clouds takes half a gigabyte."""
 
 CASE = "case of healing"
 
@@ -51,7 +50,7 @@ def no_login(tmp_path_factory: pytest.TempPathFactory) -> None:
 @pytest.fixture(scope="session")
 def api_server(tmp_path_factory: pytest.TempPathFactory) -> Generator[Any]:
     """An API server (`tests.api_server.ApiServer`) for tests that do not mind what others have left in its cluster."""
-    from tests import api_server  # most tests do without
+    from tests.support import api_server  # most tests do without
 
     with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
         yield running
@@ -81,17 +80,17 @@ def emulated(emulator: str) -> str:
     return emulator
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup() -> None:
-    if time.time() > float(os.environ.get(UNTIL, "inf")):
-        pytest.skip("the time for tests is over: this host is too slow for all of them")
+def pytest_sessionfinish() -> None:
+    """Exempt the SDKs' objects from pytest's final garbage collections, which would take several seconds."""
+    gc.freeze()
 
 
 @pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers() -> int:
-    """What `--numprocesses auto` is."""
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    """Return the number of workers for `--numprocesses auto`."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return min(MOST_WORKERS, WORKERS_PER_CORE * cores)
+    only_unit = all("tests/unit" in argument for argument in config.args)
+    return min(MOST_WORKERS, cores if only_unit else WORKERS_PER_CORE * cores)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,6 +1,6 @@
 """A stack's demand on an AWS account, as far as quotas and prices know it. Pure.
 
-tests/aws/test_needs.py holds it against what the stacks register.
+tests/integration/aws/test_needs.py compares the list with what the stacks register.
 """
 
 from collections import Counter

@@ -1,7 +1,7 @@
 """Regions of AWS and the zones that they publish. Pure: no SDK.
 
 Accepted are all regions of AWS's own partition for which it publishes the schemas of everything that a stack makes
-(tests/aws/published/test_regions.py holds the table against them). China, GovCloud, the European Sovereign Cloud and
+(tests/integration/aws/published compares the table with them). China, GovCloud, the European Sovereign Cloud and
 the secret regions are partitions of their own, with other names for services. Bahrain (me-south-1) has no schemas.
 
 An account has to enable those introduced since 2019 before it can use them. Which letters an account sees in the oldest

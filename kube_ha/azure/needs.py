@@ -1,6 +1,6 @@
 """A stack's demand on an Azure subscription, as far as quotas and prices know it. Pure.
 
-tests/azure/test_needs.py holds it against what the stacks register.
+tests/integration/azure/test_needs.py compares the list with what the stacks register.
 """
 
 from collections import Counter

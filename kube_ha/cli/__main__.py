@@ -169,7 +169,7 @@ COMMANDS: Final[Mapping[str, Command]] = {
         "print the configuration for a load balancer of your own",
         lambda engine, options: balancer.show(engine, options.kind, options.address),
     ),
-    "cis": Command("judge the machines by the CIS Kubernetes Benchmark", lambda engine, _: cis.show(memory(engine))),
+    "cis": Command("judge the machines by the CIS Kubernetes Benchmark", lambda engine, _: cis.run(engine)),
     "monitor": Command("show dashboards and alerts of a local stack, until Ctrl-C", lambda engine, _: monitor(engine)),
     "monitoring": Command(
         "write dashboards, alert rules and scrape configuration",

@@ -1,6 +1,6 @@
 """A stack's demand on a project on Google Cloud, as far as quotas and prices know it. Pure.
 
-tests/gcp/test_published.py holds it against what the stacks register.
+tests/integration/gcp/test_published.py compares the list with what the stacks register.
 """
 
 from collections import Counter

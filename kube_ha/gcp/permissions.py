@@ -1,6 +1,6 @@
 """The permissions needed to deploy a stack on Google Cloud. Pure.
 
-tests/gcp/test_published.py holds it against what the stacks register.
+tests/integration/gcp/test_published.py compares the list with what the stacks register.
 """
 
 from collections.abc import Mapping

@@ -12,6 +12,7 @@ import keyword
 import sys
 import tokenize
 from collections.abc import Iterator, Sequence
+from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -31,6 +32,7 @@ class Token(NamedTuple):
     string: bool
 
 
+@cache
 def bare(source: str) -> str:
     """The code of a module alone."""
     return "".join(f"{text}\n" for _, text in statements(source))

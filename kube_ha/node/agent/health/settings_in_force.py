@@ -24,6 +24,8 @@ from kube_ha.node.kubernetes import kubeadm
 from kube_ha.node.kubernetes import kubelet as kubelet_unit
 
 LOOK_SECONDS: Final = 60.0
+STARTING_PAUSES: Final = (5.0, 5.0, 10.0, 10.0, 20.0)
+"""Seconds between the first looks, while components start. `make cis` waits for a complete report."""
 REPEAT_SECONDS: Final = 3600.0
 """How often what has not changed is written again: a machine that is gone does not."""
 FORGET_SECONDS: Final = 86400.0
@@ -50,13 +52,22 @@ class SettingsInForce(Step):
     def __init__(self) -> None:
         self._background: Background | None = None
         self._written, self._at = b"", 0.0
+        self._starting_pauses = iter(STARTING_PAUSES)
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is not Role.BALANCER
 
     def run(self, context: Context) -> None:
-        self._background = self._background or Background(context, self.name, lambda: self.look(context), LOOK_SECONDS)
+        self._background = self._background or Background(
+            context, self.name, lambda: self._round(context), LOOK_SECONDS
+        )
         self._background.start()
+
+    def _round(self, context: Context) -> None:
+        self.look(context)
+        for pause in self._starting_pauses:
+            time.sleep(pause)
+            self.look(context)
 
     def look(self, context: Context) -> None:
         """Check once. Other steps report a bucket that does not answer."""

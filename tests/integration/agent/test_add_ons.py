@@ -1,0 +1,129 @@
+"""Our metrics-server and StorageClass come and go with their settings, and yield to the user's own."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.base.reader import Reader
+from kube_ha.node.agent.kubernetes import metrics
+from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.boot.machine import Machine
+from kube_ha.node.kubernetes import local_storage, metrics_server, storage_class
+from kube_ha.node.kubernetes.storage_class import DEFAULT, defaults
+from tests.support import api_server
+from tests.support.agent.fixtures import idle_member
+from tests.support.api_server import ApiServer
+from tests.support.rendering.fixtures import STACKS, with_kubernetes
+
+SYSTEM = "--namespace=kube-system"
+ON = STACKS["development"]
+OFF = with_kubernetes(ON, metrics_server=False)
+WITHOUT_STORAGE = with_kubernetes(ON, storage=False)
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
+    """One that nobody has used."""
+    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
+        yield running
+
+
+@pytest.fixture
+def reader(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Reader:
+    """Of a cluster without any metrics-server."""
+    context = idle_member(tmp_path)
+    api.reached_by(context, monkeypatch)
+    api.kubectl.delete([metrics_server.api_service()])
+    put_objects(api.kubectl, OFF)
+    return Reader(context)
+
+
+def theirs() -> dict[str, Any]:
+    """As its project's own manifest has it."""
+    made = metrics_server.api_service()
+    return {**made, "spec": {**made["spec"], "service": {"name": "metrics-server", "namespace": "kube-system"}}}
+
+
+def there(api: ApiServer) -> bool:
+    return api.kubectl.get("deployment", metrics_server.NAME, SYSTEM) is not None
+
+
+def answers(api: ApiServer) -> str:
+    """Who is asked by `kubectl top`."""
+    found = api.kubectl.get("apiservice", metrics_server.API)
+    return "" if found is None else str(found["spec"]["service"]["name"])
+
+
+def available(api: ApiServer) -> None:
+    """As the Deployment's controller says it."""
+    status = '{"status": {"replicas": 1, "readyReplicas": 1, "availableReplicas": 1}}'
+    api.kubectl(
+        "patch", "deployment", metrics_server.NAME, SYSTEM, "--subresource=status", "--type=merge", f"--patch={status}"
+    )
+
+
+def test_it_is_asked_when_it_can_answer_and_goes_with_the_setting(api: ApiServer, reader: Reader) -> None:
+    put_objects(api.kubectl, ON)
+    assert metrics.keep(ON, reader, api.kubectl) is None
+    assert (there(api), answers(api)) == (True, "")
+    available(api)
+    assert metrics.keep(ON, reader, api.kubectl) is not None
+    assert answers(api) == metrics_server.NAME
+    assert metrics.starting(reader, metrics_server.API)
+    put_objects(api.kubectl, OFF)
+    assert metrics.keep(OFF, reader, api.kubectl) is None
+    assert (there(api), answers(api)) == (False, "")
+
+
+def test_what_the_user_installed_stays_and_ours_keeps_away(api: ApiServer, reader: Reader) -> None:
+    put_objects(api.kubectl, ON)
+    api.kubectl.apply([theirs()])
+    assert not metrics.starting(reader, metrics_server.API)
+    for machine in (ON, OFF):
+        put_objects(api.kubectl, machine)
+        assert metrics.keep(machine, reader, api.kubectl) is None
+        assert (there(api), answers(api)) == (False, "metrics-server")
+
+
+@pytest.mark.parametrize(("machine", "made"), [(ON, True), (OFF, False)])
+def test_it_comes_when_the_users_goes(api: ApiServer, reader: Reader, machine: Machine, made: bool) -> None:
+    api.kubectl.apply([theirs()])
+    put_objects(api.kubectl, machine)
+    api.kubectl("delete", "apiservice", metrics_server.API)
+    assert (metrics.keep(machine, reader, api.kubectl) is not None) is made
+    assert there(api) is made
+
+
+def classes(api: ApiServer) -> dict[str, str]:
+    """StorageClass → who makes its volumes."""
+    found = (api.kubectl.get("storageclasses") or {}).get("items", [])
+    return {one["metadata"]["name"]: one["provisioner"] for one in found}
+
+
+def provisions(api: ApiServer) -> bool:
+    return api.kubectl.get("deployment", local_storage.NAME, SYSTEM) is not None
+
+
+def test_claims_get_volumes_unless_a_stack_says_otherwise(api: ApiServer) -> None:
+    put_objects(api.kubectl, ON)
+    assert (classes(api), provisions(api)) == ({"local-path": local_storage.PROVISIONER}, True)
+    api.kubectl("annotate", "storageclass", "local-path", f"{DEFAULT}=false", "--overwrite")
+    put_objects(api.kubectl, ON)
+    assert not defaults((api.kubectl.get("storageclasses") or {})["items"]), "what a user changed stays"
+    put_objects(api.kubectl, WITHOUT_STORAGE)
+    assert (classes(api), provisions(api)) == ({}, False)
+
+
+@pytest.mark.parametrize(("name", "default"), [("mine", True), ("local-path", False)])
+def test_a_users_own_storage_stays_and_ours_keeps_away(api: ApiServer, name: str, default: bool) -> None:
+    """A default of any name, or one that has the name of ours."""
+    put_objects(api.kubectl, WITHOUT_STORAGE)
+    own = storage_class.default(name, "rancher.io/local-path", {})
+    own["metadata"] = {"name": name, "annotations": {DEFAULT: str(default).lower()}}
+    api.kubectl.apply([own])
+    for machine in (ON, WITHOUT_STORAGE):
+        put_objects(api.kubectl, machine)
+        assert (classes(api), provisions(api)) == ({name: "rancher.io/local-path"}, False)
+    api.kubectl.delete([own])

@@ -1,0 +1,192 @@
+"""Nginx and Envoy themselves, before control plane nodes that say whether they are ready, led by the agent."""
+
+import http.client
+import math
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import replace
+from http import HTTPStatus
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.backup.throwaway import free_ports
+from kube_ha.node.agent.machine import checked, nginx
+from kube_ha.node.agent.machine.balancer import front
+from kube_ha.node.balancers import active_checks, envoy, keepalived
+from kube_ha.node.balancers.active_checks import STILL_SECONDS
+from kube_ha.node.balancers.haproxy import UNIT
+from kube_ha.node.boot.machine import Proxy
+from tests.support.agent.processes import eventually, needs_root
+from tests.support.agent.proxies import Balancer, NginxService, lives
+from tests.support.cli.api_nodes import answering
+
+only_envoy = pytest.mark.parametrize("balancer", [Proxy.ENVOY], indirect=True)
+only_nginx = pytest.mark.parametrize("balancer", [Proxy.NGINX], indirect=True)
+
+
+@pytest.fixture(params=[Proxy.NGINX, Proxy.ENVOY])
+def balancer(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Balancer]:
+    with answering(tmp_path) as nodes, ExitStack() as stack:
+        yield Balancer(request.param, nodes, stack, monkeypatch)
+
+
+@needs_root
+def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_theirs(balancer, monkeypatch):
+    monkeypatch.setattr(active_checks, "FINISH_MILLISECONDS", math.inf)
+    balancer.leads_to("master-1", "master-2", "master-3")
+    before = balancer.connections(6)
+    balancer.nodes.running["master-2"].ready = False
+    balancer.leads_to("master-1", "master-3")
+    assert lives(before["master-2"]), "a node may finish its requests"
+    monkeypatch.setattr(active_checks, "FINISH_MILLISECONDS", 0)
+    eventually(lambda: not lives(before["master-2"]), "its connection ends")
+    assert lives(before["master-1"]) and lives(before["master-3"])
+    balancer.nodes.running["master-2"].ready = True
+    balancer.leads_to("master-1", "master-2", "master-3")
+    assert lives(before["master-1"]), "through two changes"
+    if isinstance(balancer.service, NginxService):
+        assert balancer.service.reloads == 2
+
+
+def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, monkeypatch):
+    # A real health check is a connection too, and would be counted while it lasts.
+    monkeypatch.setattr(checked, "ready", lambda address: address != balancer.nodes.peers[1].address)
+    balancer.leads_to("master-1", "master-3")
+
+    def measured(name):
+        balancer.front.up()
+        lines = dict(line.rsplit(" ", 1) for line in balancer.context.metrics.render().splitlines())
+        return [int(lines[f'kube_ha_balancer_{name}{{server="{node}"}}']) for node in balancer.nodes.running]
+
+    def open_connections():
+        """Nginx reloads in the background, so master-2 may still have got some."""
+        names = [name for name, connection in balancer.opened if lives(connection)]
+        return [names.count(node) for node in balancer.nodes.running]
+
+    assert measured("server_up") == [1, 0, 1]
+    eventually(lambda: measured("connections") == open_connections(), "the metric counts the open connections")
+    assert all(open_connections()[::2])
+
+
+def test_where_no_node_is_ready_all_are_tried_and_no_connection_ends(balancer: Balancer) -> None:
+    for node in balancer.nodes.running.values():
+        node.ready = False
+    eventually(lambda: not balancer.front.up(), "none is ready")
+    # What ends those to the first one that is not ready goes on for a moment.
+    time.sleep(STILL_SECONDS)
+    open_ones = balancer.connections(6)
+    assert set(open_ones) == {"master-1", "master-2", "master-3"}
+    time.sleep(0.3)
+    assert all(lives(connection) for connection in open_ones.values())
+
+
+def test_a_node_that_says_that_etcd_has_no_leader_is_left_out_at_once(
+    balancer: Balancer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    balancer.leads_to("master-1", "master-2", "master-3")
+    (port,) = free_ports(1)
+    with socket.create_server((balancer.nodes.peers[0].address, port)) as agent:
+
+        def tell() -> None:
+            while True:
+                try:
+                    agent.accept()[0].sendall(b"down\n")
+                except OSError:
+                    return
+
+        threading.Thread(target=tell, daemon=True).start()
+        monkeypatch.setattr(checked, "LEADER_PORT", port)
+        balancer.leads_to("master-2", "master-3")
+
+
+def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_for(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        monkeypatch.setattr(checked, "API_PORT", hanging.getsockname()[1])
+        # Only the limit of the handshake can end this check.
+        monkeypatch.setattr(checked, "FRONT", replace(checked.FRONT, timeout_check=10**9, timeout_connect=10**9))
+        assert checked.ready("127.0.0.1") is False
+    assert checked.ready("127.0.0.1") is None
+
+
+@only_nginx
+def test_an_overload_leaves_no_more_workers_than_the_machine_has_memory_for(
+    balancer: Balancer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(nginx, "MOST_WORKERS", 2)
+    kept = [balancer.connections(6)]
+    for ready in (False, True, False):
+        balancer.nodes.running["master-2"].ready = ready
+        balancer.leads_to(*(name for name in balancer.nodes.running if ready or name != "master-2"))
+        kept.append(balancer.connections(6))
+    assert [lives(connections["master-1"]) for connections in kept] == [False, False, True, True]
+
+
+def admin(balancer: Balancer, method: str, path: str) -> tuple[int, str]:
+    connection = http.client.HTTPConnection("127.0.0.1", balancer.status, timeout=5)
+    try:
+        connection.request(method, path)
+        answer = connection.getresponse()
+        return answer.status, answer.read().decode()
+    finally:
+        connection.close()
+
+
+@only_envoy
+def test_envoys_port_gives_metrics_and_takes_no_orders(balancer: Balancer) -> None:
+    balancer.leads_to("master-1", "master-2", "master-3")
+    assert admin(balancer, "POST", "/quitquitquit")[0] == HTTPStatus.FORBIDDEN
+    _, metrics = admin(balancer, "GET", envoy.METRICS)
+    assert 'envoy_cluster_membership_total{envoy_cluster_name="control-plane"} 3' in metrics
+
+
+@only_envoy
+def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer: Balancer) -> None:
+    node = balancer.nodes.running["master-2"]
+    node.ready = False
+    balancer.leads_to("master-1", "master-3")
+    time.sleep(STILL_SECONDS)
+    node.ready = True
+    balancer.leads_to("master-1", "master-2", "master-3")
+    kept = balancer.connections(6)["master-2"]
+    node.ready = False
+    balancer.leads_to("master-1", "master-3")
+    assert lives(kept)
+
+
+@only_envoy
+def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(checked, "ready", lambda _: True)
+    balancer.leads_to("master-1", "master-2", "master-3")
+    balancer.nodes.running["master-2"].shutdown()
+    balancer.nodes.running["master-2"].socket.close()
+    assert all(balancer.connections(1) for _ in range(6))
+
+
+@only_envoy
+def test_a_restarted_agent_ends_no_connection(balancer: Balancer) -> None:
+    kept = balancer.connections(6)["master-1"]
+    front(balancer.context).run()
+    assert lives(kept)
+
+
+@only_envoy
+def test_keepalived_is_told_that_envoy_runs_only_when_it_serves(balancer: Balancer) -> None:
+    state = Path(keepalived.STATE)
+    balancer.service.kill(UNIT)
+    assert not balancer.answers()
+    balancer.service.start(UNIT)
+    assert balancer.reached()
+    assert state.read_text() == "0\n"
+
+    balancer.service.kill(UNIT)
+    state.unlink()
+    with socket.create_server(("127.0.0.1", balancer.port)), pytest.raises(subprocess.CalledProcessError):
+        balancer.service.start(UNIT)
+    assert not state.exists()

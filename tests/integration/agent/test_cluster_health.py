@@ -1,0 +1,280 @@
+"""What users take from their own cluster is named, and what they deleted is back; what they changed stays."""
+
+import json
+import socket
+import subprocess
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.node.agent.base.reader import Reader, ReadError
+from kube_ha.node.agent.health import cluster_health
+from kube_ha.node.agent.health.cluster_health import ADMINISTRATORS, LOOK_SECONDS, SAY_AFTER, SUBJECTS, ClusterHealth
+from kube_ha.node.agent.kubernetes import dns_version
+from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
+from kube_ha.node.agent.loop import TICK_SECONDS
+from kube_ha.node.agent.step import Context
+from kube_ha.node.kubernetes import api_failover, cloud_controller, kubeadm, network_policies
+from kube_ha.node.kubernetes.kubelet import Host
+from kube_ha.toolchain import cache
+from tests.support import api_server
+from tests.support.agent.processes import eventually
+from tests.support.agent.recorded import only_master
+from tests.support.api_server import ApiServer
+from tests.support.rendering.fixtures import with_kubernetes
+
+SYSTEM = "--namespace=kube-system"
+FORBIDDEN = 'pods "coredns-1" is forbidden: violates PodSecurity "restricted:latest"'
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ApiServer]:
+    """One that nobody has used."""
+    with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
+        yield running
+
+
+@pytest.fixture
+def service(monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
+    """Where the Service `kubernetes` answers."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        monkeypatch.setattr(api_failover, "PORT", listening.getsockname()[1])
+        yield listening
+
+
+@pytest.fixture
+def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch: pytest.MonkeyPatch) -> Context:
+    """A master of this API server, whose kubeadm is the real one."""
+    made = only_master(tmp_path)
+    api.reached_by(made, monkeypatch)
+    configuration = tmp_path / "kubeadm.yaml"
+    # kubeadm takes no loopback address for one that others reach; the range is an API server's own default.
+    machine = with_kubernetes(made.machine, service_cidr="10.0.0.0/24").model_copy(update={"address": "192.0.2.1"})
+    text = kubeadm.render(machine, Host(container=True, cgroup_v1=True, swap=False))
+    configuration.write_text(text.replace(kubeadm.PATCHES, str(tmp_path / "patches")))
+    (tmp_path / "patches").mkdir()
+
+    def phase(_: Context, words: tuple[str, ...]) -> None:
+        command = [str(cache.binary("kubeadm")), "init", "phase", *words, f"--config={configuration}"]
+        subprocess.run([*command, f"--kubeconfig={api.folder / 'kubeconfig'}"], check=True, timeout=120)
+
+    made.machine = with_kubernetes(made.machine, service_cidr="127.0.0.0/24")
+    monkeypatch.setattr(cluster_health, "kubeadm_init", phase)
+    monkeypatch.setattr(cluster_health, "local", lambda _: api.kubectl)
+    return made
+
+
+def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
+    """After as many looks as it takes to say so."""
+    for _ in range(SAY_AFTER):
+        step.look(context)
+    return dict(context.concerns)
+
+
+def test_what_users_break_is_named_and_what_they_delete_is_back(
+    api: ApiServer, context: Context, service: socket.socket
+) -> None:
+    said = partial(concerns, ClusterHealth(), context)
+
+    # Nothing is there: everything is made, and nobody runs it.
+    assert set(said()) == {"dns", "kube-proxy"}
+    for made in ("deployment/coredns", "service/kube-dns", "daemonset/kube-proxy"):
+        assert api.kubectl.get(made, SYSTEM) is not None
+    assert api.kubectl.get("clusterrolebinding", ADMINISTRATORS) is not None
+    api.kubectl("create", "--filename=-", stdin=json.dumps(event("coredns-5d4f", FORBIDDEN)))
+    assert FORBIDDEN in said()["dns"]
+
+    # Its pods run.
+    api.kubectl("create", "--filename=-", stdin=json.dumps(proxy_pod()))
+    state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
+    api.kubectl.apply([endpoints()])
+    assert said() == {}
+
+    # An image that cannot be had.
+    waiting = {"reason": "ImagePullBackOff", "message": "Back-off pulling image"}
+    container = {"name": "p", "image": "i", "imageID": "", "ready": False, "restartCount": 0}
+    stuck = [{"type": "Ready", "status": "False"}]
+    state(api, {"conditions": stuck, "containerStatuses": [{**container, "state": {"waiting": waiting}}]})
+    assert "no Service is reached from master-1" in said()["kube-proxy"]
+    assert "proxy-1: ImagePullBackOff: Back-off pulling image" in said()["kube-proxy"]
+    state(api, {"conditions": [{"type": "Ready", "status": "True"}]})
+
+    # An aggregated API whose service is gone: its own API server says so.
+    api.kubectl.apply([dead_api()])
+    dead = "v1beta1.gone.example.test (default/gone: False ("
+    eventually(lambda: dead in said().get("aggregated-apis", ""), "the API is a concern")
+    api.kubectl("delete", "apiservice", "v1beta1.gone.example.test")
+    assert said() == {}
+
+    # Deleted, beside a Corefile that its user has changed.
+    corefile = api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}")
+    own = corefile.replace("    errors\n", "    errors\n    hosts {\n       10.0.0.1 own.example.test\n    }\n")
+    assert own != corefile
+    api.kubectl("patch", "configmap", "coredns", SYSTEM, f"--patch={json.dumps({'data': {'Corefile': own}})}")
+    api.kubectl("delete", "endpointslice/dns", "deployment/coredns", SYSTEM)
+    api.kubectl("delete", "clusterrolebinding", ADMINISTRATORS)
+    said()
+    assert api.kubectl.get("deployment/coredns", SYSTEM) is not None
+    assert api.kubectl.get("clusterrolebinding", ADMINISTRATORS) is not None
+    assert api.kubectl("get", "configmap", "coredns", SYSTEM, "--output=jsonpath={.data.Corefile}") == own
+
+    # kube-proxy is Ready, and its rules are gone.
+    assert "kube-proxy" not in said()
+    service.close()
+    assert "no Service is reached from master-1, though its kube-proxy runs" in said()["kube-proxy"]
+
+
+def test_coredns_goes_back_to_what_an_older_kubeadm_brings(api: ApiServer, context: Context, tmp_path: Path) -> None:
+    """A version that is not in its table is newer than it, and it leaves that alone."""
+    context.paths.binaries.mkdir(parents=True)
+    (context.paths.binaries / "kubeadm").symlink_to(cache.binary("kubeadm"))
+    cluster_health.kubeadm_init(context, ("addon", "coredns"))
+    image = "{.spec.template.spec.containers[0].image}"
+    look = ("get", "deployment", "coredns", SYSTEM, f"--output=jsonpath={image} {{.spec.paused}}")
+    own = api.kubectl(*look)
+    newer = f"{own.partition(':')[0]}:v9.99.9"
+    api.kubectl("set", "image", "deployment/coredns", SYSTEM, f"coredns={newer}")
+    with pytest.raises(subprocess.CalledProcessError):
+        cluster_health.kubeadm_init(context, ("addon", "coredns"))
+    dns_version.go_back(context, api.kubectl, tmp_path / "kubeadm.yaml")
+    assert api.kubectl(*look) == f"{own}true"
+    cluster_health.kubeadm_init(context, ("addon", "coredns"))
+    assert api.kubectl(*look) == own
+
+
+@pytest.mark.parametrize("subject", cluster_health.LIMITS)
+def test_a_flood_is_named_while_it_lasts_though_other_reads_time_out(
+    subject: str, api: ApiServer, context: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    limit = cluster_health.LIMITS[subject]
+    *allowed, last = [one_of(limit.kind, f"flood{number}") for number in range(3)]
+    api.kubectl.apply(allowed)
+    most = len(Reader(context).items(limit.path))
+    monkeypatch.setattr(cluster_health, "LIMITS", {subject: limit._replace(most=most)})
+    monkeypatch.setattr(cluster_health, "problems", Mock(side_effect=ReadError))
+    monkeypatch.setattr(cluster_health, "COUNTS_KEPT", 2)
+    monkeypatch.setattr(cluster_health, "GROWTH", 1)
+    step = ClusterHealth()
+
+    def said() -> str:
+        for _ in range(cluster_health.COUNT_EVERY):
+            step.look(context)
+        return context.concerns.get(subject, "")
+
+    assert not said()
+    api.kubectl.apply([last])
+    assert f"more than {most} {limit.kind}s" in said()
+    assert (step.tick(context), context.replacement) == (None, None)
+    assert not said(), "it has stopped growing"
+
+
+def one_of(kind: str, name: str) -> dict[str, Any]:
+    if kind == "Namespace":
+        return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}}
+    if kind == "Event":
+        return {**event(name, "again"), "metadata": {"name": name, "namespace": "kube-system"}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": kind, "metadata": {"name": f"{name}s.example.test"},
+        "spec": {
+            "group": "example.test", "scope": "Cluster", "versions": [version],
+            "names": {"plural": f"{name}s", "kind": name.title()},
+        },
+    }  # fmt: skip
+
+
+def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
+    assert max(SAY_AFTER, cluster_health.COUNT_EVERY) * LOOK_SECONDS + TICK_SECONDS <= 15
+
+
+def test_who_brings_a_pod_network_may_do_without_kube_proxy(api: ApiServer, context: Context) -> None:
+    api.kubectl("delete", "daemonset", "kube-proxy", SYSTEM, "--ignore-not-found")
+    context.machine = with_kubernetes(context.machine, pod_network=False)
+    assert "kube-proxy" not in concerns(ClusterHealth(), context)
+    assert api.kubectl.get("daemonset", "kube-proxy", SYSTEM) is None
+
+
+@pytest.mark.parametrize("name", [cloud_controller.NAME, network_policies.NAME])
+def test_a_daemon_of_ours_that_was_deleted_is_made_again(name: str, api: ApiServer, context: Context) -> None:
+    context.machine = context.machine.model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
+    api.kubectl("delete", "daemonset", name, SYSTEM, "--ignore-not-found")
+    ClusterHealth().look(context)
+    assert api.kubectl.get("daemonset", name, SYSTEM) is not None
+
+
+def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context: Context) -> None:
+    on = context.machine
+    off = with_kubernetes(on, network_policies=False)
+    for machine in (on, off, off, on):
+        put_objects(api.kubectl, machine)
+        there = api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None
+        assert there is machine.kubernetes.network_policies
+        context.machine = machine
+        ClusterHealth().look(context)
+        assert (api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None) is there
+
+
+def test_an_api_server_that_does_not_answer_is_not_taken_for_an_empty_cluster(tmp_path: Path, context: Context) -> None:
+    (tmp_path / "etc/kubernetes/super-admin.conf").unlink()
+    assert not concerns(ClusterHealth(), context).keys() & set(SUBJECTS)
+
+
+def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServer, context: Context) -> None:
+    """Which a controller does as soon as a pod is not ready."""
+    api.kubectl("create", "serviceaccount", "leaving")
+    for name, node in (("there", "master-1"), ("elsewhere", "master-2")):
+        pod = {**proxy_pod(), "metadata": {"name": name, "namespace": "default"}}
+        pod["spec"] = {**pod["spec"], "nodeName": node, "serviceAccountName": "leaving"}
+        api.kubectl("create", "--filename=-", stdin=json.dumps(pod))
+        patch = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+        api.kubectl("patch", "pod", name, "--subresource=status", f"--patch={json.dumps(patch)}")
+    withdraw(api.kubectl, context.machine.name)
+    ready = {name: cluster_health.ready(api.kubectl.get("pod", name) or {}) for name in ("there", "elsewhere")}
+    assert ready == {"there": False, "elsewhere": True}
+
+
+def state(api: ApiServer, status: dict[str, Any]) -> None:
+    """Have the pod of kube-proxy say so."""
+    api.kubectl("patch", "pod", "proxy-1", SYSTEM, "--subresource=status", f"--patch={json.dumps({'status': status})}")
+
+
+def proxy_pod() -> dict[str, Any]:
+    return {
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": "proxy-1", "namespace": "kube-system", "labels": {"k8s-app": "kube-proxy"}},
+        "spec": {
+            "nodeName": "master-1", "serviceAccountName": "kube-proxy", "containers": [{"name": "p", "image": "i"}],
+        },
+    }  # fmt: skip
+
+
+def endpoints() -> dict[str, Any]:
+    return {
+        "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
+        "metadata": {"name": "dns", "namespace": "kube-system", "labels": {"kubernetes.io/service-name": "kube-dns"}},
+        "endpoints": [{"addresses": ["10.244.0.2"], "conditions": {"ready": True}}],
+    }  # fmt: skip
+
+
+def event(name: str, message: str) -> dict[str, Any]:
+    return {
+        "apiVersion": "v1", "kind": "Event", "metadata": {"name": "e", "namespace": "kube-system"},
+        "involvedObject": {"kind": "ReplicaSet", "name": name, "namespace": "kube-system"},
+        "reason": "FailedCreate", "message": message, "type": "Warning",
+    }  # fmt: skip
+
+
+def dead_api() -> dict[str, Any]:
+    return {
+        "apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService",
+        "metadata": {"name": "v1beta1.gone.example.test"},
+        "spec": {
+            "group": "gone.example.test", "version": "v1beta1", "groupPriorityMinimum": 1000, "versionPriority": 10,
+            "insecureSkipTLSVerify": True, "service": {"name": "gone", "namespace": "default"},
+        },
+    }  # fmt: skip

@@ -1,0 +1,103 @@
+"""What becomes of connections when a master falls silent: HAProxy itself, before ports that stop answering."""
+
+import http.client
+import socket
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS, RETURN_MILLISECONDS
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.health import API_PORT
+from tests.support.agent.front import Front
+from tests.support.agent.processes import eventually
+from tests.support.agent.servers import Greeter, checked_at, lives
+
+FRONT = "127.77.7.9"
+MASTERS = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.7.{i}") for i in (1, 2, 3))
+
+
+def ask_anew(_: int) -> str:
+    """Which master answers a new client; nobody where the connection ends before that."""
+    with socket.create_connection((FRONT, API_PORT), timeout=2) as connection:
+        return connection.recv(100).decode()
+
+
+def test_new_clients_of_a_silent_master_reach_another_one_and_those_it_had_are_told(
+    tmp_path: Path, open_things: ExitStack
+) -> None:
+    masters = [Greeter(peer.address, API_PORT, open_things) for peer in MASTERS]
+    front = Front(MASTERS, FRONT, tmp_path, open_things)
+    eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
+    kept = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
+    addresses = [connection.recv(100).decode() for connection in kept]
+    masters[0].fall_silent()
+    with ThreadPoolExecutor(max_workers=50) as pool:
+        answers = []
+        for number in range(100):
+            answers.append(pool.submit(ask_anew, number))
+            time.sleep(0.005)
+        assert {answer.result() for answer in answers} == {peer.address for peer in MASTERS[1:]}
+    assert kept[addresses.index(MASTERS[0].address)].recv(100) == b"", "its client is told"
+    others = [connection for connection, address in zip(kept, addresses, strict=True) if address != MASTERS[0].address]
+    assert all(lives(connection) for connection in others)
+
+
+def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_those_that_stay_so(
+    tmp_path: Path, open_things: ExitStack
+) -> None:
+    """Ending them would make all clients come anew at once, to masters that are busy already."""
+    for peer in MASTERS:
+        Greeter(peer.address, API_PORT, open_things)
+    front = Front(MASTERS, FRONT, tmp_path, open_things)
+    eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
+
+    def connect() -> dict[str, socket.socket]:
+        made = [open_things.enter_context(socket.create_connection((FRONT, API_PORT), timeout=5)) for _ in MASTERS]
+        return {connection.recv(100).decode(): connection for connection in made}
+
+    before = connect()
+    for peer in MASTERS:
+        front.tell(f"set server masters/{peer.name} agent down")
+    eventually(lambda: not front.up(), "none is up")
+    meanwhile = connect()
+    assert set(before) == set(meanwhile) == {peer.address for peer in MASTERS}
+    assert all(lives(connection) for connection in (*before.values(), *meanwhile.values()))
+    for peer in MASTERS[:2]:
+        front.tell(f"set server masters/{peer.name} agent up")
+        time.sleep(RETURN_MILLISECONDS / 2000)
+    time.sleep(RETURN_MILLISECONDS / 1000)
+    for connections in (before, meanwhile):
+        assert [lives(connections[peer.address]) for peer in MASTERS] == [True, True, False]
+
+
+def answered_by(connection: http.client.HTTPConnection) -> str | None:
+    try:
+        connection.request("GET", "/version")
+        with connection.getresponse() as answer:
+            return answer.getheader("Node")
+    except OSError:
+        return None
+
+
+@pytest.mark.parametrize("leaderless", [False, True])
+def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_no_leader_there(
+    tmp_path: Path, open_things: ExitStack, leaderless: bool
+) -> None:
+    servers = [checked_at(one.address, API_PORT, open_things) for one in MASTERS]
+    front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True)
+    eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
+    made = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]
+    kept = {answered_by(connection): connection for connection in made}[MASTERS[0].address]
+    servers[0].status = 500
+    if leaderless:
+        front.tell("set server masters/m1 agent down")
+    eventually(lambda: "m1" not in front.up(), "it is left out")
+    time.sleep(FINISH_MILLISECONDS / 2000)
+    if not leaderless:
+        assert answered_by(kept) == MASTERS[0].address
+        time.sleep(FINISH_MILLISECONDS / 1000)
+    assert answered_by(kept) is None

@@ -1,0 +1,105 @@
+"""What is on a worker that has ended for good leaves it at once, in a real API; other machines keep what they have."""
+
+import json
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.kubernetes import ended_workers
+from kube_ha.node.agent.kubernetes.ended_workers import INSTANCE, EndedWorkers
+from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
+from kube_ha.node.agent.step import Context
+from kube_ha.node.kubernetes import ebs
+from tests.support.agent.memory_cloud import MemoryCloud
+from tests.support.agent.recorded import only_master
+from tests.support.api_server import ApiServer
+
+ALL = {"master-1", "ip-1", "ip-2"}
+KINDS = "pods,nodes,volumeattachments"
+
+
+class Aws(MemoryCloud):
+    """A cloud in which some machines have ended."""
+
+    ended: frozenset[str] = frozenset()
+
+    def terminated(self, instances: Collection[str]) -> set[str]:
+        return set(instances) & self.ended
+
+    def replace_worker(self, instance: str) -> None:
+        raise AssertionError(instance)
+
+
+@pytest.fixture
+def context(tmp_path: Path, api: ApiServer, monkeypatch: pytest.MonkeyPatch) -> Iterator[Context]:
+    """A master; there are Nodes `master-1`, `ip-1` and `ip-2`, each with a pod and a volume."""
+    made = only_master(tmp_path, Aws)
+    api.reached_by(made, monkeypatch)
+    monkeypatch.setattr(ended_workers, "local", lambda _: api.kubectl)
+    clear(api)
+    # A controller manager would have made it.
+    api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}])
+    api.kubectl.apply([one for name in sorted(ALL) for one in placed(name)])
+    ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+    api.kubectl("patch", "node", "master-1", "--subresource=status", f"--patch={json.dumps(ready)}")
+    yield made
+    clear(api)
+
+
+def clear(api: ApiServer) -> None:
+    api.kubectl("delete", KINDS, "--all", "--grace-period=0", "--force")
+
+
+def placed(name: str) -> Iterator[dict[str, Any]]:
+    """A Node with a pod and a volume."""
+    metadata = {"name": name, "labels": {CONTROL_PLANE: ""} if name.startswith("master") else {}}
+    yield {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "spec": {"providerID": f"aws:///z/i-{name}"}}
+    spec = {"nodeName": name, "containers": [{"name": "app", "image": "none"}]}
+    yield {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec}
+    yield {
+        "apiVersion": "storage.k8s.io/v1",
+        "kind": "VolumeAttachment",
+        "metadata": {"name": name, "annotations": {INSTANCE: f"i-{name}"}},
+        "spec": {"attacher": ebs.DRIVER, "nodeName": name, "source": {"persistentVolumeName": f"volume-of-{name}"}},
+    }
+
+
+def there(api: ApiServer) -> dict[str, set[str]]:
+    found = (api.kubectl.get(KINDS) or {"items": []})["items"]
+    return {
+        kind: {one["metadata"]["name"] for one in found if one["kind"] == kind}
+        for kind in ("Node", "Pod", "VolumeAttachment")
+    }
+
+
+def look(context: Context, *ended: str) -> None:
+    context.cloud.ended = frozenset(ended)
+    EndedWorkers().look(context)
+
+
+def test_a_worker_that_has_ended_goes_with_its_pods_and_attachments(context: Context, api: ApiServer) -> None:
+    look(context, "i-another")
+    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL)
+    look(context, "i-ip-1")
+    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
+
+
+def test_its_node_may_have_been_deleted_before(context: Context, api: ApiServer) -> None:
+    api.kubectl("delete", "node", "ip-1")
+    look(context, "i-ip-1")
+    assert there(api) == dict.fromkeys(("Node", "Pod", "VolumeAttachment"), ALL - {"ip-1"})
+
+
+def test_a_control_plane_nodes_successor_keeps_its_name_and_pods(context: Context, api: ApiServer) -> None:
+    look(context, "i-master-1")
+    found = there(api)
+    assert found["Node"] == found["Pod"] == ALL
+    assert found["VolumeAttachment"] == ALL - {"master-1"}, "the volume is attached to the successor"
+
+
+def test_one_control_plane_node_acts(context: Context, api: ApiServer) -> None:
+    context.machine = context.machine.model_copy(update={"name": "master-2"})
+    look(context, "i-ip-1")
+    assert there(api)["Node"] == ALL

@@ -1,0 +1,68 @@
+"""A master is left out while its member has no leader, and not because of an election."""
+
+import select
+import socket
+from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.etcd.leader_check import (
+    Answer,
+    Question,
+    Watch,
+    listen,
+)
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.health import LEADER_PORT
+from tests.support.agent.fixtures import idle_member
+from tests.support.agent.front import Front
+from tests.support.agent.leader_check import LED, NO_LEADER, NONE, Asked, clock, states
+from tests.support.agent.processes import eventually
+
+__all__ = ["clock"]
+
+
+@pytest.mark.parametrize(
+    ("status", "content", "answer"),
+    [
+        (200, b'{"health":"true","reason":""}', LED),
+        (503, b'{"health":"false","reason":"RAFT NO LEADER"}', NO_LEADER),
+        (503, b'{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}', NONE),
+    ],
+)
+def test_health_is_read_as_etcd_writes_it(open_things: ExitStack, status: int, content: bytes, answer: Answer) -> None:
+    listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
+    question = Question(*listener.getsockname())
+    head = f"HTTP/1.1 {status} x\r\nContent-Length: {len(content)}\r\n\r\n".encode()
+    # It waits in the socket's queue: nobody has to serve meanwhile.
+    question._connection.connect()
+    open_things.enter_context(listener.accept()[0]).sendall(head + content)
+    assert question.ask() is answer
+
+
+def test_a_member_that_takes_connections_and_says_nothing_is_not_waited_for(open_things: ExitStack) -> None:
+    listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
+    question = Question(*listener.getsockname())
+    assert [question.ask(), question.ask()] == [NONE, NONE]
+
+
+def test_haproxy_ends_what_goes_to_a_master_that_says_down_and_asks_nothing_of_one_that_says_nothing(
+    tmp_path: Path, open_things: ExitStack, clock: Callable[[float], None]
+) -> None:
+    masters = tuple(Peer(name=f"m{i}", zone="z", address=f"127.77.6.{i}") for i in (1, 2))
+    for peer in masters:
+        # An API server's port that takes connections and keeps them in its queue.
+        open_things.enter_context(socket.create_server((peer.address, 6443)))
+    watch = Watch(idle_member(tmp_path), Asked(LED, NO_LEADER, NO_LEADER, LED), [Asked(NONE)])
+    listen(watch, open_things.enter_context(socket.create_server((masters[0].address, LEADER_PORT))))
+    up = Front(masters, "127.77.6.9", tmp_path, open_things).up
+    states(watch, clock, 0)
+    eventually(lambda: up() == ["m1", "m2"], "both are up")
+    clients = [open_things.enter_context(socket.create_connection(("127.77.6.9", 6443), timeout=5)) for _ in masters]
+    assert states(watch, clock, 1) == ["down"]
+    eventually(lambda: up() == ["m2"], "one is out")
+    assert len(select.select(clients, [], [], 0.5)[0]) == 1
+    assert states(watch, clock, 2) == ["up"]
+    eventually(lambda: up() == ["m1", "m2"], "both are up again")

@@ -1,0 +1,163 @@
+"""Controllers that a webhook keeps from leading are noticed, and the webhook is named."""
+
+import socket
+from base64 import b64encode
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
+from kube_ha.node.agent.base.reader import ReadError
+from kube_ha.node.agent.kubernetes import leaders
+from kube_ha.node.agent.kubernetes.leaders import ANSWER_SECONDS, IDLE_AFTER, LOOK_SECONDS, TRY_AFTER, Leaders, refused
+from kube_ha.node.agent.loop import TICK_SECONDS
+from kube_ha.node.agent.step import Context, StepError
+from kube_ha.toolchain import cache
+from tests.support.agent.processes import eventually
+from tests.support.agent.recorded import only_master
+from tests.support.api_server import ApiServer
+
+MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"
+REFUSAL = 'failed calling webhook "left-over.example.test"'
+
+
+@pytest.fixture
+def context(tmp_path: Path) -> Context:
+    (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
+    (tmp_path / KUBECONFIG).touch()
+    return only_master(tmp_path)
+
+
+class Api:
+    """kubectl, and what reads, against an API server whose leases are as a test says."""
+
+    def __init__(self) -> None:
+        self.versions: dict[str, int] = {}
+        self.refusal: str | None = None
+        self.down = False
+        self.writes = 0
+
+    def __call__(self, *_: str) -> str:
+        self.writes += 1
+        if self.refusal is not None:
+            raise KubectlError(self.refusal)
+        return ""
+
+    def items(self, what: str) -> list[dict[str, Any]]:
+        if "webhook" in what:
+            return []
+        if self.down:
+            raise ReadError("connection refused")
+        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.versions.items()]
+
+
+GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
+
+
+@pytest.mark.parametrize(
+    ("looks", "refusal", "said"),
+    [
+        ([GOOD] * 9, None, None),
+        ([GOOD] * 9, REFUSAL, None),  # by a dry run that nobody made
+        ([GOOD] + [STALE] * TRY_AFTER, REFUSAL, f"{MANAGER}, as it cannot be written: {REFUSAL}"),
+        ([GOOD] + [STALE] * 20 + [GOOD], REFUSAL, None),
+        ([GOOD] + [STALE] * (IDLE_AFTER - 1), None, None),  # a leader died, and another one follows
+        ([GOOD] + [STALE] * IDLE_AFTER, None, f"{MANAGER}, though it can be written"),
+        ([GOOD] + [STALE] * 20 + [DOWN], REFUSAL, None),
+        ([GOOD] + [DOWN] * 20 + [STALE] * TRY_AFTER, REFUSAL, None),  # the only master's restart
+    ],
+)
+def test_only_a_lease_that_stays_as_it_was_is_a_concern(
+    context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, said: str | None
+) -> None:
+    api, step = Api(), Leaders()
+    monkeypatch.setattr(leaders, "local", lambda *_: api)
+    monkeypatch.setattr(leaders, "Reader", lambda *_, **__: api)
+    work = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS)
+    api.versions, api.refusal = {MANAGER: 0, SCHEDULER: 0}, refusal
+    for look in looks:
+        api.down = look == DOWN
+        api.versions[MANAGER] += look == GOOD
+        api.versions[SCHEDULER] += 1
+        work.once()
+    assert context.concerns == ({} if said is None else {"leaders": f"leaders: nobody renews the lease of {said}"})
+    assert api.writes == 0 or STALE in looks
+
+
+def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
+    """The last renewal may come just after a look, and the write that is tried may not be answered at all."""
+    assert (TRY_AFTER + 1) * LOOK_SECONDS + ANSWER_SECONDS + TICK_SECONDS <= 15
+    assert LOOK_SECONDS > 2 * 1.2, "a leader renews every 2 s, and up to a fifth later"
+
+
+@pytest.mark.parametrize(
+    ("groups", "resources", "asked"),
+    [
+        (["*"], ["*/*"], True),
+        (["coordination.k8s.io"], ["leases"], True),
+        (["", "coordination.k8s.io"], ["pods", "*"], True),
+        (["coordination.k8s.io"], ["leases/status"], False),
+        (["apps"], ["*"], False),
+    ],
+)
+def test_webhooks_for_other_things_are_not_blamed(groups: list[str], resources: list[str], asked: bool) -> None:
+    found = configuration("w", {"rules": [{"apiGroups": groups, "resources": resources}]})
+    assert leaders.asked_about_leases([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
+
+
+def configuration(name: str, webhook: dict[str, Any]) -> dict[str, Any]:
+    webhook = {"name": f"{name}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None", **webhook}
+    return {
+        "apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration",
+        "metadata": {"name": name}, "webhooks": [webhook],
+    }  # fmt: skip
+
+
+def rule(group: str, resource: str) -> dict[str, Any]:
+    return {"apiGroups": [group], "apiVersions": ["*"], "operations": ["*"], "resources": [resource]}
+
+
+@pytest.mark.parametrize("kind", ["left-over", "silent"])
+def test_a_real_api_server_tells_which_webhook_it_is(
+    api: ApiServer, context: Context, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    """Of a service that is gone, for everything; and one for leases that takes connections and never answers."""
+    for name in (MANAGER, SCHEDULER):
+        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": {"holderIdentity": "a"}}
+        lease["metadata"] = {"name": name, "namespace": "kube-system"}
+        api.kubectl.apply([lease])
+    kubectl = Kubectl(cache.binary("kubectl"), api.folder / "kubeconfig", api.url, leaders.ANSWER_SECONDS)
+    monkeypatch.setattr(leaders, "local", lambda *_: kubectl)
+    api.reached_by(context, monkeypatch)
+    step = Leaders()
+    for _ in range(TRY_AFTER + 1):
+        step.look(context)
+    with socket.create_server(("127.0.0.1", 0), backlog=64) as silent:
+        webhooks = {
+            "left-over": {
+                "failurePolicy": "Fail", "rules": [rule("*", "*/*")],
+                "clientConfig": {"service": {"name": "gone", "namespace": "default"}},
+            },
+            "silent": {
+                "failurePolicy": "Ignore", "timeoutSeconds": 10, "rules": [rule("coordination.k8s.io", "leases")],
+                "clientConfig": {
+                    "url": f"https://127.0.0.1:{silent.getsockname()[1]}/",
+                    "caBundle": b64encode((api.folder / "ca.crt").read_bytes()).decode(),
+                },
+            },
+        }  # fmt: skip
+        api.kubectl.apply([configuration(kind, webhooks[kind])])
+        eventually(lambda: refused(kubectl, MANAGER) is not None, "the API server asks the webhook")
+        with pytest.raises(StepError) as said:
+            step.look(context)
+        assert context.refusal is not None
+        assert f"{MANAGER}, {SCHEDULER}, as it cannot be written" in str(said.value)
+        assert f"asked about leases: validatingwebhookconfiguration/{kind}" in str(said.value)
+        assert kind == "silent" or REFUSAL in str(said.value)
+        # What docs/on-call.md advises.
+        api.kubectl("delete", f"validatingwebhookconfiguration/{kind}")
+        eventually(lambda: refused(kubectl, MANAGER) is None, "writes are taken again")
+        step.look(context)
+        assert context.refusal is None

@@ -1,0 +1,30 @@
+"""The loop, and what it reports."""
+
+import http.client
+import json
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.machine.status import Reporter, serve
+from kube_ha.node.agent.step import Context
+from tests.support.agent.recorded import first_master
+
+
+@pytest.fixture
+def context(tmp_path: Path) -> Context:
+    return first_master(tmp_path)
+
+
+def fetch(port: int, path: str) -> bytes:
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
+    connection.request("GET", path)
+    return connection.getresponse().read()
+
+
+def test_the_endpoint_serves_status_and_metrics(context: Context) -> None:
+    reporter = Reporter(context)
+    reporter.say(ready=True, phase="ready", message="all is well")
+    server = serve(context, reporter, port=0)
+    assert json.loads(fetch(server.server_port, "/status"))["machine"] == "master-1"
+    assert b"kube_ha_ready 1" in fetch(server.server_port, "/metrics")

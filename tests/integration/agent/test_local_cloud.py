@@ -1,0 +1,102 @@
+"""The agent's side of the local cloud, against the provider's own machine API."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.local.provider import network, volumes
+from kube_ha.local.provider.keeper import Order, Status
+from kube_ha.local.provider.objects import Bucket
+from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, Instance, NotFoundError
+from kube_ha.node.agent.clouds import UnknownCloudError, connect
+from kube_ha.node.agent.clouds.local import Local
+from tests.support.provider.loopback import machine_api
+
+
+@pytest.fixture
+def keepers() -> Mock:
+    made = Mock()
+    made.own.incarnation, made.worker.incarnation = Mock(id="i-1", template="t"), Mock(id="i-2")
+    return made
+
+
+@pytest.fixture
+def cloud(tmp_path: Path, keepers: Mock) -> Iterator[Local]:
+    with machine_api("master-1", "master", Bucket(tmp_path / "bucket"), keepers) as reached:
+        yield reached
+
+
+def test_a_machine_learns_who_it_is(cloud: Local) -> None:
+    assert cloud.instance() == Instance("i-1", "masters", "master-1", "z", "127.0.0.1", "t", "t2")
+
+
+def test_an_address_that_is_not_the_machines_is_refused(cloud: Local) -> None:
+    cloud.take_address("127.0.0.1")
+    with pytest.raises(CloudError, match=r"address is 127\.0\.0\.1, its document says 10\.0\.1\.99"):
+        cloud.take_address("10.0.1.99")
+
+
+def test_objects_are_written_conditionally(cloud: Local) -> None:
+    etag = cloud.put("clusters/u/record.json", b"1", if_absent=True)
+    with pytest.raises(ConflictError):
+        cloud.put("clusters/u/record.json", b"2", if_absent=True)
+    assert cloud.get("clusters/u/record.json") == (b"1", etag)
+    cloud.put("clusters/u/record.json", b"2", if_match=etag)
+    with pytest.raises(ConflictError):
+        cloud.put("clusters/u/record.json", b"3", if_match=etag)
+    assert [entry.key for entry in cloud.list("clusters/")] == ["clusters/u/record.json"]
+    cloud.delete("clusters/u/record.json")
+    assert cloud.list("") == []
+
+
+def test_absence_denial_and_silence_are_three_different_errors(cloud: Local) -> None:
+    with pytest.raises(NotFoundError, match="404 no object"):
+        cloud.get("absent")
+    with pytest.raises(AccessDeniedError, match="403 secret 'theirs' is not for the role"):
+        cloud.secret("theirs")
+    with pytest.raises(CloudError) as silent:
+        Local("b", "127.0.0.1", 1).get("absent")
+    assert type(silent.value) is CloudError
+
+
+def test_files_are_moved_without_their_content_in_memory(cloud: Local, tmp_path: Path) -> None:
+    source, target = tmp_path / "source", tmp_path / "target"
+    source.write_bytes(b"x" * 3_000_000)
+    cloud.upload("big", str(source), retain_until=4_000_000_000)
+    cloud.download("big", str(target))
+    assert target.read_bytes() == source.read_bytes()
+    assert [entry.retain_until for entry in Bucket(tmp_path / "bucket").list()] == [4_000_000_000]
+
+
+def test_what_a_machine_asks_for_reaches_the_cloud(
+    cloud: Local, keepers: Mock, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(volumes, "attach", lambda *_: "/dev/loop7")
+    assert cloud.secret("mine") == b"secret"
+    assert cloud.attach_volume() == "/dev/loop7"
+    cloud.report(ready=True, phase="ready", message="all is well", certificate_days=100.0, concerns=())
+    keepers.own.report.assert_called_once_with(Status(ready=True, phase="ready", message="all is well"))
+    cloud.replace_me("template")
+    keepers.own.order.assert_called_once_with(Order.REPLACE)
+    assert "master-1 asks for its replacement: template" in capsys.readouterr().out
+    cloud.replace_worker("i-2")
+    keepers.worker.order.assert_called_once_with(Order.REPLACE)
+
+
+def test_routes_are_made_listed_and_ended(cloud: Local, monkeypatch: pytest.MonkeyPatch) -> None:
+    routes = set()
+    monkeypatch.setattr(network, "route", lambda _, cidr, slot: routes.add((cidr, slot.address)))
+    monkeypatch.setattr(network, "routes", lambda _: dict(routes))
+    monkeypatch.setattr(network, "end_route", lambda _, cidr, via: routes.remove((cidr, via)))
+    cloud.route("10.244.1.0/24")
+    cloud.route("10.244.2.0/24", "10.0.1.41")
+    assert cloud.routes() == {"10.244.1.0/24": "127.0.0.1", "10.244.2.0/24": "10.0.1.41"}
+    cloud.unroute("10.244.2.0/24", "10.0.1.41")
+    assert cloud.routes() == {"10.244.1.0/24": "127.0.0.1"}
+
+
+def test_an_unknown_cloud_is_named_with_those_that_are_known() -> None:
+    with pytest.raises(UnknownCloudError, match=r"'moon' is not known to this agent; it knows .*local"):
+        connect("moon", "b")

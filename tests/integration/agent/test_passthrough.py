@@ -1,0 +1,100 @@
+"""Where the passthrough's connections lead, and when they end: HAProxy itself, before members that say who they are."""
+
+import csv
+import socket
+import time
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.etcd.passthrough import spare
+from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.agent.step import StepError
+from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
+from tests.support.agent.fixtures import document
+from tests.support.agent.front import start_passthrough
+from tests.support.agent.processes import eventually
+from tests.support.agent.servers import Greeter, checked_at, lives
+
+OWN, OTHER = (Peer(name=f"m{i}", zone="z", address=f"127.77.5.{i}") for i in (1, 2))
+
+
+class Running:
+    """A passthrough to two members."""
+
+    def __init__(self, folder: Path, patch: pytest.MonkeyPatch, stack: ExitStack) -> None:
+        self.members = {peer.name: checked_at(peer.address, METRICS_PORT, stack) for peer in (OWN, OTHER)}
+        for peer in (OWN, OTHER):
+            Greeter(peer.address, CLIENT_PORT, stack)
+        self._stack = stack
+        self._port = start_passthrough(document(OWN.name, (OWN, OTHER), role=Role.MASTER), folder, stack)
+        patch.setattr(passthrough, "SOCKET", str(folder / "admin.sock"))
+        eventually((folder / "admin.sock").exists, "HAProxy listens")
+
+    def connect(self) -> Any:
+        """A connection, and the address of the member that it leads to."""
+        connection = self._stack.enter_context(socket.create_connection(("127.0.0.1", self._port), timeout=5))
+        return connection, connection.recv(100).decode()
+
+    def up(self) -> set[str]:
+        """Names of the members whose checks are well."""
+        return self.having("UP")
+
+    def having(self, status: str) -> set[str]:
+        """Names of the members with this status. One that is "UP 1/2" still gets connections."""
+        rows = csv.DictReader(ask("show stat", passthrough.SOCKET).lstrip("# ").splitlines())
+        return {row["svname"] for row in rows if row["svname"] in self.members and row["status"] == status}
+
+
+@pytest.fixture
+def running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, open_things: ExitStack) -> Running:
+    return Running(tmp_path, monkeypatch, open_things)
+
+
+def test_a_spared_member_loses_its_connections_to_another_one_until_it_is_not_spared_any_more(
+    running: Running,
+) -> None:
+    first, member = running.connect()
+    assert member == OWN.address
+    spare(OWN.name, spared=True)
+    assert first.recv(100) == b""
+    assert running.connect()[1] == OTHER.address
+    spare(OWN.name, spared=False)
+    assert running.connect()[1] == OWN.address
+    with pytest.raises(StepError, match="nobody"):
+        spare("nobody", spared=True)
+
+
+def test_a_connection_made_while_no_member_was_well_ends_when_another_one_is(running: Running) -> None:
+    """No check looks after it: it would hang as long as its client's patience lasts."""
+    for member in running.members.values():
+        member.status = 503
+    eventually(lambda: len(running.having("DOWN")) == 2, "both are down")
+    unasked, _ = running.connect()
+    running.members[OTHER.name].status = 200
+    assert unasked.recv(100) == b""
+    assert running.connect()[1] == OTHER.address
+
+
+def test_a_member_that_is_late_again_and_again_loses_its_connections_once(running: Running) -> None:
+    """Its clients would read everything again each time, and keep it busy."""
+    kept, member = running.connect()
+    assert member == OWN.address
+    own = running.members[OWN.name]
+    for times in range(3):
+        own.status = 503
+        eventually(lambda: running.up() == {OTHER.name}, "it is down")
+        if times == 0:
+            assert kept.recv(100) == b""
+        else:
+            assert lives(kept)
+        own.status = 200
+        eventually(lambda: len(running.up()) == 2, "it is up again")
+        time.sleep(1)
+        if times == 0:
+            kept, member = running.connect()
+            assert member == OWN.address

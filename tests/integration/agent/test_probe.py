@@ -1,0 +1,122 @@
+"""A script of the user's takes a master out of load balancers, and brings it back."""
+
+import tempfile
+import urllib.error
+import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.base.background import Background
+from kube_ha.node.agent.etcd.leader_check import Question, Watch
+from kube_ha.node.agent.health import rolling
+from kube_ha.node.agent.health.probe import ARTIFACT, Probe, said
+from kube_ha.node.agent.machine import status
+from kube_ha.node.agent.step import Context, Paths
+from kube_ha.node.boot.machine import Artifact, Role
+from kube_ha.node.health import PROBE
+from tests.support.agent.fixtures import ME, OTHER, document
+
+Script = Callable[[str], Path]
+
+
+def artifact(file: Path) -> Artifact:
+    """A script as a machine's document names it."""
+    return Artifact(name=ARTIFACT, key="k", sha256="0" * 64, path=str(file), executable=True)
+
+
+@pytest.fixture
+def script() -> Iterator[Script]:
+    """Writes one where everybody may read it, as on a machine."""
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder).chmod(0o755)
+
+        def write(text: str) -> Path:
+            file = Path(folder, "probe")
+            file.write_text(text)
+            file.chmod(0o755)
+            return file
+
+        yield write
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ("#!/bin/sh\necho fine\n", None),
+        ("#!/bin/sh\necho first\necho no route >&2\necho\nexit 3\n", "exit status 3: no route"),
+        ("#!/bin/sh\nexit 1\n", "exit status 1"),
+        ("#!/bin/sh\nkill -TERM $$\n", "ended by signal 15"),
+        ("#!/usr/bin/none\n", "No such file or directory"),
+        ("#!/bin/sh\nexec yes\n", "ended by signal 25: y"),
+        ("#!/bin/sh\ntest ! -r /etc/shadow\n", None),
+    ],
+    ids=["yes", "no", "silent", "killed", "no such program", "says too much", "nobody"],
+)
+def test_what_a_script_says(script: Script, text: str, why: str | None) -> None:
+    answer = said(script(text), 5)
+    assert answer == why if why is None else why in str(answer)
+
+
+def test_a_script_that_hangs_ends_with_all_that_it_started(script: Script) -> None:
+    file = script("#!/bin/sh\nsleep 987 &\nwait\n")
+    assert said(file, 0.3) == "it did not end within 0.3 s"
+    running = [one.read_bytes() for one in Path("/proc").glob("[0-9]*/cmdline") if one.exists()]
+    assert b"sleep\x00987\x00" not in running
+
+
+def test_several_answers_change_the_verdict_and_one_does_not(script: Script, context: Context) -> None:
+    yes, no = "#!/bin/sh\n", "#!/bin/sh\necho the uplink is down\nexit 1\n"
+    file = script(yes)
+    context.paths = Paths()
+    context.machine = context.machine.model_copy(update={"artifacts": (artifact(file),)})
+    probe = Probe()
+    asked = Background(context, Probe.name, lambda: probe.look(context), 0)
+    watch = Watch(context, Question("127.0.0.1", 9), [])
+    heard = []
+    for text in [yes, *[no] * PROBE.threshold, yes, no, *[yes] * PROBE.threshold]:
+        file.write_text(text)
+        asked.once()
+        heard.append(watch.state().decode().strip())
+    assert heard == ["up", "up", "down", "down", "down", "down", "up"]
+    assert not context.concerns
+    file.write_text(no)
+    for _ in range(PROBE.threshold):
+        asked.once()
+    assert "stack's probe says no: exit status 1: the uplink is down" in context.concerns[Probe.name]
+
+
+def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    answers = {"api": "starts"}
+    monkeypatch.setattr(status, "not_ready", lambda *_: answers["api"])
+    server = status.serve(context, status.Reporter(context), 0)
+
+    def heard() -> int:
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{server.server_port}/readyz", timeout=5) as answer:
+                return int(answer.status)
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    assert heard() == 503
+    answers["api"] = ""
+    assert heard() == 200
+    context.unfit = "exit status 1"
+    assert heard() == 503
+
+
+def test_only_who_has_a_script_runs_one() -> None:
+    master = document("master-1", (ME, OTHER), role=Role.MASTER)
+    assert not Probe().applies(master)
+    assert Probe().applies(master.model_copy(update={"artifacts": (artifact(Path("/opt/kube-ha/probe")),)}))
+
+
+def test_a_roll_waits_for_a_node_whose_probe_says_no(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    reporter = status.Reporter(context)
+    monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
+    heard = []
+    for context.unfit in (None, "exit status 1"):
+        reporter.say(ready=True, phase="ready", message="all is well")
+        heard.append(rolling._ready({"address": "127.0.0.1"}))
+    assert heard == [True, False]

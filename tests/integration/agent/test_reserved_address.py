@@ -1,0 +1,39 @@
+"""A member's reserved address stays, whatever systemd-networkd does, and comes back when it was removed."""
+
+import json
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.agent.processes import in_namespaces
+
+RESERVED = "10.77.16.16/"
+
+
+@pytest.fixture(scope="module")
+def network() -> dict[str, list[str]]:
+    """A machine's addresses and routes after each event."""
+    if not Path("/lib/systemd/systemd-networkd").is_file() or not shutil.which("dbus-daemon"):
+        pytest.skip("needs systemd-networkd and dbus-daemon")
+    return json.loads(in_namespaces(sys.executable, "-m", "tests.support.agent.machine_network", timeout=120)[-1])
+
+
+def test_networkd_removes_what_it_was_not_told_to_keep(network: dict[str, list[str]]) -> None:
+    assert any(entry.startswith(RESERVED) for entry in network["taken"])
+    assert not any(entry.startswith(RESERVED) for entry in network["reconfigured, not told"])
+
+
+@pytest.mark.parametrize("event", ["after a tick", "without its route, after a tick"])
+def test_the_agent_takes_again_what_is_gone(network: dict[str, list[str]], event: str) -> None:
+    assert ours(network[event]) == ours(network["taken"])
+
+
+@pytest.mark.parametrize("event", ["reload", "reconfigure", "restart"])
+def test_networkd_leaves_alone_what_it_was_told_to_keep(network: dict[str, list[str]], event: str) -> None:
+    assert ours(network[event]) == ours(network["taken"])
+
+
+def ours(entries: list[str]) -> list[str]:
+    return [entry for entry in entries if RESERVED.rstrip("/") in entry]

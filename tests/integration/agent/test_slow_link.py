@@ -1,0 +1,47 @@
+"""A leader whose link is slow gives leadership away, and what only looks like one changes nothing."""
+
+import re
+import socket
+import subprocess
+from contextlib import ExitStack
+
+import pytest
+
+from kube_ha.node.agent.base import other_agent, sock_diag
+from kube_ha.node.agent.etcd import slow_link
+from kube_ha.node.agent.machine.status import Reporter, serve
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot.machine import Peer
+
+SOME = 10
+
+
+def test_a_machine_says_of_itself_what_others_ask(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    here = Peer(name="here", zone="z", address="127.0.0.1")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        monkeypatch.setattr(other_agent, "AGENT_PORT", listener.getsockname()[1])
+    assert not slow_link.is_quick(here)
+    server = serve(context, Reporter(context), 0)
+    monkeypatch.setattr(other_agent, "AGENT_PORT", server.server_address[1])
+    assert not slow_link.is_quick(here)
+    context.metrics.set(slow_link.CAUSE.gauge, value=False)
+    assert slow_link.is_quick(here)
+    context.metrics.set(slow_link.CAUSE.gauge, value=True)
+    assert not slow_link.is_quick(here)
+
+
+def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_things: ExitStack) -> None:
+    listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
+    port = listener.getsockname()[1]
+    reader = open_things.enter_context(socket.create_connection(("127.0.0.1", port), source_address=("127.0.0.9", 0)))
+    writer = open_things.enter_context(listener.accept()[0])
+    (before,) = sock_diag.streams(sock_diag.accepted(port)).values()
+    for _ in range(SOME):
+        writer.sendall(b"heartbeat")
+        reader.recv(100)
+    (after,) = sock_diag.streams(sock_diag.accepted(port)).values()
+    assert after.peer == "127.0.0.9"
+    assert after.segments == before.segments + SOME
+    said = subprocess.run(["ss", "-tinH", f"sport = :{port}"], capture_output=True, text=True, check=True).stdout
+    (milliseconds,) = re.findall(r"\brtt:([\d.]+)/", said)
+    assert after.round_trip_seconds == pytest.approx(float(milliseconds) / 1000)

@@ -1,0 +1,56 @@
+"""cluster-autoscaler is in the cluster while the stack wants it, and its account may do what it is for."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.boot.machine import Machine
+from kube_ha.node.kubernetes import autoscaler
+from kube_ha.node.kubernetes.addons import NAMESPACE
+from tests.integration.aws.agent.test_cloud_controller import a_master
+from tests.support.api_server import ApiServer
+from tests.support.aws.agent.world import bare
+from tests.support.rendering.fixtures import with_kubernetes
+
+
+def wanting(wanted: bool) -> Machine:
+    """A master of a stack that does, or does not."""
+    master = bare(a_master("aws:///eu-west-1a/i-1"))
+    return with_kubernetes(master, autoscaler=wanted)
+
+
+@pytest.fixture
+def installed(api: ApiServer) -> Iterator[ApiServer]:
+    put_objects(api.kubectl, wanting(True))
+    yield api
+    put_objects(api.kubectl, wanting(False))
+
+
+def test_it_goes_with_the_setting(installed: ApiServer) -> None:
+    def there() -> set[str]:
+        kinds = "deployments,serviceaccounts,roles,rolebindings,poddisruptionbudgets,clusterroles,clusterrolebindings"
+        found = (installed.kubectl.get(kinds, f"--namespace={NAMESPACE}") or {}).get("items", [])
+        return {one["kind"] for one in found if one["metadata"]["name"] == autoscaler.NAME}
+
+    assert there() == {one["kind"] for one in autoscaler.objects(wanting(True))}
+    put_objects(installed.kubectl, wanting(False))
+    assert there() == set()
+
+
+@pytest.mark.parametrize(
+    ("asked", "answer"),
+    [
+        ("create pods/eviction", "yes"),
+        ("update nodes", "yes"),
+        ("delete nodes", "no"),
+        ("get secrets", "no"),
+        ("create pods", "no"),
+    ],
+)
+def test_its_account_moves_pods_and_no_more(installed: ApiServer, asked: str, answer: str) -> None:
+    account = f"--as=system:serviceaccount:{NAMESPACE}:{autoscaler.NAME}"
+    verb, resource = asked.split()
+    rules = installed.kubectl("auth", "can-i", "--list", account, "--no-headers")
+    allowed = any(line.split()[0] == resource and verb in line for line in rules.splitlines())
+    assert allowed == (answer == "yes")

@@ -1,0 +1,122 @@
+"""Services of type LoadBalancer get a Network Load Balancer from AWS's own controller manager, on an emulated AWS."""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.kubernetes import service_balancers
+from tests.integration.aws.agent.test_cloud_controller import Controlled, a_master, require, running
+from tests.support.agent.processes import eventually
+from tests.support.api_server import ApiServer
+from tests.support.aws.agent import world as worlds
+from tests.support.aws.agent.fixtures import Machine
+from tests.support.aws.agent.world import CLUSTER, ZONE, World
+from tests.support.rendering.fixtures import with_kubernetes
+
+pytestmark = pytest.mark.timeout(240)
+
+MARK = {"Key": f"kubernetes.io/cluster/{CLUSTER}", "Value": "owned"}
+SOURCES = ["192.0.2.0/24"]
+
+
+@pytest.fixture(scope="module")
+def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Controlled]:
+    """A cluster with a worker, whose API server and controller are as the stack has them."""
+    require()
+    publish(world)
+    world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
+    off = worlds.bare(a_master(machine.cloud.instance().provider_id))
+    on = with_kubernetes(off, load_balancers=True)
+    put_objects(api.kubectl, off)
+    api.kubectl("create", "--filename=-", stdin=json.dumps(service("before")))
+    put_objects(api.kubectl, on)
+    with running(on, api, "balancing") as log:
+        cluster = Controlled(api, world, log)
+        (worker,) = world.launch("workers")
+        # As the templates of its group have it.
+        world.ask("ec2", "create_tags", Resources=[worker], Tags=[MARK])
+        cluster.register("worker", worker, world.interface(worker)["PrivateIpAddress"])
+        ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
+        api.kubectl("patch", "node", "worker", "--subresource=status", f"--patch={json.dumps(ready)}")
+        yield cluster
+    put_objects(api.kubectl, off)
+
+
+def publish(world: World) -> None:
+    """A subnet for what the internet reaches."""
+    (private,) = world.ask("ec2", "describe_subnets", SubnetIds=[world.subnet])["Subnets"]
+    vpc = private["VpcId"]
+    made = world.ask("ec2", "create_subnet", VpcId=vpc, CidrBlock="10.77.0.0/24", AvailabilityZone=ZONE)["Subnet"]
+    gateway = world.ask("ec2", "create_internet_gateway")["InternetGateway"]["InternetGatewayId"]
+    world.ask("ec2", "attach_internet_gateway", InternetGatewayId=gateway, VpcId=vpc)
+    table = world.ask("ec2", "create_route_table", VpcId=vpc)["RouteTable"]["RouteTableId"]
+    world.ask("ec2", "create_route", RouteTableId=table, DestinationCidrBlock="0.0.0.0/0", GatewayId=gateway)
+    world.ask("ec2", "associate_route_table", RouteTableId=table, SubnetId=made["SubnetId"])
+
+
+def service(name: str, **spec: Any) -> dict[str, Any]:
+    spec = {"type": "LoadBalancer", "selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}], **spec}
+    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "default"}, "spec": spec}
+
+
+def balancers(world: World) -> list[dict[str, Any]]:
+    found: list[dict[str, Any]] = world.ask("elbv2", "describe_load_balancers")["LoadBalancers"]
+    return found
+
+
+def reached(cluster: Controlled, name: str) -> str:
+    """The name under which a Service is reached from outside."""
+
+    def host() -> str:
+        found = cluster.api.kubectl.get("service", name) or {}
+        (at,) = found["status"]["loadBalancer"].get("ingress") or [{}]
+        return str(at.get("hostname", ""))
+
+    eventually(lambda: bool(host()), f"Service {name} is reached; see {cluster.log}")
+    return host()
+
+
+def test_a_service_has_a_load_balancer_for_as_long_as_it_is_there(balanced: Controlled, world: World) -> None:
+    # This Service stays. The controller updates its load balancer for the new Node in another thread, and would
+    # create the load balancer again if the Service were deleted during that update.
+    earlier = reached(balanced, "before")
+    balanced.api.kubectl.apply([service("web", loadBalancerSourceRanges=SOURCES)])
+    host = reached(balanced, "web")
+    (made,) = [one for one in balancers(world) if one["DNSName"] == host]
+    assert made["Type"] == "network"
+    (zone,) = made["AvailabilityZones"]
+    assert zone["SubnetId"] != world.subnet, "machines are in a private one"
+    arn = made["LoadBalancerArn"]
+    assert MARK in world.ask("elbv2", "describe_tags", ResourceArns=[arn])["TagDescriptions"][0]["Tags"]
+    (group,) = world.ask("ec2", "describe_security_groups", GroupIds=made["SecurityGroups"])["SecurityGroups"]
+    (web,) = [one for one in group["IpPermissions"] if one.get("FromPort") == 80]
+    assert [one["CidrIp"] for one in web["IpRanges"]] == SOURCES
+    (targets,) = world.ask("elbv2", "describe_target_groups", LoadBalancerArn=arn)["TargetGroups"]
+    health = world.ask("elbv2", "describe_target_health", TargetGroupArn=targets["TargetGroupArn"])
+    assert [one["Target"]["Id"] for one in health["TargetHealthDescriptions"]] == world.instances("workers")
+    balanced.api.kubectl("delete", "service", "web")
+    assert [one["DNSName"] for one in balancers(world)] == [earlier]
+    groups = world.ask("ec2", "describe_security_groups")["SecurityGroups"]
+    assert MARK in group["Tags"]
+    assert group["GroupId"] not in [one["GroupId"] for one in groups]
+    assert "not authorized to perform" not in balanced.log.read_text()
+    assert "is forbidden" not in balanced.log.read_text()
+
+
+@pytest.mark.parametrize(
+    ("spec", "annotations"),
+    [({"type": "ClusterIP"}, {}), ({"loadBalancerClass": "example.com/own"}, {}), ({}, {"external": True})],
+    ids=["no load balancer", "another class", "another type"],
+)
+def test_what_others_look_after_stays_theirs(
+    balanced: Controlled, spec: dict[str, Any], annotations: dict[str, bool]
+) -> None:
+    wanted = service("other", **spec)
+    given = {service_balancers.TYPE: "external"} if annotations else {}
+    wanted["metadata"]["annotations"] = given
+    create = ("create", "--dry-run=server", "--output=json", "--filename=-")
+    made = json.loads(balanced.api.kubectl(*create, stdin=json.dumps(wanted)))
+    assert made["metadata"].get("annotations", {}) == given

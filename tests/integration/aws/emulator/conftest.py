@@ -1,0 +1,3 @@
+from tests.support.aws.emulator.fixtures import region
+
+__all__ = ["region"]

@@ -1,0 +1,97 @@
+"""A machine learns about itself what EC2 knows, by the second version of the service alone."""
+
+import json
+import urllib.error
+import urllib.request
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
+
+import boto3
+import pytest
+
+from kube_ha.node.agent.cloud import NotFoundError
+from kube_ha.node.agent.clouds.ec2_metadata import Metadata
+from kube_ha.offline.plugins.aws.instance_data import Records
+from kube_ha.offline.plugins.aws.metadata import serving
+from tests.support.aws.emulator.fixtures import HOOK_SECONDS, Region
+
+TRUST = '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": "*"}]}'
+
+
+@pytest.fixture(scope="module")
+def group(region: Region) -> str:
+    region.aws("iam", "create_role", RoleName="role-of-machines", AssumeRolePolicyDocument=TRUST)
+    region.aws("iam", "create_instance_profile", InstanceProfileName="profile")
+    region.aws("iam", "add_role_to_instance_profile", InstanceProfileName="profile", RoleName="role-of-machines")
+    return region.group(template=region.template(IamInstanceProfile={"Name": "profile"}), hook_seconds=HOOK_SECONDS)
+
+
+@pytest.fixture
+def instance(region: Region, group: str) -> str:
+    return next(identity for identity, state in region.states(group).items() if state == "InService")
+
+
+@pytest.fixture
+def service(region: Region, instance: str) -> Iterator[str]:
+    records = Records(region.aws)
+    with serving(lambda address: records(instance)) as url:
+        yield url
+
+
+@pytest.fixture
+def ask(service: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
+    """The agent's own way to ask."""
+    monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
+    return Metadata()
+
+
+def test_a_machine_learns_who_and_where_it_is(ask: Callable[[str], str], region: Region, instance: str) -> None:
+    found = region.instance(instance)
+    assert ask("instance-id") == instance
+    assert ask("placement/availability-zone") == found["Placement"]["AvailabilityZone"]
+    assert ask("local-hostname") == found["PrivateDnsName"]
+    assert ask(f"network/interfaces/macs/{ask('mac')}/subnet-ipv4-cidr-block").startswith("10.90.")
+    assert ask("tags/instance/made-by") == "template"
+
+
+def test_folders_list_what_is_in_them(ask: Callable[[str], str]) -> None:
+    assert ask("network/interfaces/macs/") == f"{ask('mac')}/"
+    assert {"instance-id", "placement/", "tags/"} <= set(ask("").splitlines())
+    with pytest.raises(NotFoundError):
+        ask("placement/moon")
+
+
+def test_it_sees_an_address_that_it_takes(ask: Callable[[str], str], region: Region, instance: str) -> None:
+    port = region.instance(instance)["NetworkInterfaces"][0]
+    taken = {"NetworkInterfaceId": port["NetworkInterfaceId"], "PrivateIpAddresses": ["10.90.0.210"]}
+    region.aws("ec2", "assign_private_ip_addresses", **taken)
+    assert ask(f"network/interfaces/macs/{ask('mac')}/local-ipv4s").splitlines() == [
+        port["PrivateIpAddress"],
+        "10.90.0.210",
+    ]
+
+
+def test_it_gets_its_roles_credentials(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE"):
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
+    keys = boto3.Session().get_credentials()
+    assert keys is not None
+    assert keys.method == "iam-role"
+    assert keys.get_frozen_credentials().token
+
+
+def test_it_is_told_when_its_group_ends_it(ask: Callable[[str], str], region: Region, instance: str) -> None:
+    assert ask("autoscaling/target-lifecycle-state") == "InService"
+    region.end(instance)
+    assert ask("autoscaling/target-lifecycle-state") == "Terminated"
+
+
+def test_without_a_token_it_says_nothing(service: str) -> None:
+    with pytest.raises(urllib.error.HTTPError, match="401"):
+        urllib.request.urlopen(f"{service}/latest/meta-data/instance-id")  # noqa: S310 - ours
+
+
+def test_credentials_end_in_the_future(ask: Callable[[str], str]) -> None:
+    told = json.loads(ask("iam/security-credentials/role-of-machines"))
+    assert datetime.fromisoformat(told["Expiration"]) > datetime.now(UTC)

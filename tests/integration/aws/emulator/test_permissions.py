@@ -1,0 +1,49 @@
+"""Machines reach the emulator by AWS's own names, and IAM judges what they sign."""
+
+import http.client
+import json
+from urllib.parse import urlsplit
+
+import pytest
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+
+from kube_ha.offline.plugins.stand_in import auto_name
+from tests.integration.aws.emulator.test_metadata import TRUST
+from tests.support.aws.emulator.fixtures import Region
+
+
+@pytest.fixture(scope="module")
+def bucket(region: Region) -> str:
+    name = auto_name("judged")
+    region.aws("s3", "create_bucket", Bucket=name, CreateBucketConfiguration={"LocationConstraint": "eu-west-1"})
+    for key in ("public/kubelet", "private/key"):
+        region.aws("s3", "put_object", Bucket=name, Key=key, Body=b"content")
+    return name
+
+
+@pytest.fixture(scope="module")
+def machine(region: Region, bucket: str) -> Credentials:
+    """May read what is public in the bucket."""
+    role = region.aws("iam", "create_role", RoleName=auto_name("judged"), AssumeRolePolicyDocument=TRUST)["Role"]
+    statement = {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": f"arn:aws:s3:::{bucket}/public/*"}
+    policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]})
+    region.aws("iam", "put_role_policy", RoleName=role["RoleName"], PolicyName="read", PolicyDocument=policy)
+    keys = region.aws("sts", "assume_role", RoleArn=role["Arn"], RoleSessionName="machine")["Credentials"]
+    return Credentials(keys["AccessKeyId"], keys["SecretAccessKey"], keys["SessionToken"])
+
+
+@pytest.mark.parametrize(("key", "status"), [("public/kubelet", 200), ("private/key", 403)])
+def test_a_role_reads_by_the_buckets_own_name_what_it_may(
+    region: Region, bucket: str, machine: Credentials, key: str, status: int
+) -> None:
+    signed = AWSRequest("GET", f"https://{bucket}.s3.eu-west-1.amazonaws.com/{key}")
+    S3SigV4Auth(machine, "s3", "eu-west-1").add_auth(signed)
+    # What ends TLS for AWS's names hands on the request as it is.
+    emulator = http.client.HTTPConnection(urlsplit(region.aws.client("s3").meta.endpoint_url).netloc)
+    named = {"Host": f"{bucket}.s3.eu-west-1.amazonaws.com"}
+    emulator.request("GET", f"/{key}", headers={**dict(signed.headers), **named})
+    answer = emulator.getresponse()
+    assert (answer.status, answer.read() == b"content") == (status, status == 200)
+    emulator.close()

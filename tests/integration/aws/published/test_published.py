@@ -1,0 +1,79 @@
+"""What EC2, S3, IAM and the others would refuse of any stack is refused here first, on one line each."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cache
+
+import pytest
+
+from tests.support.aws.published import limits, policies, schemas
+from tests.support.aws.published.asked import Asked, ask
+from tests.support.aws.published.requests import Reader, refused
+from tests.support.aws.published.spelling import spell
+from tests.support.aws.published.variants import STACKS
+from tests.support.aws.published.violation import Violation
+
+
+@cache
+def asked(stack: str) -> Sequence[Asked]:
+    return ask(*STACKS[stack])
+
+
+def region_of(stack: str) -> str:
+    _, settings = STACKS[stack]
+    return settings.region
+
+
+def show(violations: Iterator[Violation]) -> str:
+    return "\n".join(dict.fromkeys(map(str, violations)))
+
+
+def against_schemas(stack: str) -> Iterator[Violation]:
+    region = region_of(stack)
+    for one in asked(stack):
+        spelling = spell(one, region)
+        if spelling.counterpart:
+            kind = spelling.counterpart.type
+            for error in schemas.wrong(kind, region, spelling.properties):
+                yield Violation(one, error.json_path, error.instance, error.message, f"schema of {kind}")
+
+
+def against_requests(stack: str) -> Iterator[Violation]:
+    reader = Reader(region_of(stack))
+    for one in asked(stack):
+        for refusal in refused(reader, one):
+            yield Violation(one, "request", refusal, "AWS's service model", one.type.split(":")[0])
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_aws_takes_every_property_of_every_resource(stack: str) -> None:
+    assert not show(against_schemas(stack))
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_aws_takes_every_request(stack: str) -> None:
+    assert not show(against_requests(stack))
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_stacks_are_within_what_aws_documents(stack: str) -> None:
+    assert not show(limits.broken(asked(stack)))
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_policies_are_ones_that_iam_reads(stack: str) -> None:
+    assert not show(violation for one in asked(stack) for violation in policies.broken(one))
+
+
+def test_most_properties_have_a_published_schema() -> None:
+    checked, unchecked = defaultdict(set), defaultdict(set)
+    for stack in STACKS:
+        for one in asked(stack):
+            spelling = spell(one, region_of(stack))
+            checked[one.type] |= spelling.checked
+            unchecked[one.type] |= spelling.unchecked
+    share = sum(map(len, checked.values())) / sum(len(checked[kind] | unchecked[kind]) for kind in checked)
+    without = {kind: sorted(names) for kind, names in unchecked.items() if names}
+    print(f"{sum(len(asked(stack)) for stack in STACKS)} registrations of {len(STACKS)} stacks")
+    print(f"{share:.1%} of the properties; without a schema: {without}")
+    assert share >= 0.88, without

@@ -1,0 +1,3 @@
+from tests.support.cli.aws.fixtures import ask, aws
+
+__all__ = ["ask", "aws"]

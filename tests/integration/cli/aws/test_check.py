@@ -1,0 +1,206 @@
+"""What is said of an account before anything is made in it."""
+
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from botocore.exceptions import ClientError
+from botocore.stub import Stubber
+
+from kube_ha.aws.needs import needs
+from kube_ha.cli.aws import check, plugin, quotas
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.finding import Kind
+from kube_ha.node.kubernetes.certificates import authority
+from tests.support.agent.authorities import authority_secret
+from tests.support.aws.published.variants import CERTIFICATE
+from tests.support.cli.aws.fixtures import REGION, launch, pretend
+from tests.support.cli.engines import said
+from tests.support.program.stacks import settings_of
+
+PROD = settings_of("prod-aws")
+NEEDS = needs(PROD)
+
+
+def denied(operation: str) -> ClientError:
+    return ClientError({"Error": {"Code": "AccessDenied", "Message": "no"}}, operation)
+
+
+class Quotas:
+    """Service Quotas, which moto does not have for EC2: an account in which somebody asked for more vCPUs once."""
+
+    exceptions = SimpleNamespace(NoSuchResourceException=type("NoSuchResourceException", (ClientError,), {}))
+
+    def __init__(self, machines: int, *, readable: bool = True) -> None:
+        self.machines, self.readable = machines, readable
+
+    def get_service_quota(self, *, ServiceCode: str, QuotaCode: str) -> dict[str, Any]:  # noqa: N803
+        if not self.readable:
+            raise denied("GetServiceQuota")
+        if QuotaCode != "L-1216C47A":
+            raise self.exceptions.NoSuchResourceException({}, "GetServiceQuota")
+        return {"Quota": {"Value": float(self.machines)}}
+
+    def get_aws_default_service_quota(self, **_: str) -> dict[str, Any]:
+        return {"Quota": {"Value": 5.0}}
+
+
+@pytest.fixture
+def account(aws: Aws) -> Iterator[Any]:
+    """An account with these quotas; what a test makes in it goes with the test."""
+
+    def with_quotas(machines: int = 64, *, readable: bool = True) -> Aws:
+        pretend(aws, "service-quotas", Quotas(machines, readable=readable))
+        return aws
+
+    yield with_quotas
+    found = aws.client("ec2").describe_instances()["Reservations"]
+    if machines := [one["InstanceId"] for reservation in found for one in reservation["Instances"]]:
+        aws.client("ec2").terminate_instances(InstanceIds=machines)
+
+
+def test_a_new_account_has_too_few_processors_for_the_flagship(account: Any) -> None:
+    (line,) = said(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
+    assert line == (
+        "vCPUs of running on-demand machines: the stack takes 11, others have 0, and the quota is 5; ask for 11 or more"
+        " at https://eu-west-1.console.aws.amazon.com/servicequotas/home/services/ec2/quotas/L-1216C47A"
+    )
+
+
+def test_the_stacks_own_machines_are_not_counted_twice(account: Any) -> None:
+    aws = account(11)
+    launch(aws, 3, {"kube-ha:cluster": "prod-aws"}, "m7a.large")
+    assert not said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+    launch(aws, 1, {"team": "shop"}, "m5.large")
+    launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # another quota's
+    (line,) = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+    assert "the stack takes 11, others have 2, and the quota is 11; ask for 13 or more" in line
+
+
+def test_addresses_networks_and_gateways_are_counted_too(account: Any) -> None:
+    aws = account()
+    ec2 = aws.client("ec2")
+    made = [ec2.allocate_address(Domain="vpc")["AllocationId"] for _ in range(4)]
+    vpcs = [ec2.create_vpc(CidrBlock="10.1.0.0/16")["Vpc"]["VpcId"] for _ in range(4)]
+    zone = ec2.create_subnet(VpcId=vpcs[0], CidrBlock="10.1.0.0/24", AvailabilityZone="eu-west-1b")["Subnet"]
+    gateways = [ec2.create_nat_gateway(SubnetId=zone["SubnetId"])["NatGateway"]["NatGatewayId"] for _ in range(5)]
+    try:
+        lines = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
+    finally:
+        for gateway in gateways:
+            ec2.delete_nat_gateway(NatGatewayId=gateway)
+        for address in made:
+            ec2.release_address(AllocationId=address)
+        ec2.delete_subnet(SubnetId=zone["SubnetId"])
+        for vpc in vpcs:
+            ec2.delete_vpc(VpcId=vpc)
+    assert [line.split(",")[0] for line in lines] == [
+        "Elastic IP addresses: the stack takes 3",
+        "VPCs: the stack takes 1",
+        "NAT gateways in a zone: the stack takes 1",
+    ]
+
+
+def test_a_right_that_is_missing_is_a_note(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    found = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
+    assert not said(found, Kind.PROBLEM)
+    (line,) = said(found, Kind.NOTE)
+    assert "a new account may have 5; this one's quota cannot be read (GetServiceQuota: AccessDenied)" in line
+    monkeypatch.setattr(quotas.Account, "others", Mock(side_effect=denied("DescribeInstances")))
+    found = list(quotas.findings(account(), "prod-aws", NEEDS))
+    assert {one.kind for one in found} == {Kind.NOTE}
+    assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in found[0].text
+
+
+def test_everything_is_said_at_once(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    account(5)
+    monkeypatch.setattr(plugin, "find", lambda: None)
+    settings = settings_of("prod-aws", machines={"memberType": "m0.tiny"})
+    found = list(check.findings("prod-aws", settings, {}))
+    lines = said(found, Kind.PROBLEM)
+    assert lines[0].startswith("eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; set kube-ha:machines.memberType to")
+    assert lines[1].startswith("vCPUs of running on-demand machines")
+    (way,) = said(found, Kind.NOTE)
+    assert way.startswith("the API will have private addresses only: reach it by `make connect STACK=prod-aws`")
+    facts = said(found, Kind.FACT)
+    assert facts[0].startswith(f"account 123456789012 in {REGION}, as arn:aws:")
+    assert any(line.startswith("a month costs about US$ ") for line in facts)
+    assert "        ?  m0.tiny: 5, without a price" in facts
+
+
+def test_workers_are_checked_and_counted_too(account: Any) -> None:
+    account(11)
+    batch = {"name": "batch", "types": ["m0.tiny", "m5.xlarge"], "min": 2, "max": 10, "spot": True}
+    settings = settings_of("prod-aws", workers=[{"name": "general"}, batch, {"name": "odd", "types": ["m0.tiny"]}])
+    found = list(check.findings("prod-aws", settings, {}))
+    odd, on_demand, spot = said(found, Kind.PROBLEM)
+    assert odd.startswith(
+        "eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; add a type that it has to kube-ha:workers[2]"
+    )
+    assert on_demand.startswith("vCPUs of running on-demand machines: the stack takes 17, others have 0")
+    assert spot.startswith("vCPUs of running spot machines: the stack takes 8, others have 0, and the quota is 5")
+    assert any("m5.xlarge: 2 at most, since they are spot machines" in line for line in said(found, Kind.FACT))
+
+
+def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+    monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
+    found = list(check.findings("prod-aws", PROD, {}))
+    (line,) = said(found, Kind.PROBLEM)
+    assert line.startswith("no credentials for AWS: log in (`aws sso login`")
+    assert any(one.text.startswith("a month costs about US$ ") for one in found)
+
+
+def test_whether_a_public_endpoint_answers_this_desk_is_the_users_to_find_out() -> None:
+    settings = settings_of("small-aws", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
+    assert "will answer 203.0.113.0/24" in check.reached("small-aws", settings).text
+
+
+@pytest.mark.parametrize(
+    ("blocked", "says"),
+    [
+        (None, None),
+        ({"BlockPublicAcls": True}, None),
+        ({"BlockPublicPolicy": True, "RestrictPublicBuckets": True}, "has BlockPublicPolicy and RestrictPublicBuckets"),
+    ],
+    ids=["nothing", "lists alone", "all"],
+)
+def test_an_account_without_public_buckets_is_named_where_pods_are_to_have_roles(
+    blocked: dict[str, bool] | None, says: str | None
+) -> None:
+    # The emulator has no name for each account, by which S3 is asked for this.
+    def get_public_access_block(**_: str) -> dict[str, Any]:
+        if blocked is None:
+            raise ClientError({"Error": {"Code": check.NO_BLOCK}}, "GetPublicAccessBlock")
+        return {"PublicAccessBlockConfiguration": blocked}
+
+    aws: Any = SimpleNamespace(client=lambda _: SimpleNamespace(get_public_access_block=get_public_access_block))
+    found = list(check.public_buckets(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True})))
+    assert [one.kind for one in found] == ([Kind.PROBLEM] if says else [])
+    assert all(says in one.text for one in found if says)
+    assert not list(check.public_buckets(aws, "123456789012", settings_of("small-aws")))
+
+
+def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:
+    def problems(arn: str) -> list[str]:
+        return said(check.certificate(aws, settings_of("small-aws", loadBalancer={"certificate": arn})), Kind.PROBLEM)
+
+    pair = authority(authority_secret("acm"), "api.example.com")
+    made = aws.client("acm").import_certificate(Certificate=pair.certificate, PrivateKey=pair.key)["CertificateArn"]
+    assert not problems(made)
+    (line,) = problems(CERTIFICATE)
+    assert line.startswith(f"{CERTIFICATE} is not in this account; set kube-ha:loadBalancer.certificate to one that")
+    pending = aws.client("acm").request_certificate(DomainName="api.example.com")["CertificateArn"]
+    assert f"{pending} is PENDING_VALIDATION" in problems(pending)[0]
+
+
+@pytest.mark.parametrize(("root", "problems"), [("/dev/xvda", 0), ("/dev/sda1", 1)])
+def test_an_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, root: str, problems: int) -> None:
+    ec2, named = aws.client("ec2"), "ami-0123456789abcdef0"
+    pretend(aws, "ec2", ec2)
+    with Stubber(ec2) as stub:
+        stub.add_response("describe_images", {"Images": [{"RootDeviceName": root}]}, {"ImageIds": [named]})
+        found = check.image(aws, settings_of("dev-aws", machines={"image": named}))
+        assert len(said(found, Kind.PROBLEM)) == problems

@@ -1,0 +1,101 @@
+"""What is said of an EKS stack before anything is made: versions, zones, room for updates, and the token's command."""
+
+import shutil
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha.aws import needs
+from kube_ha.cli.aws import check, eks, quotas
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.finding import Finding, Kind
+from tests.support.cli.aws.fixtures import pretend
+from tests.support.cli.engines import said
+from tests.support.program.stacks import settings_of, workers
+
+ZONES = {"eu-west-1a", "eu-west-1b", "eu-west-1c"}
+OFFERS = {"m4.large": {"eu-west-1b"}}
+
+
+def offered(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = False) -> dict[str, Any]:
+    return {
+        "clusterVersion": version,
+        "versionStatus": status,
+        "defaultVersion": default,
+        "endOfStandardSupportDate": datetime(2027, 8, 2, tzinfo=UTC),
+        "endOfExtendedSupportDate": datetime(2028, 8, 2, tzinfo=UTC),
+    }
+
+
+@pytest.fixture
+def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
+    """One with these versions, which moto's EKS does not say, in an account with room for 12 vCPUs."""
+    versions = [offered("1.32", eks.EXTENDED), offered("1.35", default=True), offered("1.36")]
+    pretend(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
+    monkeypatch.setattr(quotas, "limit_of", lambda *_: (12, ""))
+    monkeypatch.setattr(shutil, "which", lambda _: None)
+    return aws
+
+
+@pytest.mark.parametrize(
+    ("stack", "version", "kind", "says"),
+    [
+        ("prod-eks", None, Kind.FACT, "1.35, in standard support until 02 August 2027; from then on it costs US"),
+        ("small-eks", "1.36", Kind.FACT, "from then on EKS upgrades it by itself"),
+        ("prod-eks", "1.32", Kind.NOTE, "it costs US$ 365 a month more, until 02 August 2028"),
+        ("prod-eks", "1.37", Kind.PROBLEM, "no Kubernetes 1.37 in eu-west-1; set kube-ha:kubernetesVersion to"),
+    ],
+)
+def test_a_version_is_one_that_the_region_has(
+    region: Aws, stack: str, version: str | None, kind: Kind, says: str
+) -> None:
+    settings = settings_of(stack, **({"kubernetesVersion": version} if version else {}))
+    found, costs_more = eks.version(region, settings)
+    assert (found.kind, costs_more) == (kind, kind is Kind.NOTE)
+    assert says in found.text
+
+
+def test_all_of_it_is_said_with_the_rest(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(eks, "WITHOUT_EKS", {"euw1-az1", "euw1-az2", "euw1-az3"} - {zone_id(region, "eu-west-1a")})
+    found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
+    problems = said(found, Kind.PROBLEM)
+    assert problems[0].startswith("kubectl gets its token for EKS from the `aws` command, which is not installed: http")
+    assert problems[1].startswith("EKS uses no eu-west-1b, eu-west-1c of this account; set kube-ha:zones to some of")
+    assert len(problems) == 2
+    (updates,) = (one.text for one in found if one.kind is Kind.NOTE and "updated" in one.text)
+    assert updates.startswith("while nodes are updated, up to 6 more run for some minutes; vCPUs of running on-demand")
+    assert "the stack takes 18, others have 0, and the quota is 12" in updates
+    assert any(one.text == "   365.00  EKS, extended support" for one in found)
+
+
+def zone_id(aws: Aws, name: str) -> str:
+    zones = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
+    return next(one["ZoneId"] for one in zones if one["ZoneName"] == name)
+
+
+def test_nothing_is_said_where_an_update_has_room(region: Aws) -> None:
+    settings = settings_of("dev-eks")
+    assert needs.needs(settings).machines == {"t3a.large": 2}
+    assert not [one for one in eks.surge(region, "dev-eks", needs.needs(settings)) if one.kind is not Kind.FACT]
+
+
+def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(
+    region: Aws, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(shutil, "which", lambda name: name)
+    monkeypatch.setattr(check, "offered", lambda _, names: {name: OFFERS.get(name, ZONES) for name in names})
+
+    def found(*group: str) -> Iterable[Finding]:
+        return check.findings("dev-eks", settings_of("dev-eks", **workers(*group)), {})
+
+    spot = "vCPUs of running spot machines: the stack takes"
+    assert not said(found("eu-west-1b", "m5.large", "m4.large"), Kind.PROBLEM)
+    notes = said(found("eu-west-1b", "m5.large", "m4.large"), Kind.NOTE)
+    assert f"while all groups of workers are at their largest: {spot} 20, others have 0" in "".join(notes)
+    (line,) = said(found("eu-west-1a", "m5.large", "m4.large"), Kind.PROBLEM)
+    assert line.startswith("eu-west-1a has no m4.large; set kube-ha:workers[1].types to a type")
+    (line,) = said(found("eu-west-1b", "m5.4xlarge"), Kind.PROBLEM)
+    assert line.startswith(f"{spot} 16")

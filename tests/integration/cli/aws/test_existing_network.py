@@ -1,0 +1,56 @@
+"""In a network that is there already, the addresses of etcd's members have to be free."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.cli.aws import check, existing_network, quotas
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.finding import Kind
+from kube_ha.settings.stack import Settings
+from tests.support.cli.aws.fixtures import new_subnet, tagged
+from tests.support.program.stacks import settings_of
+
+STACK, ZONE, ADDRESS = "dev-aws", "eu-west-1a", "172.20.0.16"
+
+
+def within(subnet: dict[str, Any]) -> Settings:
+    existing = {"vpc": subnet["VpcId"], "privateSubnets": {ZONE: subnet["SubnetId"]}}
+    return settings_of(STACK, network={"existing": existing})
+
+
+def occupy(aws: Aws, subnet: dict[str, Any], address: str, cluster: str) -> str:
+    tags = tagged("network-interface", {"kube-ha:cluster": cluster})
+    answer = aws.client("ec2").create_network_interface(SubnetId=subnet["SubnetId"], PrivateIpAddress=address, **tags)
+    return str(answer["NetworkInterface"]["NetworkInterfaceId"])
+
+
+def test_an_address_in_use_is_named_with_its_interface(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(quotas, "findings", lambda *_: ())
+    monkeypatch.setattr(check, "machines", lambda *_: ())
+    interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
+    assert [one.text for one in check.findings(STACK, within(subnet), {}) if one.kind is Kind.PROBLEM] == [
+        f"{ADDRESS}, the fixed address of master-1, is in use by {interface}; free it, or name another subnet in"
+        f" kube-ha:network.existing.privateSubnets.{ZONE}"
+    ]
+
+
+def test_its_own_machines_neighbours_and_other_networks_are_not_in_the_way(aws: Aws) -> None:
+    occupy(aws, subnet := new_subnet(aws), ADDRESS, STACK)
+    occupy(aws, subnet, "172.20.0.17", "another")
+    occupy(aws, new_subnet(aws), ADDRESS, "another")
+    assert list(existing_network.findings(aws, STACK, within(subnet))) == []
+
+
+def test_an_address_within_a_delegated_prefix_is_in_use() -> None:
+    interface = {"PrivateIpAddresses": [], "Ipv4Prefixes": [{"Ipv4Prefix": "172.20.0.16/28"}]}
+    assert existing_network.holds(interface, "172.20.0.17")
+    assert not existing_network.holds(interface, "172.20.0.32")
+
+
+def test_a_subnet_that_is_too_small_or_missing_is_a_problem(aws: Aws) -> None:
+    small = new_subnet(aws, "172.20.0.0/28")
+    for subnet, words in ((small, "has no room"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
+        (found,) = existing_network.findings(aws, STACK, within(subnet))
+        assert found.kind is Kind.PROBLEM
+        assert words in found.text

@@ -1,0 +1,209 @@
+"""A way through AWS Session Manager to an API that only its own network reaches, on loopback all of it."""
+
+import base64
+import json
+import os
+import signal
+import ssl
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+import yaml
+
+from kube_ha.cli import kubeconfig, way_in
+from kube_ha.cli.aws import plugin
+from kube_ha.cli.aws.forwarding import SessionManager
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.refused import RefusedError
+from kube_ha.control_plane import kubeconfig as written
+from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.waiting import comes_true
+from tests.support.agent.authorities import authority_secret
+from tests.support.cli.api_nodes import Node
+from tests.support.cli.aws.fixtures import launch, pretend
+
+HOST = "prod-aws.elb.eu-west-1.amazonaws.com"
+
+PLUGIN = """\
+#!{python}
+# Forwards as AWS's own does: what it is told by the caller, and the token from its environment alone.
+import json, os, socket, sys, threading
+if sys.argv[1:] == ["--version"]:
+    sys.exit(print("1.2.707.0"))
+response, region, operation, profile, asked, endpoint = sys.argv[1:]
+token, asked = json.loads(os.environ[response]), json.loads(asked)
+assert token["TokenValue"] == "secret" and "secret" not in " ".join(sys.argv) and os.environ["AWS_ACCESS_KEY_ID"]
+with open("{log}", "a") as log:
+    print(json.dumps({{"pid": os.getpid(), "asked": asked, "region": region}}), file=log)
+if asked["Target"] == "{broken}":
+    sys.exit(print("Cannot perform start session: TargetNotConnected"))
+def pump(source, target):
+    while data := source.recv(65536):
+        target.sendall(data)
+    target.shutdown(socket.SHUT_WR)
+server = socket.create_server(("127.0.0.1", int(asked["Parameters"]["localPortNumber"][0])))
+while True:
+    near, _ = server.accept()
+    far = socket.create_connection(("127.0.0.1", {api}))
+    for pair in ((near, far), (far, near)):
+        threading.Thread(target=pump, args=pair, daemon=True).start()
+"""
+
+
+@pytest.fixture
+def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
+    """The port of a server with the API's certificate, and the administrator's kubeconfig."""
+    issuer = authority(authority_secret("kubernetes"), "kubernetes")
+    leaf = issue(issuer, Request(common_name="kube-apiserver", names=(HOST,), server=True))
+    (tmp_path / "api.pem").write_bytes(leaf.certificate + leaf.key)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(tmp_path / "api.pem")
+    trusted = base64.b64encode(issuer.certificate).decode()
+    with Node(("127.0.0.1", 0), context).serving() as server:
+        yield server.server_port, written.render("prod-aws", f"https://{HOST}:6443", trusted, {})
+
+
+class Ssm:
+    """Systems Manager, of which moto has no sessions."""
+
+    meta = SimpleNamespace(endpoint_url="http://127.0.0.1:9")
+
+    def __init__(self) -> None:
+        self.online: list[str] = []
+        self.ended: list[str] = []
+
+    def get_paginator(self, operation: str) -> Any:
+        assert operation == "describe_instance_information"
+        known = [{"InstanceId": machine, "PingStatus": "Online"} for machine in self.online]
+        return SimpleNamespace(paginate=lambda Filters: [{"InstanceInformationList": known}])  # noqa: N803
+
+    def start_session(self, **asked: Any) -> dict[str, str]:
+        assert asked["DocumentName"] == "AWS-StartPortForwardingSessionToRemoteHost"
+        return {"SessionId": f"of-{asked['Target']}", "TokenValue": "secret", "StreamUrl": "wss://nowhere"}
+
+    def terminate_session(self, *, SessionId: str) -> None:  # noqa: N803
+        self.ended.append(SessionId)
+
+
+@pytest.fixture
+def ssm(aws: Aws) -> Iterator[Ssm]:
+    """Two masters that are online, and a member."""
+    pretend(aws, "ssm", fake := Ssm())
+    for role in ("member", "master", "master"):
+        fake.online += launch(aws, 1, {"kube-ha:cluster": "prod-aws", "kube-ha:role": role})
+    machines = list(fake.online)
+    yield fake
+    aws.client("ec2").terminate_instances(InstanceIds=machines)
+
+
+@pytest.fixture
+def sessions(
+    aws: Aws, ssm: Ssm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Callable[..., SessionManager]:
+    """A way to the API; `broken` is a machine that carries no session."""
+    monkeypatch.setattr(way_in, "LOOK_SECONDS", 0.2)
+    monkeypatch.setattr(way_in, "OPENING_SECONDS", 120.0)  # on a host that is busy with other things
+
+    def with_plugin(broken: str = "") -> SessionManager:
+        program = tmp_path / plugin.NAME
+        program.write_text(PLUGIN.format(python=sys.executable, log=tmp_path / "log", api=api[0], broken=broken))
+        program.chmod(0o755)
+        monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+        return SessionManager(aws, "prod-aws", plugin.checked(), (HOST, 6443))
+
+    return with_plugin
+
+
+def started(tmp_path: Path) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in (tmp_path / "log").read_text().splitlines()]
+
+
+def test_the_api_answers_at_a_port_of_this_machine_and_its_certificate_is_checked(
+    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+) -> None:
+    with way_in.Way(api[1], sessions(), way_in.preferred_port("prod-aws")) as way:
+        cluster = yaml.safe_load(way.kubeconfig)["clusters"][0]["cluster"]
+        assert (cluster["server"], cluster["tls-server-name"]) == (f"https://127.0.0.1:{way.port}", HOST)
+        assert kubeconfig.answers(way.kubeconfig)
+        assert not kubeconfig.answers(way.kubeconfig.replace(HOST, "another.example.com"))
+    assert not kubeconfig.answers(way.kubeconfig)
+    (session,) = started(tmp_path)
+    assert session["asked"]["Target"] == ssm.online[1], "masters first"
+    assert session["asked"]["Parameters"] == {
+        "host": [HOST],
+        "portNumber": ["6443"],
+        "localPortNumber": [str(way.port)],
+    }
+    assert ssm.ended == [f"of-{ssm.online[1]}"]
+
+
+def test_another_machine_carries_it_when_one_goes_away(
+    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+) -> None:
+    news: list[str] = []
+    with way_in.Way(api[1], sessions(), way_in.preferred_port("prod-aws"), news.append) as way:
+        os.kill(started(tmp_path)[0]["pid"], signal.SIGKILL)
+        comes_true(lambda: len(news) >= 3, 120, 0.1)
+        assert kubeconfig.answers(way.kubeconfig)
+    first, second = ssm.online[1:]
+    assert news == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
+
+
+def test_a_first_machine_that_carries_none_is_passed_over(
+    sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
+) -> None:
+    with way_in.Way(api[1], sessions(ssm.online[1]), way_in.preferred_port("prod-aws")):
+        assert [one["asked"]["Target"] for one in started(tmp_path)] == ssm.online[1:]
+    ssm.online = ssm.online[1:2]
+    with (
+        pytest.raises(RefusedError, match="Cannot perform start session: TargetNotConnected"),
+        way_in.Way(api[1], sessions(ssm.online[0]), way_in.preferred_port("prod-aws")),
+    ):
+        pass
+
+
+def test_nodes_of_eks_lead_to_its_private_endpoint(aws: Aws, ssm: Ssm, tmp_path: Path) -> None:
+    nodes = launch(aws, 2, {"kube-ha:cluster": "dev-eks"})
+    ssm.online.append(nodes[1])
+    text = written.render("dev-eks", "https://0A1B.gr7.eu-west-1.eks.amazonaws.com", "Q0E=", {})
+    manager = SessionManager(aws, "dev-eks", tmp_path, kubeconfig.endpoint(text))
+    try:
+        assert manager.machines() == [nodes[1]]
+    finally:
+        aws.client("ec2").terminate_instances(InstanceIds=nodes)
+    assert manager.target == ("0a1b.gr7.eu-west-1.eks.amazonaws.com", 443)
+    cluster = yaml.safe_load(kubeconfig.through(text, 16443))["clusters"][0]["cluster"]
+    assert (cluster["server"], cluster["tls-server-name"]) == ("https://127.0.0.1:16443", manager.target[0])
+
+
+def test_machines_that_session_manager_does_not_know_are_named(
+    sessions: Callable[..., SessionManager], ssm: Ssm
+) -> None:
+    manager, ssm.online = sessions(), []
+    with pytest.raises(RefusedError, match=r"has a connection to none of i-\w+, i-\w+, i-\w+: a machine that has just"):
+        manager.open(1, avoid="")
+
+
+@pytest.mark.parametrize(("version", "refused"), [("1.2.497.0", True), ("1.2.536.0", False), ("", True)])
+def test_a_plugin_that_shows_tokens_to_others_is_too_old(
+    version: str, refused: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(RefusedError, match=r"session-manager-plugin is not installed, .*(dpkg -i|brew install)"):
+        plugin.checked()
+    (tmp_path / plugin.NAME).write_text(f"#!/bin/sh\necho {version}\n")
+    (tmp_path / plugin.NAME).chmod(0o755)
+    if refused:
+        with pytest.raises(RefusedError, match="is too old"):
+            plugin.checked()
+    else:
+        assert plugin.checked() == tmp_path / plugin.NAME
+
+
+def test_the_plugin_is_got_as_each_system_does() -> None:
+    assert plugin.how_to_get("Darwin", "arm64") == "brew install --cask session-manager-plugin"
+    assert "ubuntu_arm64/session-manager-plugin.deb" in plugin.how_to_get("Linux", "aarch64")

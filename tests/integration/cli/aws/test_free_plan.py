@@ -1,0 +1,50 @@
+"""An account on AWS's free plan launches only a few types of machines."""
+
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import Mock, patch
+
+import pytest
+from botocore.exceptions import ClientError, EndpointConnectionError
+
+from kube_ha.cli.aws import check, quotas
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.finding import Kind
+from tests.support.cli.aws.fixtures import pretend
+from tests.support.cli.engines import said
+from tests.support.program.stacks import settings_of
+
+FREE = {"accountPlanType": "FREE", "accountPlanStatus": "ACTIVE"}
+
+
+def problems(aws: Aws, plan: dict[str, str] | Exception, **changes: Any) -> list[str]:
+    """Of `dev-aws` in an account whose plan is answered so; the emulator has no plans."""
+    pretend(aws, "freetier", SimpleNamespace(get_account_plan_state=Mock(side_effect=[plan])))
+    with patch.object(quotas, "findings", lambda *_: ()):
+        return said(check.findings("dev-aws", settings_of("dev-aws", **changes), {}), Kind.PROBLEM)
+
+
+def test_a_type_that_the_plan_lacks_is_named_with_both_remedies(aws: Aws) -> None:
+    (line,) = problems(aws, FREE)
+    assert line.startswith("the account is on AWS's free plan, which launches no t3a.medium; ")
+    assert "`aws freetier upgrade-account-plan --account-plan-type PAID`" in line
+    assert "set kube-ha:machines.masterType to one of c7i-flex.large, m7i-flex.large" in line
+    assert "t3.micro" not in line, "too small for any node"
+
+
+def test_a_type_of_the_plan_is_accepted(aws: Aws) -> None:
+    assert not problems(aws, FREE, machines={"masterType": "m7i-flex.large"})
+
+
+@pytest.mark.parametrize(
+    "plan",
+    [
+        {**FREE, "accountPlanType": "PAID"},
+        ClientError({"Error": {"Code": "ResourceNotFoundException"}}, "GetAccountPlanState"),
+        ClientError({"Error": {"Code": "AccessDeniedException"}}, "GetAccountPlanState"),
+        EndpointConnectionError(endpoint_url="https://example.invalid"),
+    ],
+    ids=["paid", "none", "denied", "unreachable"],
+)
+def test_other_accounts_are_not_held_up(aws: Aws, plan: dict[str, str] | Exception) -> None:
+    assert not problems(aws, plan)

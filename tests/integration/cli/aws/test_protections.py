@@ -1,0 +1,69 @@
+"""What stands in the way of a `make down` on AWS goes, and what stays is named."""
+
+import pytest
+
+from kube_ha.cli.aws import protections
+from kube_ha.cli.aws.session import Aws
+from kube_ha.cli.refused import RefusedError
+from tests.support.cli.aws.fixtures import new_balancer, new_subnet, tagged
+from tests.support.cli.engines import resource
+
+
+def test_a_load_balancer_can_be_deleted_afterwards_and_one_that_is_gone_is_fine(aws: Aws) -> None:
+    elb, arn = aws.client("elbv2"), new_balancer(aws, "guarded", {"team": "platform"})
+    on = [{"Key": "deletion_protection.enabled", "Value": "true"}]
+    elb.modify_load_balancer_attributes(LoadBalancerArn=arn, Attributes=on)
+    stack = [resource("aws:ec2/vpc:Vpc", "prod-aws"), resource("aws:lb/loadBalancer:LoadBalancer", "prod-aws", arn=arn)]
+    protections.lift(aws, stack)
+    found = elb.describe_load_balancer_attributes(LoadBalancerArn=arn)["Attributes"]
+    assert {"Key": "deletion_protection.enabled", "Value": "false"} in found
+    elb.delete_load_balancer(LoadBalancerArn=arn)
+    protections.lift(aws, stack)
+
+
+def test_no_machine_of_a_stack_that_goes_is_held_and_a_hook_that_is_gone_is_fine(aws: Aws) -> None:
+    scaling, subnet = aws.client("autoscaling"), new_subnet(aws)["SubnetId"]
+    scaling.create_launch_configuration(LaunchConfigurationName="l", ImageId="ami-1", InstanceType="t3.small")
+    group = {"AutoScalingGroupName": "master-1"}
+    scaling.create_auto_scaling_group(
+        **group, MinSize=0, MaxSize=0, LaunchConfigurationName="l", VPCZoneIdentifier=subnet
+    )
+    ending = "autoscaling:EC2_INSTANCE_TERMINATING"
+    scaling.put_lifecycle_hook(**group, LifecycleHookName="leave", LifecycleTransition=ending)
+    stack = [
+        resource(
+            "aws:autoscaling/lifecycleHook:LifecycleHook", "prod-aws", name="leave", autoscalingGroupName="master-1"
+        )
+    ]
+    for _ in range(2):
+        protections.lift(aws, stack)
+        assert scaling.describe_lifecycle_hooks(**group)["LifecycleHooks"] == []
+
+
+def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
+    stack = [
+        resource("aws:s3/bucket:Bucket", "prod-aws", kept=True, bucket="prod-aws-1a2b", region="eu-west-1"),
+        resource("aws:kms/key:Key", "prod-aws", kept=True, keyId="k-1"),
+        resource("aws:s3/bucketPolicy:BucketPolicy", "prod-aws", kept=True),
+        resource("aws:kms/key:Key", "prod-aws", keyId="goes-with-the-stack"),
+    ]
+    bucket, key = protections.kept("eu-west-1", stack)
+    assert bucket.startswith("bucket prod-aws-1a2b: `aws s3 rb s3://prod-aws-1a2b`, once it was emptied")
+    assert "`aws kms schedule-key-deletion --region eu-west-1 --key-id k-1`" in key
+
+
+@pytest.mark.parametrize("plane", ["self-managed", "managed"])
+def test_load_balancers_of_services_go_first(aws: Aws, plane: str) -> None:
+    ec2, elb = aws.client("ec2"), aws.client("elbv2")
+    vpc, tags = new_subnet(aws)["VpcId"], {"kubernetes.io/cluster/prod-aws": "owned"}
+    group = ec2.create_security_group(GroupName=plane, Description="d", VpcId=vpc, **tagged("security-group", tags))
+    arn = new_balancer(aws, "shop", tags)
+    stack = [{**resource("kube-ha:aws:ControlPlane", "prod-aws"), "inputs": {"controlPlane": plane}}]
+    with pytest.raises(RefusedError, match="delete the Services"):
+        protections.lift(aws, stack)
+    elb.delete_load_balancer(LoadBalancerArn=arn)
+    protections.lift(aws, stack)
+    left = [one["GroupId"] for one in ec2.describe_security_groups()["SecurityGroups"]]
+    assert (group["GroupId"] in left) is (plane == "managed"), "EKS has one of its own"
+    if plane == "managed":
+        ec2.delete_security_group(GroupId=group["GroupId"])

@@ -1,0 +1,49 @@
+"""As whom the command line comes to AWS."""
+
+import json
+from pathlib import Path
+
+import pytest
+from botocore.exceptions import ClientError
+
+from kube_ha.cli.aws import session
+from kube_ha.cli.refused import RefusedError
+from tests.support.cli.aws.fixtures import Ask
+
+ROLE = "arn:aws:iam::123456789012:role/deployer"
+
+
+def test_the_roles_of_the_stack_are_taken_on(ask: Ask) -> None:
+    assert ask().identity().account == "123456789012"
+    role = {"roleArn": ROLE, "sessionName": "anna", "tags": {"team": "platform"}}
+    assert ask(assumeRoles=json.dumps([role])).identity().arn == "arn:aws:sts::123456789012:assumed-role/deployer/anna"
+
+
+def test_the_profile_of_the_stack_is_taken(ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    config = tmp_path / "config"
+    config.write_text("[profile platform]\naws_access_key_id = AKIAPLATFORM\naws_secret_access_key = x\n")
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
+    assert ask(profile="platform").session.get_credentials().access_key == "AKIAPLATFORM"
+    with pytest.raises(RefusedError, match=r"\(plattform\) could not be found: `aws configure list-profiles`"):
+        ask(profile="plattform")
+
+
+def test_an_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
+    assert ask(allowedAccountIds='["123456789012"]').identity()
+    with pytest.raises(RefusedError, match="are of account 123456789012, which the stack's file does not allow"):
+        ask(allowedAccountIds='["210987654321"]').identity()
+    with pytest.raises(RefusedError, match="does not allow"):
+        ask(forbiddenAccountIds="[123456789012]").identity()
+
+
+@pytest.mark.parametrize(
+    ("code", "said"),
+    [
+        ("ExpiredToken", "credentials for AWS have expired: `aws sso login --profile p`"),
+        ("InvalidClientTokenId", "AWS does not know these credentials"),
+        ("Throttling", "AWS: An error occurred"),
+    ],
+)
+def test_refused_credentials_are_said_with_the_remedy(code: str, said: str) -> None:
+    with pytest.raises(RefusedError, match=said), session.explained("p"):
+        raise ClientError({"Error": {"Code": code, "Message": ""}}, "GetCallerIdentity")

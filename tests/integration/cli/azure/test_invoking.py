@@ -1,0 +1,130 @@
+"""The way in to a private AKS API: kubectl that Azure runs."""
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from kube_ha.cli import connect, kubeconfig, up, upgrade
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.refused import RefusedError
+from kube_ha.policy.clusters import AKS
+from kube_ha.settings.memory import STACK
+from tests.support.cli.azure.fixtures import SUBSCRIPTION, Az
+from tests.support.cli.engines import Up, resource
+from tests.support.program.stacks import ROOT
+
+WHERE = f"--subscription {SUBSCRIPTION} --resource-group dev-aks1a2b --name dev-aks3c4d"
+PRIVATE = "https://dev-aks.privatelink.invalid:443"
+"""No name of this kind resolves anywhere."""
+
+
+class Running(Up):
+    """An AKS stack that is up."""
+
+    repository = ROOT
+
+    def __init__(self) -> None:
+        identity = (
+            f"/subscriptions/{SUBSCRIPTION}/resourceGroups/dev-aks1a2b/providers/Microsoft.ContainerService/"
+            "managedClusters/dev-aks3c4d"
+        )
+        self.made = {"endpoint": PRIVATE}
+        """The outputs in its state."""
+        super().__init__(
+            {**resource(AKS, "dev-aks"), "id": identity}, {**resource(STACK, "dev-aks"), "outputs": self.made}
+        )
+        self.stack = "dev-aks"
+
+    def outputs(self) -> dict[str, Any]:
+        cluster = {"server": PRIVATE, "certificate-authority-data": ""}
+        return {"kubeconfig": json.dumps({"clusters": [{"name": "dev-aks", "cluster": cluster}]}), "endpoint": PRIVATE}
+
+    def select(self) -> None: ...
+
+
+@pytest.fixture
+def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
+    for name in ("refuse_known_passphrase", "check.refuse", "interrupted.release_lock", "authorities.check", "judge"):
+        monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
+    monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
+    monkeypatch.setattr(kubeconfig, "answers", lambda text: False)
+    return Running()
+
+
+def answer(code: int, logs: str) -> str:
+    """The shell's line by which `az` says how a command ended."""
+    return f"echo '{json.dumps({'exitCode': code, 'logs': logs, 'provisioningState': 'Succeeded'})}'"
+
+
+@pytest.mark.parametrize("command", [up.up, connect.connect])
+def test_up_and_connect_run_kubectl_through_azure_and_say_what_to_type(
+    command: Callable[[Engine], int], engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
+) -> None:
+    told = az(answer(0, "aks-system-0   Ready"))
+    assert command(engine) == 0
+    assert told() == [f"aks command invoke {WHERE} --command kubectl get nodes --output json"]
+    shown = capsys.readouterr().err
+    assert "aks-system-0   Ready" in shown
+    assert f"az aks command invoke {WHERE} --command 'kubectl get pods --all-namespaces'" in shown
+    assert "export KUBECONFIG" not in shown
+
+
+@pytest.mark.parametrize(
+    ("invoked", "said"),
+    [
+        (None, "the Azure CLI is not installed: https://"),
+        ("echo 'Please run az login' >&2; exit 1", "az aks command invoke: Please run az login"),
+        (answer(1, "Forbidden"), "kubectl get nodes: Forbidden"),
+    ],
+)
+def test_a_stack_that_is_up_ends_green_also_where_azure_runs_nothing(
+    invoked: str | None, said: str, engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
+) -> None:
+    if invoked:
+        az(invoked)
+    assert up.up(engine) == 0
+    assert f"the stack is up, but its API has private addresses: {said}" in capsys.readouterr().err
+    with pytest.raises(RefusedError, match=said.split(":", maxsplit=1)[0]):
+        connect.connect(engine)
+
+
+def test_the_checks_of_an_upgrade_run_through_azure(
+    engine: Engine, az: Az, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    removed = 'apiserver_requested_deprecated_apis{group="a",removed_release="1.36",resource="c",version="b"} 1'
+    logs = {"version": json.dumps({"gitVersion": "v1.35.2"}), "metrics": removed, "list": 'Warning: old\n{"items": []}'}
+    for name, text in logs.items():
+        (tmp_path / name).write_text(json.dumps({"exitCode": 0, "logs": text}))
+    which = 'case "$*" in */version*) f=version;; */metrics*grep*) f=metrics;; *) f=list;; esac'
+    told = az(f"{which}; cat {tmp_path}/$f")
+    monkeypatch.setattr(upgrade, "choose", lambda *_: pytest.fail("went on"))
+    with pytest.raises(RefusedError, match=r"stack dev-aks stays with 1\.35"):
+        upgrade.of_cloud(engine, "1.36")
+    assert any("kubectl get poddisruptionbudgets --all-namespaces --output=json" in one for one in told())
+    (tmp_path / "list").write_text(json.dumps({"exitCode": 0, "logs": '{"items": [{"meta'}))
+    with pytest.raises(RefusedError, match="Azure cut its answer short"):
+        upgrade.of_cloud(engine, "1.36")
+
+
+def test_pods_of_a_new_cluster_are_kept_from_their_nodes_identities(engine: Any, az: Az, tmp_path: Path) -> None:
+    """By the policy that the manual gives to owners of other clusters."""
+    keep = f"for word; do case $word in /*.json) cp $word {tmp_path}/sent;; esac; done"
+    told = az(f"{keep}; {answer(0, '')}")
+    engine.made.clear()
+    assert up.up(engine) == 0
+    assert "--command kubectl apply --filename=typed.json" in told()[0]
+    sent = json.loads((tmp_path / "sent").read_text())
+    assert sent["spec"]["egressDeny"] == [{"toCIDR": ["169.254.169.254/32"]}]
+    assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, "else pods reach nothing"
+    assert sent == yaml.safe_load((ROOT / "docs/managed.md").read_text().split("```yaml")[1].split("```")[0])
+
+
+def test_a_new_cluster_without_that_policy_is_said(engine: Any, az: Az, capsys: pytest.CaptureFixture[str]) -> None:
+    az(answer(1, "Forbidden"))
+    engine.made.clear()
+    assert up.up(engine) == 0
+    assert "pods can use their nodes' identities" in capsys.readouterr().err

@@ -1,0 +1,79 @@
+"""What stands in the way of a `make down` on Azure goes, and what stays is named."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.cli.azure import protections
+from kube_ha.cli.azure.protections import GROUP, INSTANCE, LOCKS
+from kube_ha.cli.azure.session import Azure
+from kube_ha.cli.refused import RefusedError
+from tests.support.cli.azure.fixtures import SUBSCRIPTION, Subscription
+from tests.support.cli.engines import resource
+
+HERE = f"/subscriptions/{SUBSCRIPTION}"
+VAULT = f"{HERE}/resourceGroups/prod-kept/providers/Microsoft.DataProtection/backupVaults/safe"
+
+
+def of(kind: str, identity: str, *, kept: bool = False) -> dict[str, Any]:
+    return {**resource(kind, "prod-aks"), "id": identity, "retainOnDelete": kept}
+
+
+STACK = [
+    of(GROUP, f"{HERE}/resourceGroups/prod"),
+    of(GROUP, f"{HERE}/resourceGroups/prod-kept", kept=True),
+    of(INSTANCE, f"{VAULT}/backupInstances/cluster", kept=True),
+]
+
+
+def lock(where: str, level: str = "CanNotDelete") -> dict[str, Any]:
+    return {"id": f"{HERE}{where}{LOCKS}/keep", "properties": {"level": level}}
+
+
+def test_locks_on_the_stacks_own_groups_are_lifted_and_backups_of_what_goes_end(
+    subscription: Subscription, azure: Azure, capsys: pytest.CaptureFixture[str]
+) -> None:
+    subscription.answers[LOCKS] = {
+        "value": [
+            lock("/resourcegroups/PROD"),
+            lock("/resourceGroups/prod/providers/Microsoft.Network/virtualNetworks/prod"),
+            lock("/resourceGroups/prod-nodes"),
+            lock("/resourceGroups/production"),
+            lock(""),
+        ]
+    }
+    protections.lift(azure, STACK)
+    assert subscription.changed == [
+        ("DELETE", f"/resourcegroups/PROD{LOCKS}/keep"),
+        ("DELETE", f"/resourceGroups/prod/providers/Microsoft.Network/virtualNetworks/prod{LOCKS}/keep"),
+        ("DELETE", f"/resourceGroups/prod-nodes{LOCKS}/keep"),
+        ("POST", f"{VAULT.removeprefix(HERE)}/backupInstances/cluster/suspendBackups"),
+    ]
+    assert "lifted lock" in capsys.readouterr().err
+
+
+def test_a_lock_that_others_have_to_lift_is_named_before_anything_is_deleted(
+    subscription: Subscription, azure: Azure
+) -> None:
+    subscription.answers |= {LOCKS: {"value": [lock("/resourceGroups/prod")]}, f"/resourceGroups/prod{LOCKS}/keep": 403}
+    with pytest.raises(
+        RefusedError, match=r"AuthorizationFailed\): have somebody who may run `az lock delete --ids /sub"
+    ):
+        protections.lift(azure, STACK)
+
+
+def test_a_second_run_goes_on_where_the_first_one_stopped(
+    subscription: Subscription, azure: Azure, capsys: pytest.CaptureFixture[str]
+) -> None:
+    subscription.answers |= {
+        LOCKS: {"value": []},
+        f"{VAULT.removeprefix(HERE)}/backupInstances/cluster/suspendBackups": 404,
+    }
+    protections.lift(azure, STACK)
+    assert "backups go on, and will fail: cluster (NotFound)" in capsys.readouterr().err
+
+
+def test_what_outlives_the_stack_is_named_with_what_removes_it_in_order() -> None:
+    backups, group = protections.kept("westeurope", STACK)
+    assert "--resource-group prod-kept --vault-name safe --backup-instance-name cluster`" in backups
+    assert group == "resource group prod-kept and all that is in it: `az group delete --name prod-kept`"

@@ -1,0 +1,152 @@
+"""Whether a team's own load balancer behaves: real ones as `make balancer` sets them up, and some that don't."""
+
+import itertools
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+import pytest
+
+from kube_ha.cli import balancer, balancer_check
+from kube_ha.cli.finding import Kind
+from kube_ha.load_balancers.front import Front
+from kube_ha.node.agent.backup.throwaway import free_ports
+from kube_ha.node.health import API_PORT
+from kube_ha.node.kubernetes.certificates import Request, authority
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.processes import eventually
+from tests.support.cli.api_nodes import Node, Nodes, answering
+
+STARTS = {
+    "haproxy": ("haproxy", "-db", "-f"),
+    "nginx": ("nginx", "-g", "daemon off;", "-c"),
+    "envoy": (str(Path(sys.executable).with_name("envoy")), "--use-dynamic-base-id", "--log-level", "error", "-c"),
+}
+ASKING = ("haproxy", "envoy")
+"""Those that ask nodes whether they are ready."""
+
+
+@pytest.fixture
+def nodes(tmp_path: Path) -> Iterator[Nodes]:
+    with answering(tmp_path) as found:
+        yield found
+
+
+@pytest.fixture
+def stack() -> Iterator[ExitStack]:
+    with ExitStack() as processes:
+        yield processes
+
+
+def balanced(kind: str, nodes: Nodes, stack: ExitStack, written: str = "", instead: str = "") -> int:
+    """The port of a load balancer that runs until `stack` ends; `instead` of what is written for it."""
+    program, *options = STARTS[kind]
+    binary = shutil.which(program, path=f"/usr/sbin:/usr/bin:{Path(sys.executable).parent}")
+    if binary is None:
+        pytest.skip(f"{program} is not installed")
+    (port,) = free_ports(1)
+    text = balancer.KINDS[kind](Front(stack="local", address=None, port=port, nodes=nodes.peers))
+    file = nodes.folder / f"{kind}.yaml"
+    assert written in text
+    file.write_text(text.replace(str(API_PORT), str(nodes.port)).replace(written, instead or written))
+    process = subprocess.Popen([binary, *options, file], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    stack.callback(process.wait)
+    stack.callback(process.terminate)
+    eventually(lambda: listens(port), f"{kind} listens")
+    return port
+
+
+def listens(port: int) -> bool:
+    with suppress(OSError), socket.create_connection(("127.0.0.1", port), 1):
+        return True
+    return False
+
+
+def found(port: int, nodes: Nodes, idle: float = 0.2) -> dict[str, str]:
+    """What is said of a load balancer, each with its kind."""
+    text = nodes.kubeconfig(port)
+    return {one.text: one.kind for one in balancer_check.findings(text, nodes.peers, port=nodes.port, idle=idle)}
+
+
+def problems(port: int, nodes: Nodes, idle: float = 0.2) -> list[str]:
+    return [text for text, kind in found(port, nodes, idle).items() if kind is Kind.PROBLEM]
+
+
+@pytest.mark.parametrize("kind", STARTS)
+def test_what_is_written_for_a_load_balancer_behaves(kind: str, nodes: Nodes, stack: ExitStack) -> None:
+    said = found(balanced(kind, nodes, stack), nodes)
+    assert Kind.PROBLEM not in said.values(), said
+    # Each of Envoy's threads goes round by itself.
+    assert not any("got none" in text for text in said)
+
+
+@pytest.mark.parametrize("kind", STARTS)
+def test_a_node_that_is_not_ready_gets_nothing_where_it_is_asked(
+    kind: str, nodes: Nodes, stack: ExitStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(balancer_check, "DETECTION_SECONDS", 2.5)
+    port = balanced(kind, nodes, stack)
+    nodes.running["master-2"].ready = False
+    says = ["master-2 is not ready and gets connections: have the load balancer check HTTPS /readyz"]
+    assert problems(port, nodes) == ([] if kind in ASKING else says)
+
+
+@pytest.mark.parametrize("kind", ASKING)
+def test_connections_to_a_node_that_is_no_longer_ready_end(kind: str, nodes: Nodes, stack: ExitStack) -> None:
+    port = balanced(kind, nodes, stack)
+    time.sleep(1)  # Envoy and HAProxy know by then that all are ready.
+    tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
+    front = balancer_check.Front("127.0.0.1", port, tls)
+    node = nodes.running["master-3"]
+
+    def of_the_node(one: ssl.SSLSocket) -> bool:
+        return str(node.server_address[0]) in str(one.getpeercert())
+
+    # Each of Envoy's threads goes round by itself: how many connections it takes until a node has one is chance.
+    open_ones = [stack.enter_context(front.connected()) for _ in range(30)]
+    lost, others = [*filter(of_the_node, open_ones)], [*itertools.filterfalse(of_the_node, open_ones)]
+    assert lost and others
+    node.ready = False
+    for one in lost:
+        one.settimeout(5)
+        with suppress(ConnectionError, ssl.SSLEOFError):
+            assert one.recv(1) == b""
+    for one in others:
+        one.settimeout(0.05)
+        with pytest.raises(TimeoutError):
+            one.recv(1)
+
+
+def test_one_that_ends_tls_is_told_to_pass_it_on(nodes: Nodes, stack: ExitStack) -> None:
+    other = authority(authority_secret("another"), "another")
+    request = Request("balancer", addresses=("127.0.0.1",), server=True)
+    (problem,) = problems(serving(nodes.tls("other", request, other), stack), nodes)
+    assert "answers with another certificate than the API's" in problem
+    assert problem.endswith("have it pass TCP on as it is (layer 4)")
+
+
+def test_one_that_has_the_apis_certificate_and_loses_the_clients_is_found_out(nodes: Nodes, stack: ExitStack) -> None:
+    tls = nodes.tls("same", Request("balancer", addresses=("127.0.0.1",), server=True))
+    tls.verify_mode = ssl.CERT_NONE
+    (problem,) = problems(serving(tls, stack), nodes)
+    assert "does not pass the administrator's certificate on (HTTP 403)" in problem
+
+
+def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
+    """The port of one that answers itself."""
+    return stack.enter_context(Node(("127.0.0.1", 0), tls).serving()).server_port
+
+
+def test_one_that_does_not_run_or_ends_silent_connections_is_found_out(nodes: Nodes, stack: ExitStack) -> None:
+    (nobody,) = free_ports(1)
+    (problem,) = problems(nobody, nodes)
+    assert "leads to no API server that answers" in problem
+    port = balanced("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
+    (problem,) = problems(port, nodes, idle=1.0)
+    assert problem.startswith("a connection that was silent for 1 s is gone: raise the load balancer's idle timeout")

@@ -1,0 +1,104 @@
+"""What an interrupted engine leaves: its lock, and creates that nobody saw the end of."""
+
+import json
+import os
+import socket
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha import waiting
+from kube_ha.cli import interrupted
+from kube_ha.cli.refused import RefusedError
+from tests.integration.toolchain.test_language_host import PULUMI, Project
+from tests.support.cli.engines import LOCAL, resource
+
+
+def lock(backend: Path, stack: str, **content: object) -> None:
+    folder = backend / ".pulumi/locks/organization/kube-ha" / stack
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / f"{len(list(folder.iterdir()))}.json").write_text(json.dumps(content))
+
+
+def test_only_the_stacks_own_locks_are_read(tmp_path: Path) -> None:
+    lock(tmp_path, "local", pid=1)
+    lock(tmp_path, "local-critical", pid=2)
+    assert interrupted.read_locks(tmp_path, "local") == [{"pid": 1}]
+    assert interrupted.read_locks(tmp_path / "absent", "local") == []
+
+
+def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
+    gone = subprocess.Popen(["true"])
+    gone.wait()
+    unburied = subprocess.Popen(["true"])
+    os.waitid(os.P_PID, unburied.pid, os.WEXITED | os.WNOWAIT)
+    here = socket.gethostname()
+    assert interrupted.left_over({"pid": gone.pid, "hostname": here})
+    assert interrupted.left_over({"pid": unburied.pid, "hostname": here})
+    assert not interrupted.left_over({"pid": os.getpid(), "hostname": here})
+    assert not interrupted.left_over({"pid": gone.pid, "hostname": "another"})
+    assert not interrupted.left_over({"hostname": here})
+
+
+def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) -> None:
+    engine = SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"})
+    lock(tmp_path, "local", pid=os.getpid(), hostname="another")
+    interrupted.release_lock(engine)
+    lock(tmp_path, "local", pid=os.getpid(), hostname=socket.gethostname())
+    with pytest.raises(RefusedError, match=f"stack local is being changed by process {os.getpid()}: wait until"):
+        interrupted.release_lock(engine)
+
+
+class Interrupted:
+    """An engine whose stack has pending operations; it remembers what it was told to run."""
+
+    def __init__(self, *operations: tuple[str, dict[str, Any]]) -> None:
+        self.stack = "local"
+        self.operations = operations
+        self.told: list[str] = []
+
+    def pending(self) -> list[dict[str, Any]]:
+        return [{"type": kind, "resource": found} for kind, found in self.operations]
+
+    def read(self, *arguments: str) -> str:
+        self.told += arguments[:2]
+        return ""
+
+
+@pytest.mark.parametrize(
+    ("operations", "told"),
+    [
+        ([], []),
+        ([("creating", LOCAL[5])], ["refresh", "--clear-pending-creates"]),
+        ([("updating", LOCAL[5])], []),
+        ([("creating", LOCAL[5]), ("creating", resource("aws:ec2/vpc:Vpc", "network"))], []),
+    ],
+)
+def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them(
+    operations: list[tuple[str, dict[str, Any]]], told: list[str]
+) -> None:
+    engine = Interrupted(*operations)
+    interrupted.forget_creates(engine)
+    assert engine.told == told
+
+
+@pytest.mark.skipif(PULUMI is None, reason="pulumi is not on PATH")
+def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_path: Path) -> None:
+    project = Project.begun(tmp_path)
+    project.program("import os, time\nwhile os.path.exists('busy'):\n    time.sleep(0.1)\n")
+    busy, state, locks = tmp_path / "busy", tmp_path / "state", ".pulumi/locks/**/*.json"
+    busy.touch()
+    engine = SimpleNamespace(stack="test", env=project.env, read=project.run)
+    with project.start("up", "--yes", "--skip-preview") as first:
+        try:
+            assert waiting.comes_true(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
+            with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
+                interrupted.release_lock(engine)
+        finally:
+            first.kill()
+            busy.unlink()
+    interrupted.release_lock(engine)
+    assert not interrupted.read_locks(state, "test")

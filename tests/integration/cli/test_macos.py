@@ -1,0 +1,38 @@
+"""The commands of cloud stacks run on macOS, whose standard library lacks what only Linux has."""
+
+import os
+import subprocess
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from kube_ha.toolchain.environment import REPOSITORY
+from tests import conftest
+
+LINUX_ONLY = {
+    "os": ("fdatasync", "pidfd_open", "sched_getaffinity"),
+    "signal": ("SIGRTMIN", "pidfd_send_signal"),
+    "socket": ("AF_NETLINK", "AF_PACKET"),
+}
+WITHOUT = f"""
+import importlib, sys
+for module, names in {LINUX_ONLY}.items():
+    for name in names:
+        vars(importlib.import_module(module)).pop(name, None)
+importlib.import_module(sys.argv[1])
+"""
+
+
+@pytest.mark.parametrize("module", ["kube_ha.cli.__main__", "kube_ha.toolchain.__main__", "kube_ha.program"])
+def test_nothing_of_linux_is_needed_to_start(module: str) -> None:
+    command = [sys.executable, "-c", WITHOUT, module]
+    done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+
+
+def test_pytest_counts_the_cores_without_linuxs_scheduler_calls(monkeypatch) -> None:
+    monkeypatch.delattr(os, "sched_getaffinity", raising=False)
+    monkeypatch.setattr(os, "cpu_count", lambda: 3)
+    assert conftest.pytest_xdist_auto_num_workers(SimpleNamespace(args=["tests/unit"])) == 3
+    assert conftest.pytest_xdist_auto_num_workers(SimpleNamespace(args=["tests/integration"])) == 6

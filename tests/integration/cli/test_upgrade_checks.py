@@ -1,0 +1,90 @@
+"""Before an upgrade: what would stop it on its way is a problem with its remedy, and nothing else is one."""
+
+import json
+from collections.abc import Iterator
+from typing import Any, Final
+
+import pytest
+
+from kube_ha.cli import upgrade_checks
+from kube_ha.cli.finding import Kind
+from kube_ha.cli.kubectl import Kubectl
+from kube_ha.releases import NEWEST
+from tests.support import api_server
+
+HOOK: Final = {
+    "apiVersion": "admissionregistration.k8s.io/v1",
+    "kind": "ValidatingWebhookConfiguration",
+    "metadata": {"name": "guard"},
+    "webhooks": [
+        {
+            "name": f"{policy.lower()}.example.test",
+            "failurePolicy": policy,
+            "clientConfig": {"service": {"namespace": "default", "name": "guard"}},
+            "rules": [{"apiGroups": ["shop.test"], "apiVersions": ["*"], "operations": ["*"], "resources": ["*"]}],
+            "sideEffects": "None",
+            "admissionReviewVersions": ["v1"],
+        }
+        for policy in ("Fail", "Ignore")
+    ],
+}
+SERVING: Final = {
+    "apiVersion": "discovery.k8s.io/v1",
+    "kind": "EndpointSlice",
+    "metadata": {"name": "guard", "labels": {"kubernetes.io/service-name": "guard"}},
+    "addressType": "IPv4",
+    "endpoints": [{"addresses": ["192.0.2.1"], "conditions": {"ready": True}}],
+}
+
+
+@pytest.fixture(scope="module")
+def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
+    """Of a real API server that nobody has used."""
+    with api_server.running(tmp_path_factory.mktemp("cluster")) as api:
+        yield Kubectl(str(api.folder / "kubeconfig"))
+
+
+def problems(kubectl: Kubectl) -> list[str]:
+    found = upgrade_checks.of_cluster(kubectl, NEWEST.kubernetes, 1, drains=True)
+    return [one.text for one in found if one.kind is Kind.PROBLEM]
+
+
+def make(kubectl: Kubectl, manifest: dict[str, Any], status: dict[str, Any]) -> None:
+    kubectl.create(manifest)
+    name = f"{manifest['kind']}/{manifest['metadata']['name']}"
+    kubectl.run("patch", name, "--subresource=status", "--type=merge", f"--patch={json.dumps({'status': status})}")
+
+
+def test_a_cluster_is_asked_for_all_that_would_stop_an_upgrade(kubectl: Kubectl) -> None:
+    # Deprecated for years, and of no release that removes it.
+    kubectl.run("get", "--raw=/api/v1/componentstatuses")
+    assert problems(kubectl) == []
+
+    kubectl.create(HOOK)
+    assert [one.partition(" refuses")[0] for one in problems(kubectl)] == ["webhook fail.example.test"]
+    assert "start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
+    kubectl.create(SERVING)
+    assert problems(kubectl) == []
+
+    silent = {"conditions": [{"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting"}]}
+    version = {"nodeInfo": node_info("v1.33.1")}
+    make(kubectl, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1"}}, {**silent, **version})
+    budget = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": 2}
+    metadata = {"name": "web", "namespace": "default"}
+    make(
+        kubectl,
+        {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": budget},
+        {"currentHealthy": 2, "desiredHealthy": 2, "expectedPods": 2, "disruptionsAllowed": 0},
+    )
+    assert problems(kubectl) == [
+        "Node worker-1 is not Ready (Kubelet stopped posting): repair it, or delete it if it is gone",
+        f"Node worker-1 has v1.33.1, more than 3 minor versions before {NEWEST.kubernetes}: replace it first",
+        "PodDisruptionBudget default/web lets no pod go, with 2 of 2 healthy and 2 wanted: set maxUnavailable: 1, or"
+        " run one more",
+    ]
+
+
+def node_info(version: str) -> dict[str, str]:
+    """All that a kubelet says."""
+    names = ("architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion", "machineID")
+    return {**dict.fromkeys((*names, "operatingSystem", "osImage", "systemUUID"), ""), "kubeletVersion": version}

@@ -1,0 +1,3 @@
+from tests.support.drills.fixtures import api, drill
+
+__all__ = ["api", "drill"]

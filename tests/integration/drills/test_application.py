@@ -1,0 +1,125 @@
+"""An application is deployed for faults of workers, its clients say what they felt, and nothing of it is left."""
+
+from collections.abc import Iterator
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+import pytest
+
+from kube_ha.drills import application, kubeconfig
+from kube_ha.drills.api import Api
+from kube_ha.drills.cluster import UnhealthyError
+from kube_ha.drills.drill import Drill
+from kube_ha.drills.fault import Fault, Machine
+from kube_ha.drills.judge import Verdict, judge, worst
+from kube_ha.drills.probe import HEALTH, NAMESPACE
+from kube_ha.drills.summary import summarize
+from kube_ha.drills.thresholds import floor
+from tests.support.api_server import ApiServer
+from tests.support.drills.fake_api import FakeApi
+from tests.support.drills.fake_cluster import HELD_SECONDS, hold_cut
+
+WORKERS = tuple(Machine(f"worker-{n}", "worker", "zone-a", "127.0.0.1", member=False) for n in (1, 2))
+STEPS = [
+    {"do": "cut", "target": "worker", "how": "link", "expect": {"last_failure_max": 0.5}},
+    {"do": "wait", "seconds": 0.1},
+    {"do": "heal"},
+]
+FAULT = Fault.model_validate(
+    {"name": "worker-cut", "title": "A cut", "needs": {"masters": 1, "workers": 2}, "steps": STEPS}
+)
+
+
+class Web(BaseHTTPRequestHandler):
+    """A pod, as a node port leads to it."""
+
+    protocol_version = "HTTP/1.1"
+    cut = False
+
+    def do_GET(self) -> None:
+        assert self.path == HEALTH
+        self.send_response(503 if self.cut else 200)
+        self.send_header("Content-Length", "2")
+        self.end_headers()
+        self.wfile.write(b"OK")
+
+    def log_message(self, *_: Any) -> None:
+        """Silent."""
+
+
+@pytest.fixture
+def drill(drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
+    """One whose cluster has two workers, with a pod on each."""
+    drill.cluster.machines = (*drill.cluster.machines, *WORKERS)
+    ready = {"conditions": [{"type": "Ready", "status": "True"}]}
+    api.objects["/api/v1/nodes"] = {"items": [{"metadata": {"name": one.name}, "status": ready} for one in WORKERS]}
+    pods = [{"metadata": {"name": f"pod-{n}"}} for n in (1, 2)]
+    api.objects[application.PODS] = {"items": pods}
+    for pod in pods:
+        api.objects[f"{application.PODS}/{pod['metadata']['name']}:{application.PORT}/proxy{HEALTH}"] = {}
+    dns = {"containers": [{"image": "dns"}]}
+    api.objects[application.DNS] = {"spec": {"template": {"spec": dns}}}
+    server = ThreadingHTTPServer(("127.0.0.1", 0), Web)
+    api.node_port = server.server_port
+    monkeypatch.setattr(drill.injector, "cut", lambda *_: setattr(Web, "cut", True))
+    monkeypatch.setattr(drill.injector, "heal", lambda: setattr(Web, "cut", False))
+    Thread(target=server.serve_forever, daemon=True).start()
+    yield drill
+    server.shutdown()
+    server.server_close()
+
+
+def left(api: FakeApi) -> list[str]:
+    return [path for path in api.objects if path.endswith(f"/{application.NAME}")]
+
+
+def test_what_an_applications_clients_feel_is_what_a_fault_of_workers_is_judged_by(
+    drill: Drill, api: FakeApi, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for connection in ("new", "kept"):
+        hold_cut(drill, tmp_path, f"application/{connection}/read", monkeypatch)
+    drilled = drill.run(FAULT, tmp_path)
+    run = drilled.run
+    assert left(api) == []
+    (cut, _) = summarize(FAULT, [run], floor("development")).rows
+    begin, end = run.marks
+    assert HELD_SECONDS < cut.last_failure.high < end.at - begin.at
+    assert cut.longest_gap.high > HELD_SECONDS
+    assert [kind for kind, _ in cut.failed] == ["new", "kept"]
+    assert all(window.failed < window.requests for window in run.after(1, "application", "new", "kept"))
+    api_requests = run.windows("endpoint", "new", "create")[0]
+    assert api_requests.failed < api_requests.requests, "the API was not cut"
+    assert worst(judge(FAULT, [run], None)) is Verdict.MISSED, "targets hold without a floor"
+
+
+def test_an_application_that_does_not_start_is_said_and_removed(
+    drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(application, "START_SECONDS", 0.2)
+    monkeypatch.setattr(application, "POLL_SECONDS", 0.05)
+    del api.objects[f"{application.PODS}/pod-2:{application.PORT}/proxy{HEALTH}"]
+    with pytest.raises(UnhealthyError, match="1 of 2 pods of the application answer"):
+        drill.run(FAULT, tmp_path)
+    assert left(api) == []
+
+
+def test_a_worker_that_is_not_ready_keeps_the_cluster_from_being_whole(drill: Drill, api: FakeApi) -> None:
+    assert application.missing(drill.cluster) == []
+    api.objects["/api/v1/nodes"]["items"].pop()
+    assert application.missing(drill.cluster) == ["node worker-2 is not Ready"]
+
+
+def test_a_real_api_takes_the_application_and_lets_it_go(api_server: ApiServer) -> None:
+    client = Api(kubeconfig.load(api_server.folder / "kubeconfig"))
+    client.ensure("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
+    for one in application.objects("image", 2):
+        made = client.call("POST", f"{application.COLLECTIONS[one['kind']]}?fieldValidation=Strict", one)
+    assert made["spec"]["ports"][0]["nodePort"] >= 30000
+    kinds = "deployments,services,poddisruptionbudgets,configmaps"
+    found = api_server.kubectl("get", kinds, f"--namespace={NAMESPACE}", "--output=name").split()
+    assert len([name for name in found if name.endswith(f"/{application.NAME}")]) == len(application.COLLECTIONS)
+    application.remove(client)
+    application.remove(client)
+    assert application.NAME not in api_server.kubectl("get", kinds, f"--namespace={NAMESPACE}", "--output=name")

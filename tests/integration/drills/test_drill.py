@@ -1,0 +1,208 @@
+"""A drill from end to end against a fake API: what the fault did is felt, undone, and read back."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.drills import drill as drill_module
+from kube_ha.drills import record, store
+from kube_ha.drills.__main__ import _conclude
+from kube_ha.drills.api import ApiError
+from kube_ha.drills.cluster import UnhealthyError, UnreadyError
+from kube_ha.drills.drill import Drill, Drilled
+from kube_ha.drills.fault import Fault
+from kube_ha.drills.judge import Verdict, judge
+from kube_ha.drills.probe import NAMESPACE
+from kube_ha.drills.thresholds import floor
+from tests.support.drills.fake_api import FakeApi
+from tests.support.drills.fake_cluster import HELD_SECONDS, MASTER, hold_cut
+
+STEPS = [
+    {"do": "cut", "target": "etcd-leader", "how": "link"},
+    {"do": "wait", "seconds": 0.1},
+    {"do": "heal"},
+]
+FAULT = Fault.model_validate({"name": "leader-cut", "title": "A cut", "needs": {"masters": 1}, "steps": STEPS})
+
+
+def findings(drilled: Sequence[Drilled]) -> set[Verdict]:
+    return {finding.verdict for finding in judge(FAULT, [one.run for one in drilled], floor("production"))}
+
+
+def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, capsys, monkeypatch):
+    folder = store.folder(tmp_path / "out", "leader-cut")
+    hold_cut(drill, folder, "endpoint/new/create", monkeypatch)
+    drilled = drill.run(FAULT, folder)
+    cut, heal = drilled.run.windows("endpoint", "new", "create")
+    begin, end = drilled.run.marks
+    assert HELD_SECONDS < cut.last_failure < end.at - begin.at
+    assert cut.longest_gap > HELD_SECONDS
+    during = [one for one in record.read(drilled.records) if begin.done < one.intended and one.end < end.at]
+    assert not any(one.acknowledged for one in during)
+    assert heal.failed < heal.requests, "service resumes"
+    assert drilled.run.durability.acknowledged > 0
+    assert drilled.run.durability.lost == {}
+    assert Verdict.MISSED in findings([drilled])
+    assert None in [leader for _, leader in drilled.trace.leaders] or len(drilled.trace.leaders) == 1
+
+    assert drilled.scenario == "development"
+    store.save(replace(drilled, scenario="production"))
+    assert store.load(tmp_path / "out") == {"leader-cut": [replace(drilled, scenario="production")]}
+    # The SLO counts the seconds of the cut, which a busy host makes longer.
+    monkeypatch.setattr("kube_ha.drills.judge._floor", lambda run, floor: ())
+    assert _conclude(tmp_path / "out") == 0
+    told = capsys.readouterr().out
+    assert "missed a target" in told
+    assert "leader-cut: alert EtcdHasNoLeader after" in told
+    assert "SnapshotIsOld" not in told, "it fired before the fault"
+    page = (tmp_path / "out" / "report.html").read_text()
+    assert "cut (link) master-1" in page
+    assert page.count("<svg") == 1
+    assert "http://" not in page
+    assert "https://" not in page
+
+    store.save(replace(drilled, run=replace(drilled.run, baseline_seconds=0.0)))
+    assert _conclude(tmp_path / "out") == 2, "an inconclusive run has its own exit status"
+    store.save(replace(drilled, run=replace(drilled.run, baseline_seconds=0.0, missing=("master-1",))))
+    assert _conclude(tmp_path / "out") == 1, "an inconclusive run does not hide a failure"
+
+
+def test_a_fault_that_does_not_say_how_it_ends_is_undone_and_leaves_no_object_behind(
+    drill: Drill, api: FakeApi, tmp_path: Path
+) -> None:
+    drilled = drill.run(FAULT.model_copy(update={"steps": FAULT.steps[:2]}), tmp_path)
+    assert api.mode == "serve"
+    assert drilled.run.redundancy_seconds is None
+    assert drilled.run.durability.acknowledged > 0
+    assert not [path for path in api.objects if "configmaps" in path]
+
+
+def test_what_leaves_once_more_after_it_had_come_back_is_waited_for_and_counts(
+    drill: Drill, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.1)
+    said: list[str] = []
+    object.__setattr__(drill, "tell", said.append)
+    gone = iter([["pod x is not ready"], ["pod x is not ready"], []])
+    whole = drill.cluster.missing
+    over = "reading back what was acknowledged"
+    monkeypatch.setattr(drill.cluster, "missing", lambda: next(gone, []) if over in said else whole())
+    drilled = drill.run(FAULT, tmp_path)
+    assert "redundancy was lost: pod x is not ready" in said
+    assert drilled.run.missing == ()
+    assert drilled.run.redundancy_seconds
+    assert drilled.run.redundancy_seconds > drilled.trace.end - drilled.run.marks[-1].at
+
+
+def test_a_cluster_that_loses_an_acknowledged_write_fails(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
+    api.drop_acknowledged = True
+    assert Verdict.FAILED in findings([drill.run(FAULT, tmp_path)])
+
+
+def test_a_cluster_that_is_not_whole_is_not_touched(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
+    drill.cluster.problems = ["pod x is in crash back-off"]  # type: ignore[attr-defined]
+    with pytest.raises(UnreadyError, match="crash back-off"):
+        drill.run(FAULT, tmp_path)
+    assert not [path for path in api.objects if NAMESPACE in path]
+
+
+@pytest.mark.parametrize(("status", "kind"), [(403, UnreadyError), (500, UnhealthyError)])
+def test_credentials_that_may_not_write_are_told_from_an_api_that_fails_now(
+    status: int, kind: type[Exception], drill: Drill, api: FakeApi, tmp_path: Path
+) -> None:
+    api.answers["/api/v1/namespaces"] = [status]
+    with pytest.raises(UnhealthyError, match=f"needs to write ConfigMaps.*{status}") as raised:
+        drill.run(FAULT, tmp_path)
+    assert type(raised.value) is kind
+    assert api.mode == "serve"
+
+
+def test_the_last_undoing_is_done_again_when_it_is_interrupted(
+    drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    heal, interrupted = drill.injector.heal, iter([True])
+
+    def interrupt() -> None:
+        if next(interrupted, False):
+            raise KeyboardInterrupt
+        heal()
+
+    monkeypatch.setattr(drill.injector, "heal", interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        drill.run(FAULT.model_copy(update={"steps": FAULT.steps[:2]}), tmp_path)
+    assert api.mode == "serve"
+
+
+def test_a_fault_is_undone_when_the_drill_is_interrupted(drill: Drill, api: FakeApi, tmp_path: Path) -> None:
+    def interrupt() -> None:
+        api.outage("refuse")
+        raise KeyboardInterrupt
+
+    drill.injector.on_cut = interrupt  # type: ignore[attr-defined]
+    with pytest.raises(KeyboardInterrupt):
+        drill.run(FAULT, tmp_path)
+    assert api.mode == "serve"
+
+
+def test_each_machine_of_a_roll_has_a_mark_of_its_own(
+    drill: Drill, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    drill.cluster.machines = (MASTER, replace(MASTER, name="master-2"))
+    replaced: list[str] = []
+    monkeypatch.setattr(Drill, "replace", lambda _, machine: replaced.append(machine))
+    steps = [{"do": "roll", "target": "everything"}]
+    roll = Fault.model_validate({"name": "roll", "title": "A roll", "needs": {"masters": 1}, "steps": steps})
+    drilled = drill.run(roll, tmp_path)
+    assert drilled.run.targets == ("master-1", "master-2") == tuple(replaced)
+    assert [mark.label for mark in drilled.run.marks] == ["power off master-1", "power off master-2"]
+
+
+def test_a_machine_that_is_shut_down_is_waited_for_until_another_is_in_its_place(
+    drill: Drill, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.0)
+    lives = iter(["first", "first", "", "second"])
+    monkeypatch.setattr(drill.injector, "incarnation", lambda _: next(lives), raising=False)
+    monkeypatch.setattr(drill.injector, "power_off", lambda _: None, raising=False)
+    drill.replace("master-1")
+    assert next(lives, None) is None
+
+
+def test_a_cloud_that_answers_before_its_machine_stops_does_not_end_the_drill(
+    drill: Drill, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("POLL_SECONDS", "NOTICE_SECONDS", "TAIL_SECONDS"):
+        monkeypatch.setattr(drill_module, name, 0.0)
+    looks = iter([[], [], ["master-1 is away"], ["master-1 is away"], []])
+    monkeypatch.setattr(drill.cluster, "missing", lambda: next(looks))
+    monkeypatch.setattr(drill.injector, "inside", False)
+    stop = Fault.model_validate({**FAULT.model_dump(), "steps": [{"do": "power-off", "target": "master"}]})
+    drill._settle(Mock(marks=[Mock(at=0.0)]), stop)
+    assert next(looks, None) is None
+
+
+def test_a_machine_that_does_not_come_back_is_said(drill: Drill, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(drill.injector, "recovery_seconds", 0.05)
+    monkeypatch.setattr(drill.injector, "incarnation", lambda _: "first", raising=False)
+    monkeypatch.setattr(drill.injector, "power_off", lambda _: None, raising=False)
+    with pytest.raises(UnhealthyError, match="master-1 was shut down and is not replaced"):
+        drill.replace("master-1")
+
+
+def test_a_failed_clean_up_is_said_and_the_result_stays(drill, tmp_path, monkeypatch):
+    monkeypatch.setattr("kube_ha.drills.registers.clear", Mock(side_effect=[None, ApiError("timed out", 500)]))
+    told = []
+    drilled = replace(drill, tell=told.append).run(FAULT, tmp_path)
+    assert drilled.run.durability.acknowledged > 0
+    assert f"ConfigMaps stay in namespace {NAMESPACE} until the next drill: timed out" in told
+
+
+def test_at_another_pace_clients_ask_less_often_and_its_runs_are_no_repeats(drill: Drill) -> None:
+    slower = replace(drill, pace=3)
+    usual, rare = ([stream.interval for stream in one._streams(FAULT, Mock())] for one in (drill, slower))
+    assert rare == pytest.approx([3 * interval for interval in usual])
+    assert slower.conditions(FAULT) != drill.conditions(FAULT)

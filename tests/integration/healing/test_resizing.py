@@ -1,0 +1,100 @@
+"""A stack gets fewer members, or more: real ones leave and join under load, and no acknowledged write is lost."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from kube_ha.node.agent.etcd import member
+from kube_ha.node.agent.health import rolling
+from kube_ha.node.agent.health.rolling import Rolling
+from kube_ha.node.boot import size
+from tests.support.agent.processes import eventually
+from tests.support.healing.case import case
+from tests.support.healing.machines import Machines
+
+pytestmark = pytest.mark.timeout(300)
+
+
+@pytest.fixture(autouse=True)
+def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(member, "RESIZE_SECONDS", 0.5)
+    monkeypatch.setattr(rolling, "CHECK_SECONDS", 0)
+    monkeypatch.setattr(rolling, "END_SECONDS", 0)
+
+
+@pytest.fixture
+def machines(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    made = Machines(tmp_path_factory.mktemp("resized"), request.param)
+    resize(made, request.param)
+    with made.running():
+        yield made
+
+
+def resize(machines: Machines, members: int) -> tuple[str, ...]:
+    """The program says that the stack has so many members from now on; their names."""
+    addresses = {one.name: one.address for one in machines.members[:members]}
+    machines.objects[size.KEY] = (size.Size(masters=members, members=addresses).encode(), f"size-{members}")
+    return tuple(addresses)
+
+
+def end(machines: Machines, *names: str) -> list[str]:
+    """The cloud is about to end these machines, all at once, and waits until each has left; who has."""
+    left: list[str] = []
+    for name in names:
+        leave(machines, name, left)
+    return left
+
+
+def leave(machines: Machines, name: str, left: list[str]) -> None:
+    agent, context, step = machines.agents[name], machines.machines[name], machines.steps[name]
+
+    def leaving() -> None:
+        assert name not in machines.record().members, "as long as etcd lists it the quorum may need it"
+        step.leave(context)
+        left.append(name)
+
+    roll = Rolling(context, leaving)
+
+    def tick() -> str | None:
+        said = step.tick(context)
+        try:
+            roll.tick(whole=False)
+        except SystemExit:
+            agent.dead = True
+        return said
+
+    agent.tick = tick
+    context.cloud.is_ending = True  # type: ignore[attr-defined]
+
+
+@pytest.mark.parametrize("machines", [3], indirect=True)
+def test_two_of_three_are_ended_at_once_and_two_new_ones_join(machines: Machines) -> None:
+    others = machines.names[1:]
+    before = machines.listed("member-1")
+    with case(machines, "three voters", "the stack keeps one, both others end at once", "one voter"):
+        kept = resize(machines, 1)
+        left = end(machines, *others)
+        eventually(lambda: len(left) == len(others), "both have left")
+        machines.die(*others)
+        eventually(lambda: machines.whole(kept), "one voter")
+    assert set(machines.record().members) == set(kept)
+    with case(machines, "one voter", "the stack has three again", "two joined, under new IDs"):
+        resize(machines, 3)
+        for name in others:
+            machines.wipe(name)
+        machines.boot(*others)
+        machines.heal()
+        eventually(lambda: set(machines.record().members) == set(machines.names), "the record says so")
+    after = machines.listed("member-1")
+    assert {name for name in after if after[name] != before[name]} == set(others)
+
+
+@pytest.mark.parametrize("machines", [5], indirect=True)
+def test_one_that_died_before_it_left_is_taken_out_by_the_others(machines: Machines) -> None:
+    with case(machines, "five voters", "the stack keeps three; one dies at once, one runs on", "three voters"):
+        machines.die("member-5")
+        kept = resize(machines, 3)
+        eventually(lambda: machines.voters() == set(kept), "three voters")
+        eventually(lambda: machines.whole(kept), "all three are well")
+    assert set(machines.record().members) == set(kept)
+    machines.await_said("member-4", "the stack has no member-4 any more")

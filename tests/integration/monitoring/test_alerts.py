@@ -1,0 +1,230 @@
+"""Each alert speaks in the fault that it is for, and none in a quiet hour: by Prometheus' own judge of rules."""
+
+import shutil
+import subprocess
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from kube_ha.azure.managed import prometheus
+from kube_ha.control_plane.clouds import Cloud
+from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.gcp.managed import alarms
+from kube_ha.monitoring import alerts, dashboards, objectives
+from kube_ha.node.agent.health import cluster_health
+from tests.support.program.stacks import settings_of
+
+TOPOLOGY = settings_of("local").topology
+FAULT = 20
+"""Minutes of quiet before each fault."""
+SAMPLES = 600
+"""One every half minute."""
+MASTERS = [master.name for master in TOPOLOGY.masters]
+ENDING = 'job="apiserver",verb="GET"'
+DEAD_API = 'kube_ha_concern{machine="master-1",subject="aggregated-apis"}'
+QUICK = f'apiserver_request_sli_duration_seconds_bucket{{{ENDING},le="1"}}'
+
+
+def well(value: float = 1) -> str:
+    """A gauge that stays."""
+    return f"{value}x{SAMPLES}"
+
+
+def from_then(before: float, then: float) -> str:
+    """One that changes when the fault begins."""
+    return f"{before}x{2 * FAULT - 1} {then}x{SAMPLES}"
+
+
+QUIET = {
+    **{f'up{{job="{job}",machine="{name}"}}': well() for job in ("apiserver", "etcd") for name in MASTERS},
+    **{f'etcd_server_has_leader{{machine="{name}"}}': well() for name in MASTERS},
+    **{f'kube_ha_ready{{machine="{name}"}}': well() for name in MASTERS},
+    'kube_ha_concern{machine="master-1",subject="leaders"}': well(0),
+    'kube_ha_concern{machine="master-1",subject="clock"}': well(0),
+    'etcd_mvcc_db_total_size_in_use_in_bytes{machine="master-1"}': well(100),
+    'etcd_server_quota_backend_bytes{machine="master-1"}': well(1000),
+    'etcd_server_leader_changes_seen_total{machine="master-1"}': well(3),
+    'kube_ha_certificate_end_timestamp_seconds{machine="master-1",file="ca.crt"}': well(40 * 86400),
+    "kube_ha_snapshot_timestamp_seconds": f"0+30x{SAMPLES}",
+    f"apiserver_request_sli_duration_seconds_count{{{ENDING}}}": f"0+3000x{SAMPLES}",
+    QUICK: f"0+3000x{SAMPLES}",
+}
+
+FAULTS: Mapping[str, tuple[Mapping[str, str], float]] = {
+    "ControlPlaneUnavailable": ({f'up{{job="apiserver",machine="{name}"}}': from_then(1, 0) for name in MASTERS}, 1),
+    "EtcdHasNoLeader": ({f'etcd_server_has_leader{{machine="{name}"}}': from_then(1, 0) for name in MASTERS}, 1),
+    "ControllersDnsOrServicesDown": ({'kube_ha_concern{machine="master-1",subject="leaders"}': from_then(0, 1)}, 1),
+    "ClusterProblemNoticed": ({DEAD_API: from_then(0, 1)}, 0.05),
+    "ClusterDegraded": ({DEAD_API: from_then(0, 1)}, 2.5),
+    "RedundancyLost": ({'up{job="etcd",machine="master-2"}': from_then(1, 0)}, 11),
+    "MachineNotReady": ({'kube_ha_ready{machine="master-2"}': from_then(1, 0)}, 11),
+    "MachineHasAConcern": ({'kube_ha_concern{machine="master-1",subject="clock"}': from_then(0, 1)}, 31),
+    "EtcdNearlyFull": (
+        {'etcd_mvcc_db_total_size_in_use_in_bytes{machine="master-1"}': from_then(100, 900)},
+        11,
+    ),
+    "EtcdChangesItsLeaderOften": (
+        {'etcd_server_leader_changes_seen_total{machine="master-1"}': f"3x{2 * FAULT} 4+1x60"},
+        8,
+    ),
+    "CertificateEnds": (
+        {'kube_ha_certificate_end_timestamp_seconds{machine="master-1",file="ca.crt"}': from_then(40 * 86400, 86400)},
+        11,
+    ),
+    "SnapshotIsOld": ({"kube_ha_snapshot_timestamp_seconds": f"0+30x{2 * FAULT} {FAULT * 60}x{SAMPLES}"}, 37),
+    "BadRequests": ({QUICK: f"0+3000x{2 * FAULT} {6000 * FAULT}x{SAMPLES}"}, 4),
+}
+
+
+@pytest.fixture
+def promtool() -> str:
+    found = shutil.which("promtool")
+    if found is None:
+        pytest.skip("promtool is not installed: python -m kube_ha.toolchain tools promtool")
+    return found
+
+
+def firing(name: str, minutes: float, *, wanted: bool) -> dict[str, object]:
+    """That an alert speaks at that moment, or that it does not."""
+    expression = f'count(ALERTS{{alertname=~"{name}",alertstate="firing"}}) > bool 0'
+    samples = [{"labels": "{}", "value": 1}] if wanted else []
+    return {"expr": expression, "eval_time": f"{int(minutes * 60)}s", "exp_samples": samples}
+
+
+def judge(
+    promtool: str,
+    folder: Path,
+    series: Mapping[str, str],
+    expected: list[dict[str, object]],
+    rules: Mapping[str, Any] | None = None,
+) -> None:
+    (folder / "rules.yaml").write_text(yaml.safe_dump(rules or alerts.rules(TOPOLOGY)))
+    test = {
+        "interval": "30s",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "promql_expr_test": expected,
+    }
+    document = {"rule_files": ["rules.yaml"], "evaluation_interval": "10s", "tests": [test]}
+    (folder / "test.yaml").write_text(yaml.safe_dump(document))
+    done = subprocess.run(
+        [promtool, "test", "rules", "test.yaml"], cwd=folder, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_every_alert_has_its_fault() -> None:
+    assert {alert.name for alert in alerts.alerts(TOPOLOGY)} == FAULTS.keys()
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_an_alert_speaks_in_its_fault_and_not_before(name: str, promtool: str, tmp_path: Path) -> None:
+    fault, minutes = FAULTS[name]
+    expected = [firing(name, FAULT - 1, wanted=False), firing(name, FAULT + minutes, wanted=True)]
+    judge(promtool, tmp_path, {**QUIET, **fault}, expected)
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        {'up{job="apiserver",machine="master-2"}': f"1x{2 * FAULT - 1} stale"},
+        {'up{job="kube-ha",machine="master-2"}': from_then(1, 0)},
+        {'up{job="kube-ha-balancer",machine="balancer-2"}': from_then(1, 0)},
+    ],
+    ids=["a machine whose Node was deleted", "an agent", "a load balancer"],
+)
+def test_nothing_stays_away_in_silence(fault: Mapping[str, str], promtool: str, tmp_path: Path) -> None:
+    judge(promtool, tmp_path, {**QUIET, **fault}, [firing("RedundancyLost", FAULT + 11, wanted=True)])
+
+
+@pytest.mark.parametrize("subject", [cluster_health.APIS, *cluster_health.LIMITS])
+def test_a_cause_of_the_users_has_one_prompt_alert(subject: str, promtool: str, tmp_path: Path) -> None:
+    fault = {f'kube_ha_concern{{machine="master-1",subject="{subject}"}}': from_then(0, 1)}
+    prompt = firing("ClusterDegraded", FAULT + 2.5, wanted=True)
+    judge(promtool, tmp_path, {**QUIET, **fault}, [prompt, firing("MachineHasAConcern", FAULT + 31, wanted=False)])
+
+
+def test_an_aggregated_api_may_restart_with_each_machine_of_a_roll(promtool: str, tmp_path: Path) -> None:
+    roll = {DEAD_API: f"0x{2 * FAULT} {'1 1 1 0 ' * len(MASTERS)}0x20"}
+    waking = "|".join(alert.name for alert in alerts.alerts(TOPOLOGY) if alert.severity != alerts.INFO)
+    judge(promtool, tmp_path, {**QUIET, **roll}, [firing(waking, FAULT + step / 6, wanted=False) for step in range(48)])
+
+
+def test_nobody_is_woken_in_quiet_hours(promtool: str, tmp_path: Path) -> None:
+    judge(promtool, tmp_path, QUIET, [firing(".*", minutes, wanted=False) for minutes in range(5, SAMPLES // 2, 30)])
+
+
+def of_google() -> Iterable[tuple[str, str]]:
+    for alarm in alarms.of_cluster("europe-west1", 3, (), TOPOLOGY.scenario):
+        if alarm.name.startswith("errors"):
+            yield alarm.name, alarm.query.replace(alarms.CLUSTER, "prod")
+
+
+def of_azure() -> Iterable[tuple[str, str]]:
+    for rule in prometheus.burning(objectives.OBJECTIVES[TOPOLOGY.scenario]):
+        yield rule.name, rule.expression
+
+
+@pytest.mark.parametrize(
+    ("queries", "labels", "latency"),
+    [
+        (of_google, 'cluster="prod",location="europe-west1"', "apiserver_request_duration_seconds"),
+        (of_azure, 'job="controlplane-apiserver"', "apiserver_request_sli_duration_seconds"),
+    ],
+)
+def test_a_clouds_prometheus_speaks_of_bad_requests_as_a_teams_own(
+    queries: Callable[[], Iterable[tuple[str, str]]], labels: str, latency: str, promtool: str, tmp_path: Path
+) -> None:
+    rules = [{"alert": name, "expr": query} for name, query in queries()]
+    series = {
+        f'{latency}_count{{{labels},verb="GET"}}': f"0+3000x{SAMPLES}",
+        f'{latency}_bucket{{{labels},verb="GET",le="1"}}': f"0+3000x{2 * FAULT} {6000 * FAULT}x{SAMPLES}",
+        f'{latency}_count{{{labels.replace("prod", "other").replace("control", "")},verb="GET"}}': f"0+9999x{SAMPLES}",
+    }
+    expected = [firing(".*", FAULT - 1, wanted=False), *(firing(name, FAULT + 4, wanted=True) for name, _ in queries())]
+    judge(promtool, tmp_path, series, expected, {"groups": [{"name": "cloud", "rules": rules}]})
+
+
+AKS = {
+    'apiserver_request_total{job="controlplane-apiserver",verb="GET",code="200"}': f"0+3000x{SAMPLES}",
+    'apiserver_request_sli_duration_seconds_count{job="controlplane-apiserver",verb="GET"}': f"0+3000x{SAMPLES}",
+    'apiserver_request_sli_duration_seconds_sum{job="controlplane-apiserver",verb="GET"}': f"0+30x{SAMPLES}",
+    'apiserver_current_inflight_requests{job="controlplane-apiserver"}': well(),
+}
+"""Of its minimal ingestion profile, which has no buckets (Microsoft's "control-plane-metrics-default-list")."""
+
+
+def test_failures_on_aks_alert_by_what_it_keeps_by_default(promtool: str, tmp_path: Path) -> None:
+    rules = [{"alert": name, "expr": query} for name, query in of_azure()]
+    failures = {'apiserver_request_total{job="controlplane-apiserver",code="503"}': f"0x{2 * FAULT} 0+3000x{SAMPLES}"}
+    expected = [firing(".*", FAULT - 1, wanted=False), firing("BadRequests1h", FAULT + 4, wanted=True)]
+    judge(promtool, tmp_path, AKS | failures, expected, {"groups": [{"name": "cloud", "rules": rules}]})
+
+
+def test_every_panel_for_aks_has_data_by_what_it_keeps_by_default(promtool: str, tmp_path: Path) -> None:
+    queries = [query for panel in dashboards.of_cloud(objectives.AKS_JOB).panels for query in panel.queries.values()]
+    one = [{"labels": "{}", "value": 1}]
+    judge(promtool, tmp_path, AKS, [{"expr": f"count({q})", "eval_time": "10m", "exp_samples": one} for q in queries])
+
+
+def test_nobody_is_woken_for_what_a_cloud_never_promised() -> None:
+    found = {cloud: objectives.of_managed(cloud, Scenario.CRITICAL) for cloud in (Cloud.AWS, Cloud.AZURE, Cloud.GCP)}
+    assert found == {Cloud.AWS: 0.9999, Cloud.AZURE: 0.9995, Cloud.GCP: 0.9995}
+    assert objectives.of_managed(Cloud.AZURE, Scenario.DEVELOPMENT) == 0.995
+
+
+def test_rules_are_accepted_as_they_are_written(promtool: str, tmp_path: Path) -> None:
+    for stack in ("local", "prod-aws", "prod-eks"):
+        (tmp_path / "rules.yaml").write_text(yaml.safe_dump(alerts.rules(settings_of(stack).topology)))
+        command = [promtool, "check", "rules", "--lint-fatal", str(tmp_path / "rules.yaml")]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("alert", alerts.alerts(TOPOLOGY), ids=lambda alert: f"{alert.name}{alert.window}")
+def test_an_alert_names_its_place_on_the_on_call_page(alert: alerts.Alert) -> None:
+    page = (Path(__file__).parents[3] / alerts.PAGE).read_text()
+    headings = [line.lstrip("# ").lower().replace(" ", "-") for line in page.splitlines() if line.startswith("#")]
+    assert alert.place in headings

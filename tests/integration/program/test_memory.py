@@ -1,0 +1,67 @@
+"""A preview knows what the stack said when it was last up; one that failed half-way is not remembered."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from kube_ha.settings import memory
+from tests.integration.toolchain.test_language_host import REPOSITORY, Project, engine
+
+pytestmark = engine
+
+PROGRAM = """
+import pulumi
+from kube_ha.settings import memory
+
+print("before:", memory.recall())
+plane = pulumi.ComponentResource("kube-ha:local:ControlPlane", "plane")
+if {fails}:
+    raise pulumi.RunError("half-way")
+pulumi.export("zones", ["zone-a"])
+memory.keep({{"network.cidr": "{cidr}"}}, plane)
+"""
+
+
+OLDER = """
+import pulumi
+from kube_ha.settings import memory
+
+print("before:", memory.recall())
+pulumi.export("zones", ["zone-a"])
+pulumi.export("masters", ["master-1"])
+pulumi.export("members", {members})
+"""
+
+
+def test_how_many_members_an_older_program_made_is_known(tmp_path: Path) -> None:
+    project = Project.begun(tmp_path)
+    project.env["PYTHONPATH"] = str(REPOSITORY)
+    project.program(OLDER.format(members=["master-1"]))
+    project.run("up", "--yes", "--skip-preview")
+    project.program(OLDER.format(members=["member-1", "member-2"]))
+    assert "{'zones': ['zone-a'], 'masters': 1}" in project.run("up", "--yes", "--skip-preview")
+    assert "'masters': 0, 'etcd.members': 2}" in project.run("preview")
+
+
+def test_what_was_up_is_known_to_the_next_preview(tmp_path: Path) -> None:
+    project = Project.begun(tmp_path)
+    project.env["PYTHONPATH"] = str(REPOSITORY)
+    project.program(PROGRAM.format(cidr="10.1.0.0/16", fails=False))
+    assert "before: {}" in project.run("up", "--yes", "--skip-preview")
+    project.program(PROGRAM.format(cidr="10.2.0.0/16", fails=True))
+    project.run("up", "--yes", "--skip-preview", status=1)
+    assert "before: {'network.cidr': '10.1.0.0/16'}" in project.run("preview", status=1)
+
+
+def test_a_state_that_is_being_written_is_read_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    answers = iter([Exception("failed to load checkpoint: EOF"), SimpleNamespace(value={"outputs": {"urn": {}}})])
+
+    def invoke(*_: object) -> object:
+        found = next(answers)
+        if isinstance(found, Exception):
+            raise found
+        return found
+
+    monkeypatch.setattr(memory, "invoke", invoke)
+    assert memory.read("organization/kube-ha/local") == {"urn": {}}

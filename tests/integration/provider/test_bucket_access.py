@@ -1,0 +1,79 @@
+"""A balancer reaches the objects that its agent needs, and no others: the machine API on a loopback port."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.local.provider.objects import Bucket
+from kube_ha.node.agent.cloud import AccessDeniedError, Instance
+from kube_ha.node.agent.clouds.local import Local
+from kube_ha.node.agent.health import rolling
+from kube_ha.node.boot import size
+from kube_ha.node.boot.machine import Peer, Role
+from kube_ha.node.etcd.record import Keys
+from kube_ha.node.etcd.snapshots import SnapshotKeys
+from tests.support.agent.fixtures import context_of, document
+from tests.support.provider.loopback import machine_api
+
+NAME = "balancer-1"
+MASTER = document("master-1", (Peer(name="master-1", zone="z", address="127.0.0.1"),), role=Role.MASTER)
+KEYS = Keys(MASTER.uid)
+SNAPSHOT = SnapshotKeys(MASTER.uid).database("one")
+
+
+@pytest.fixture
+def bucket(tmp_path: Path) -> Bucket:
+    return Bucket(tmp_path / "bucket")
+
+
+@pytest.fixture
+def role() -> str:
+    return Role.BALANCER.value
+
+
+@pytest.fixture
+def cloud(bucket: Bucket, role: str) -> Iterator[Local]:
+    with machine_api(NAME, role, bucket, Mock()) as reached:
+        yield reached
+
+
+def test_a_balancer_takes_its_turn_in_a_roll(
+    cloud: Local, bucket: Bucket, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """In a stack that has just given up a member, whose traces it removes."""
+    bucket.put(size.KEY, iter([size.Size(masters=0, members={"master-1": "127.0.0.1"}).encode()]))
+    bucket.put(KEYS.presence("gone"), iter([b'{"machine": "gone", "member": true}']))
+    instance = Instance("i-1", "balancers", NAME, "z", "127.0.0.1", "old", "new")
+    monkeypatch.setattr(cloud, "instance", lambda: instance)
+    monkeypatch.setattr(rolling, "votes", lambda _: True)
+    monkeypatch.setattr(rolling, "END_SECONDS", 0)
+    context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
+    context.instance = instance
+    with pytest.raises(SystemExit, match="of being asked to"):
+        rolling.Rolling(context, lambda: None).tick(whole=True)
+    assert {entry.key for entry in bucket.list()} == {size.KEY, KEYS.lock, KEYS.presence(NAME)}
+
+
+@pytest.mark.parametrize("key", ["agent/0a.tar", "artifacts/0a/envoy", KEYS.record, KEYS.presence("master-1")])
+def test_a_balancer_reads_and_does_not_write(key: str, cloud: Local, bucket: Bucket) -> None:
+    bucket.put(key, iter([b"x"]))
+    assert cloud.get(key)[0] == b"x"
+    with pytest.raises(AccessDeniedError):
+        cloud.put(key, b"")
+
+
+@pytest.mark.parametrize("key", [SNAPSHOT, KEYS.restore, f"{KEYS.audit}lock.json", "clusters/"])
+def test_a_balancer_is_refused_all_else(key: str, cloud: Local) -> None:
+    for ask in (cloud.get, cloud.delete, cloud.list):
+        with pytest.raises(AccessDeniedError):
+            ask(key)
+    with pytest.raises(AccessDeniedError):
+        cloud.put(key, b"")
+
+
+@pytest.mark.parametrize("role", [Role.MASTER.value, Role.MEMBER.value])
+def test_masters_and_members_keep_snapshots(cloud: Local) -> None:
+    cloud.put(SNAPSHOT, b"x")
+    assert [entry.key for entry in cloud.list("")] == [SNAPSHOT]

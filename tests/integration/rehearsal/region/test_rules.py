@@ -1,0 +1,88 @@
+"""Security groups become what nftables lets through."""
+
+import subprocess
+import sys
+
+import pytest
+
+from kube_ha.offline.rehearsal.region.listing import LoadBalancer, Surroundings
+from kube_ha.offline.rehearsal.region.rules import ruleset
+from tests.support.rehearsal.region.instances import instance
+
+MASTERS = {
+    "GroupId": "sg-masters",
+    "IpPermissions": [
+        {"IpProtocol": "tcp", "FromPort": 6443, "ToPort": 6443, "IpRanges": [{"CidrIp": "10.77.0.0/16"}]},
+        {"IpProtocol": "icmp", "FromPort": 3, "ToPort": 4, "IpRanges": [{"CidrIp": "0.0.0.0/0"}]},
+    ],
+    "IpPermissionsEgress": [
+        {"IpProtocol": "tcp", "FromPort": 2379, "ToPort": 2381, "UserIdGroupPairs": [{"GroupId": "sg-members"}]},
+        {"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "PrefixListIds": [{"PrefixListId": "pl-s3"}]},
+    ],
+}
+MEMBERS = {
+    "GroupId": "sg-members",
+    "IpPermissions": [{"IpProtocol": "-1", "UserIdGroupPairs": [{"GroupId": "sg-masters"}]}],
+    "IpPermissionsEgress": [],
+}
+LISTS = {"pl-s3": ["52.218.0.0/17"]}
+BALANCER = LoadBalancer("arn", "api.elb", ("10.77.31.254",), ("sg-balancer",))
+BALANCERS = {
+    "GroupId": "sg-balancer",
+    "IpPermissions": [
+        {"IpProtocol": "tcp", "FromPort": 6443, "ToPort": 6443, "IpRanges": [{"CidrIp": "10.77.0.0/16"}]}
+    ],
+    "IpPermissionsEgress": [],
+}
+AROUND = Surroundings([MASTERS, MEMBERS, BALANCERS], LISTS, [BALANCER], {})
+ONES = [instance(1, security_groups=("sg-masters",)), instance(2, security_groups=("sg-members",))]
+
+
+def lines(chain: str) -> list[str]:
+    """What is in one chain."""
+    text = ruleset(ONES, AROUND)
+    return text.partition(f"chain {chain} {{\n")[2].partition("\n}")[0].splitlines()
+
+
+def test_a_machine_takes_what_a_group_of_its_interface_lets_in_and_no_more() -> None:
+    assert lines(f"in-i{ONES[0].id[-12:]}") == [
+        "ip saddr { 10.77.0.0/16 } tcp dport 6443-6443 return",
+        "ip saddr { 0.0.0.0/0 } icmp type 3 icmp code 4 return",
+        "drop",
+    ]
+
+
+def test_a_group_as_the_other_end_is_its_machines_addresses_and_a_prefix_list_its_ranges() -> None:
+    assert lines(f"out-i{ONES[0].id[-12:]}") == [
+        "ip daddr { 10.77.17.2 } tcp dport 2379-2381 return",
+        "ip daddr { 52.218.0.0/17 } tcp dport 443-443 return",
+        "drop",
+    ]
+    assert lines(f"in-i{ONES[1].id[-12:]}") == ["ip saddr { 10.77.17.1 } return", "drop"]
+
+
+def test_packets_with_foreign_addresses_pass_only_where_the_check_is_off() -> None:
+    text = ruleset([instance(1), instance(2, checks_source=False)], AROUND)
+    assert f'iifname "i{instance(1).id[-12:]}" ip saddr != {{ 10.77.17.1 }} drop' in text
+    assert f'iifname "i{instance(2).id[-12:]}" ip saddr' not in text
+
+
+def test_a_zone_that_is_cut_loses_connections_that_are_open_too() -> None:
+    text = ruleset([instance(1, cut=True), instance(2)], AROUND)
+    for hook in ("forward", "services", "balancers"):
+        chain = text.partition(f"chain {hook} ")[2].partition("\n}")[0]
+        dropped, allowed = chain.index(f'name "i{instance(1).id[-12:]}"'), chain.index("ct state established")
+        assert dropped < allowed
+        assert chain[dropped:allowed].rstrip().endswith("drop")
+
+
+def test_the_kernel_takes_the_rules() -> None:
+    text = ruleset([*ONES, instance(3, cut=True)], AROUND)
+    command = ["unshare", "--net", "nft", "--check", "--file", "-"]
+    try:
+        done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+    except FileNotFoundError:
+        pytest.skip("no unshare here")
+    if "Operation not permitted" in done.stderr or "not found" in done.stderr:
+        pytest.skip(f"{sys.platform}: {done.stderr.strip()}")
+    assert done.returncode == 0, done.stderr

@@ -1,0 +1,22 @@
+"""The cloud's controller manager, and what kubelets say for it: where a cloud has one, as its project has it."""
+
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.kubernetes import cloud_controller, kubeadm, kubelet
+from tests.support.rendering.fixtures import MASTERS, Judge, Tool, document
+
+MASTER = document(Role.MASTER, MASTERS[0]).model_copy(
+    update={"cloud": "aws", "zone": "eu-west-1a", "provider_id": "aws:///eu-west-1a/i-0abc"}
+)
+
+
+def test_the_program_knows_its_flags(tool: Tool, accepted: Judge) -> None:
+    flags = [f"--{name}={value}" for name, value in cloud_controller.flags(MASTER).items()]
+    accepted("", tool("aws-cloud-controller-manager"), *flags, "--version=raw")
+
+
+def test_the_kubelet_knows_what_it_says_of_its_machine(tool: Tool, accepted: Judge) -> None:
+    flags = [f"--{name}={value}" for name, value in kubelet.cloud_flags(MASTER.provider_id).items()]
+    assert len(flags) == 2
+    accepted("", tool("kubelet"), *flags, "--version=raw")
+    given = kubeadm.initialisation(MASTER, None)["nodeRegistration"]["kubeletExtraArgs"]
+    assert {"name": "provider-id", "value": "aws:///eu-west-1a/i-0abc"} in given

@@ -1,0 +1,33 @@
+"""Volumes of pods on AWS: the driver and its sidecars know the options that they get."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.kubernetes import ebs
+from kube_ha.offline.images.ebs import DRIVER, PACKAGES, TOOL
+from kube_ha.toolchain import cache
+from tests.support.rendering.fixtures import MASTERS, Judge, document
+
+MASTER = document(Role.MASTER, MASTERS[0]).model_copy(update={"cloud": "aws", "zone": "eu-west-1a"})
+PODS = {
+    workload["metadata"]["name"]: workload["spec"]["template"]["spec"]
+    for workload in (ebs.controller_deployment(MASTER), ebs.node_daemon_set())
+}
+CONTAINERS = [container for pod in PODS.values() for container in pod["containers"]]
+
+
+@pytest.mark.parametrize("container", CONTAINERS, ids=lambda one: "-".join([*one["args"][:1], one["name"]])[:30])
+def test_the_program_knows_its_flags(container: dict[str, Any], accepted: Judge) -> None:
+    name = next((one for one in PACKAGES if f"/{one}:" in container["image"]), "")
+    program = cache.folder(TOOL) / name
+    if not program.exists():
+        pytest.skip(f"{program} is not there: `make rehearse STACK=dev-aws BOOT=1` builds it")
+    mode = container["args"][:1] if name == DRIVER else []
+    flags = container["args"][len(mode) :]
+    known = accepted("", str(program), *mode, "--help")
+    offered = (known.stdout + known.stderr).split()
+    unknown = [flag for flag in flags if not {flag.partition("=")[0], flag.partition("=")[0][1:]} & set(offered)]
+    assert flags
+    assert unknown == []

@@ -1,0 +1,40 @@
+"""Configuration for load balancers that teams have already: their own tools or their makers' schemas accept it."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+from jsonschema import Draft7Validator
+
+from tests.support.rendering.fixtures import Judge, Tool
+from tests.support.rendering.load_balancers import written
+
+F5_MODULE = "github.com/F5Networks/k8s-bigip-ctlr/v2@v2.20.2"
+"""F5's own controller for Kubernetes, which has the schema of AS3."""
+F5_SUM = "h1:QyEs7el2INrys40wwF5jIW5+q5uBa7rNsNEsUtroRvw="
+
+
+def test_haproxy_accepts_its_configuration(accepted: Judge, tool: Tool) -> None:
+    accepted(written("haproxy"), tool("haproxy"), "-c", "-f", "{}")
+
+
+def test_nginx_accepts_its_configuration(accepted: Judge, tool: Tool) -> None:
+    accepted(written("nginx"), tool("nginx"), "-t", "-c", "{}")
+
+
+def test_envoy_accepts_its_configuration(accepted: Judge) -> None:
+    envoy = Path(sys.executable).with_name("envoy")
+    accepted(written("envoy"), str(envoy), "--mode", "validate", "--config-path", "{}", name="envoy.yaml")
+
+
+def test_f5_accepts_its_declaration_by_the_schema_of_as3(tool: Tool) -> None:
+    download = [tool("go"), "mod", "download", "-json", F5_MODULE]
+    module = json.loads(subprocess.run(download, cwd="/", capture_output=True, text=True, check=True).stdout)
+    assert module["Sum"] == F5_SUM
+    (schema,) = Path(module["Dir"], "schemas").glob("as3-schema-*.json")
+    judge = Draft7Validator(json.loads(schema.read_text()))
+    declaration = json.loads(written("f5"))
+    assert [error.message for error in judge.iter_errors(declaration)] == []
+    declaration["kube_ha_local"]["kubernetes"]["ready"]["interval"] = "often"
+    assert not judge.is_valid(declaration)

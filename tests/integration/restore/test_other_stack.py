@@ -1,0 +1,100 @@
+"""A snapshot leaves one stack as a file and goes into another, with the keys that reading it takes."""
+
+import base64
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from kube_ha.cli.fetch_snapshot import fetch
+from kube_ha.cli.refused import RefusedError
+from kube_ha.node.agent.etcd.member import cluster
+from kube_ha.node.etcd.etcd import client_url
+from kube_ha.node.etcd.record import Keys
+from kube_ha.node.etcd.snapshots import SnapshotKeys
+from tests.support.restore.case import restoring
+from tests.support.restore.machines import UID, Restorable
+from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS
+
+
+@pytest.mark.timeout(240)
+def test_a_file_is_restored_where_its_cluster_never_was(machines: Restorable, tmp_path: Path) -> None:
+    file = tmp_path / "brought.db"
+    machines.put("k", "of the old stack")
+    with restoring(machines, "three voters", "restore of another stack's file", "its content") as snapshot:
+        assert fetch(machines.memory, None, file) == 0
+        assert file.stat().st_mode & 0o077 == 0
+        with pytest.raises(RefusedError, match="already exists"):
+            fetch(machines.memory, None, file)
+        machines.put("k", "of the new stack")
+        # As in another stack: its store knows nothing of that snapshot.
+        for key in (SnapshotKeys(UID).database(snapshot.name), SnapshotKeys(UID).metadata(snapshot.name)):
+            machines.store.delete(key)
+        assert machines.restore(source=file, dry_run=True) == 0
+        assert not machines.store.list(Keys(UID).restore)
+        assert machines.restore(source=file, yes=True) == 0
+        machines.heal()
+    assert machines.values("k") == {"of the old stack"}
+
+
+def test_a_damaged_file_and_a_damaged_snapshot_are_refused(machines: Restorable, tmp_path: Path) -> None:
+    file = tmp_path / "brought.db"
+    snapshot = machines.snapshot()
+    content = machines.content(snapshot)
+    file.write_bytes(content[:5000] + b"?" + content[5001:])
+    with pytest.raises(RefusedError, match="bytes are missing or were changed"):
+        machines.restore(source=file, yes=True)
+    with pytest.raises(RefusedError, match="No such file"):
+        machines.restore(source=tmp_path / "none.db", yes=True)
+    with pytest.raises(RefusedError, match="give one of them"):
+        machines.restore(source=file, snapshot=snapshot.name, yes=True)
+    machines.damage(snapshot, file.read_bytes())
+    with pytest.raises(RefusedError, match="bytes are missing or were changed"):
+        fetch(machines.memory, None, tmp_path / "fetched.db")
+    assert [path.name for path in tmp_path.iterdir() if "fetched" in path.name] == []
+
+
+def test_a_file_whose_secrets_need_another_key_is_refused_before_anything_stops(
+    machines: Restorable, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Also by a dry run, which names what else comes along."""
+    file = tmp_path / "brought.db"
+    put_bytes(machines, "/registry/secrets/default/login", b"k8s:enc:secretbox:v1:key1:" + BOX)
+    machines.put("/registry/minions/old-worker")
+    machines.put("/registry/minions/gone")
+    machines.etcdctl("member-1", "del", "/registry/minions/gone")
+    machines.snapshot()
+    fetch(machines.memory, None, file)
+    keep_key(machines, bytes(32))
+    for dry_run in (True, False):
+        with pytest.raises(RefusedError, match="a key that this stack does not have"):
+            machines.restore(source=file, dry_run=dry_run, yes=True)
+    assert not machines.store.list(Keys(UID).restore)
+    keep_key(machines, BOX_KEY)
+    capsys.readouterr()
+    assert machines.restore(source=file, dry_run=True) == 0
+    said = capsys.readouterr().err
+    assert "the stack's own open its Secrets" in said
+    assert "Nodes: old-worker\n" in said
+    keep_key(machines, bytes(32), key1=BOX_KEY, key2=bytes(32))
+    assert machines.restore(source=file, dry_run=True) == 0, "the file is from before a rotation"
+
+
+def keep_key(machines: Restorable, key: bytes, **every: bytes) -> None:
+    """The stack's key for Secrets, and those of all generations after a rotation, as its masters keep them."""
+    generations = {name: base64.b64encode(one).decode() for name, one in {"key": key, **every}.items()}
+    kept = {**KEYS, "encryption-at-rest": generations}
+    name = SnapshotKeys(UID).recovery_keys("2027-01", f"{key.hex()[:4]}{len(every)}")
+    machines.store.put(name, machines.store.wrap(json.dumps(kept).encode()))
+
+
+def put_bytes(machines: Restorable, key: str, value: bytes) -> None:
+    """Put what no command line can hold."""
+    context = machines.machines["member-1"]
+    tool = cluster(context).etcdctl
+    command = [
+        str(tool.binary), f"--endpoints={client_url(context.machine.address)}",
+        f"--cacert={tool.certificate_authority}", f"--cert={tool.certificate}", f"--key={tool.key}", "put", key,
+    ]  # fmt: skip
+    subprocess.run(command, input=value, check=True, capture_output=True, timeout=30)

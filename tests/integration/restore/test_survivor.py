@@ -1,0 +1,60 @@
+"""The disks of a majority are lost, and the one that is left has what no snapshot has."""
+
+import shutil
+import time
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.backup import snapshots
+from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
+from kube_ha.node.agent.backup.snapshots import Snapshots
+from kube_ha.node.etcd.snapshots import Reason
+from tests.support.agent.processes import eventually
+from tests.support.restore.machines import UID, Restorable
+
+pytestmark = pytest.mark.timeout(400)
+
+
+def test_a_restore_takes_what_the_member_that_is_left_has(
+    machines: Restorable, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Without a word of what to take: the member has saved it. Its etcd was restarted, and answers no client."""
+    monkeypatch.setattr(snapshots, "ALONE_SECONDS", 1.0)
+    machines.snapshot()
+    machines.put("k", "since the snapshot")
+    before = machines.record().cluster_id
+    # Until then followers do not know that it is committed.
+    time.sleep(0.5)
+    machines.die(*machines.names)
+    for name in ("member-2", "member-3"):
+        machines.wipe(name)
+    machines.boot()
+    step, context = Snapshots(), machines.machines["member-1"]
+
+    def saved() -> bool:
+        step.round(context)
+        return step._saved is not None
+
+    eventually(lambda: machines.has_data("member-1"), "member-1 has its data")
+    time.sleep(2)
+    eventually(saved, "the survivor has saved what it has")
+    store = SnapshotStore(machines.store, UID)
+    newest = store.catalogue().newest
+    assert newest is not None
+    assert store.metadata(newest.name).reason is Reason.SURVIVOR
+    copy = tmp_path / "db"
+    shutil.copyfile(machines.data("member-1") / "member/snap/db", copy)
+
+    assert machines.restore(yes=True) == 0
+    assert "lost      nothing" in capsys.readouterr().err
+    machines.heal()
+    assert machines.record().cluster_id != before
+    assert machines.value("k") == "since the snapshot"
+
+    machines.put("k", "later")
+    capsys.readouterr()
+    assert machines.restore(source=copy, yes=True) == 0
+    assert "the database of a member, its pages are sound" in capsys.readouterr().err
+    machines.heal()
+    assert machines.value("k") == "since the snapshot"

@@ -1,0 +1,40 @@
+"""An interrupt that comes while a plugin starts ends it in silence: the engine prints what it says."""
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from kube_ha.offline.rehearsal import environment
+from tests.support.agent.processes import eventually
+
+ROOT = Path(__file__).resolve().parents[3]
+PLUGINS = (*(f"offline/plugins {name}" for name in environment.STAND_INS), "local/provider")
+SLOW = """import pathlib, time
+pathlib.Path({started!r}).touch()
+time.sleep(60)
+"""
+
+
+@pytest.mark.parametrize("plugin", PLUGINS)
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_plugin_that_is_interrupted_while_it_starts_says_nothing(
+    tmp_path: Path, plugin: str, number: signal.Signals
+) -> None:
+    started = tmp_path / "started"
+    folder, *name = plugin.split()
+    (tmp_path / "grpc.py").write_text(SLOW.format(started=str(started)))
+    with subprocess.Popen(
+        [sys.executable, str(ROOT / "kube_ha" / folder), *name, "127.0.0.1:1"],
+        env={**os.environ, "PYTHONPATH": str(tmp_path)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+    ) as process:  # fmt: skip
+        try:
+            eventually(started.exists, "it imports what takes long")
+            process.send_signal(number)
+            said, _ = process.communicate(timeout=20)
+        finally:
+            process.kill()
+    assert (said, process.returncode) == ("", 0)

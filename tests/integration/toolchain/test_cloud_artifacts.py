@@ -1,0 +1,23 @@
+"""What machines of a cloud fetch is got once, whatever the desk is, and then not even read."""
+
+from kube_ha.toolchain import cloud_artifacts
+from tests.support.toolchain.cloud_artifacts import got
+
+__all__ = ["got"]
+
+
+def test_cached_substitutes_serve_only_while_they_are_allowed_and_needed(got, site, capsys) -> None:
+    def cache_substitutes() -> None:
+        cloud_artifacts.describe("aws", "amd64", found, [site.url])
+
+    found = cloud_artifacts.provide("aws", "amd64")
+    cache_substitutes()
+    cloud_artifacts.provide("aws", "amd64", substitutes=True)
+    assert got() == 1
+    assert "using substitutes" in capsys.readouterr().err
+    cloud_artifacts.provide("aws", "amd64")
+    assert got() == 2
+    cache_substitutes()
+    site.start()
+    cloud_artifacts.provide("aws", "amd64", substitutes=True)
+    assert got() == 3

@@ -1,0 +1,211 @@
+"""An application on a local stack: it runs once the stack is up, and again after its worker died or was replaced. So
+does one with data, which keeps it."""
+
+import time
+import urllib.request
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from kube_ha.local.provider.client import Client
+from tests.support.machines import clone, pods
+from tests.support.machines.drilling import RUNS, declared, drill
+from tests.support.machines.fixtures import BringUp
+from tests.support.machines.stack import Stack, eventually
+from tests.support.snapshots import shop
+
+pytestmark = pytest.mark.timeout(1500)
+
+WORKER: Final = "worker-general-1"
+ANSWER_SECONDS: Final = 180
+"""Bounds a wait on a busy host; how long it took is printed."""
+LABELS: Final = {"app": "web"}
+KEEPER: Final = "keeper-0"
+REMEMBERS: Final = """\
+import time
+with open("/data/log", "a+") as log:
+    log.write("started\\n")
+    log.seek(0)
+    print(log.read(), flush=True)
+time.sleep(86400)
+"""
+
+
+@pytest.fixture(scope="module")
+def stack(bring_up: BringUp) -> Iterator[Stack]:
+    with bring_up(clone.WORKERS) as stack:
+        yield stack
+
+
+def test_an_application_answers_through_its_service_also_after_its_worker_died_or_was_replaced(stack: Stack) -> None:
+    assert " Ready " in stack.kubectl("get", "node", WORKER), "make up ended before the worker was Ready"
+    deploy(stack)
+    seconds = {"deployed": answers_after(stack)}
+    seconds["its data"] = starts_after(stack, 1)
+    seconds["kubectl top"] = measured_after(stack)
+
+    Client().order(stack.name, WORKER, "kill")
+    eventually(lambda: not answers(stack), lambda: "the worker runs on", 30)
+    seconds["killed"] = answers_after(stack)
+    starts_after(stack, 2)
+    assert stack.machines()[WORKER].incarnation == 2
+
+    stack.kubectl("delete", "node", WORKER)
+    eventually(lambda: " Ready " in stack.kubectl("get", "node", WORKER), lambda: stack.console(WORKER)[-4000:], 120)
+    answers_after(stack)
+
+    before = pod(stack)
+    clone.declare(stack.clone, stack.declared, labels="{disk: fast}")
+    seconds["up that replaces it"] = stack.up().seconds
+    seconds["replaced"] = answers_after(stack)
+    assert stack.machines()[WORKER].incarnation == 3
+    assert stack.kubectl("get", "nodes", "--selector=disk=fast", "--output=name").strip() == f"node/{WORKER}"
+    assert pod(stack) != before, "its pod was not evicted"
+    starts_after(stack, 3)
+    assert measured_after(stack) < ANSWER_SECONDS
+    print("; ".join(f"{what}: {taken:.1f} s" for what, taken in seconds.items()))
+
+
+def test_a_namespace_that_was_deleted_runs_again_with_its_address_and_its_data(stack: Stack) -> None:
+    scope = "--namespace=shop"
+    stack.kubectl("create", "namespace", "shop")
+    stack.apply(shop.CARTS)
+    deploy(stack, "shop", port=81)
+    answers_after(stack, scope)
+    starts_after(stack, 1, scope)
+    stack.apply(shop.cart("shop"))
+    stack.kubectl("create", "quota", "few", "--hard=services=5,persistentvolumeclaims=5", scope)
+    stack.kubectl("patch", "serviceaccount", "default", '--patch={"imagePullSecrets": [{"name": "registry"}]}', scope)
+    volume = stack.kubectl("get", "pvc", f"data-{KEEPER}", "--output=jsonpath={.spec.volumeName}", scope)
+    stack.kubectl("patch", "pv", volume, '--patch={"spec": {"persistentVolumeReclaimPolicy": "Retain"}}')
+    measured_after(stack)
+
+    def content() -> str:
+        kinds = "deployments,statefulsets,services,pvc,carts,secrets,serviceaccounts,quota"
+        each = "{range .items[*]}{.metadata.name} {.spec} {.data} {.imagePullSecrets}{'\\n'}{end}"
+        return stack.kubectl("get", kinds, f"--output=jsonpath={each}", scope)
+
+    for run in range(RUNS):
+        stack.kubectl("create", "secret", "generic", f"last-second-{run}", "--from-literal=word=open", scope)
+        before = content()
+        stack.kubectl("delete", "namespace", "shop", "--wait=false")
+        ran = stack.make("undelete", "NAMESPACE=shop", "YES=1")
+        print(f"{ran.output}the application answers {ran.seconds + answers_after(stack, scope):.0f} s after `undelete`")
+        starts_after(stack, run + 2, scope)
+        assert content() == before
+    stack.kubectl("delete", "namespace", "shop", "--wait=false")
+
+
+def test_an_application_serves_on_when_a_worker_is_drained_or_dies(stack: Stack, tmp_path: Path) -> None:
+    clone.declare(stack.clone, replace(stack.declared, workers=2), labels="{disk: fast}")
+    stack.up()
+    for name in ("worker-drain", "worker-kill"):
+        new, kept = drill(stack, declared(name), tmp_path).after(0, "application", "new", "kept")
+        print(f"{name}: {new.failed} of {new.requests} new and {kept.failed} of {kept.requests} other requests failed")
+        assert new.failed < new.requests
+
+
+def test_a_control_plane_node_has_a_worker_replaced_whose_kubelet_is_lost(stack: Stack) -> None:
+    before = stack.machines()[WORKER]
+    ask = ("curl", "--fail", "--silent", "--show-error", "--request", "POST")
+    stack.injector.run("master-1", *ask, f"http://169.254.169.254/v1/machines/{before.instance}/replace")
+    eventually(lambda: stack.machines()[WORKER].instance != before.instance, lambda: stack.console(WORKER), 150)
+
+
+def deploy(stack: Stack, namespace: str = "default", port: int = 80) -> None:
+    """What `kubectl create deployment` and `kubectl expose` make, of an image that every machine has."""
+    spec = {**pods.running("-m", "http.server", "8080"), "terminationGracePeriodSeconds": 5}
+    template = {"metadata": {"labels": LABELS}, "spec": spec}
+    objects = [
+        {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": {"name": "web"},
+            "spec": {"selector": {"matchLabels": LABELS}, "template": template},
+        },
+        {
+            "apiVersion": "v1",
+            "kind": "Service",
+            "metadata": {"name": "web"},
+            "spec": {
+                "type": "LoadBalancer",
+                "selector": LABELS,
+                "ports": [{"port": port, "targetPort": 8080}],
+            },
+        },
+    ]
+    stack.apply(*({**one, "metadata": {**one["metadata"], "namespace": namespace}} for one in (*objects, keeper())))
+
+
+def keeper() -> dict[str, Any]:
+    """What counts its starts in a volume that names no StorageClass. Its user is nobody in particular."""
+    spec = pods.running("-c", REMEMBERS)
+    spec["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
+    labels = {"app": "keeper"}
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "StatefulSet",
+        "metadata": {"name": "keeper"},
+        "spec": {
+            "serviceName": "keeper",
+            "selector": {"matchLabels": labels},
+            "template": {
+                "metadata": {"labels": labels},
+                "spec": {**spec, "securityContext": {"runAsUser": 1234}, "terminationGracePeriodSeconds": 1},
+            },
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+        },
+    }
+
+
+def starts_after(stack: Stack, count: int, *scope: str) -> float:
+    """Seconds until the application with data remembers so many starts: a deleted Node may add one."""
+    begun = time.monotonic()
+    eventually(
+        lambda: stack.kubectl("logs", KEEPER, *scope).split().count("started") >= count,
+        lambda: stack.kubectl("describe", "pods,pvc", "--selector=app=keeper", *scope),
+        ANSWER_SECONDS,
+    )
+    return time.monotonic() - begun
+
+
+def measured_after(stack: Stack) -> float:
+    """Seconds until `kubectl top` says what each Node uses."""
+    begun = time.monotonic()
+
+    def found() -> str:
+        return stack.kubectl("top", "nodes")
+
+    eventually(lambda: WORKER in found() and "unknown" not in found(), found, ANSWER_SECONDS)
+    return time.monotonic() - begun
+
+
+def pod(stack: Stack) -> str:
+    """Name of the application's pod."""
+    return stack.kubectl("get", "pods", "--selector=app=web", "--output=name").strip()
+
+
+def answers(stack: Stack, *scope: str) -> bool:
+    """Whether the desk gets a page, where the Service says that it is."""
+    where = "--output=jsonpath={.status.loadBalancer.ingress[0].ip}:{.spec.ports[0].port}"
+    address = stack.kubectl("get", "service", "web", where, *scope)
+    if address.startswith(":"):
+        return False
+    try:
+        with urllib.request.urlopen(f"http://{address}/", timeout=1) as page:
+            return bool(page.status == 200)
+    except OSError:
+        return False
+
+
+def answers_after(stack: Stack, *scope: str) -> float:
+    """Seconds until it does."""
+    begun = time.monotonic()
+    eventually(
+        lambda: answers(stack, *scope), lambda: stack.kubectl("get", "pods,nodes", "--output=wide"), ANSWER_SECONDS
+    )
+    return time.monotonic() - begun

@@ -1,0 +1,48 @@
+"""The machines of a cloud's stack boot from its own user data, and nothing of them is left on this host."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from kube_ha.local.provider import cgroups, netns
+from kube_ha.offline.rehearsal.region import sandbox
+
+REPOSITORY = Path(__file__).parents[3]
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+
+STEPS = "create, nodes, replacement, netplan apply, worker, up again, change, roll, group, refresh, destroy, gone"
+
+
+def remains() -> set[str]:
+    """What a region could leave on this host."""
+    loops = subprocess.run(["losetup", "--list", "--noheadings"], capture_output=True, text=True, check=True).stdout
+    mounts = Path("/proc/self/mounts").read_text()
+    return {
+        *netns.names("i-"),
+        *cgroups.names(sandbox.PREFIX),
+        *(line for line in (loops + mounts).splitlines() if "kube-ha-region-" in line),
+        *(folder.name for folder in Path(sandbox.DISK).glob("kube-ha-region-*")),
+    }
+
+
+@pytest.mark.timeout(1500)
+def test_a_stack_on_aws_lives_its_whole_life_with_machines_that_boot(tmp_path: Path) -> None:
+    before = remains()
+    command = [
+        sys.executable,
+        "-m",
+        "kube_ha.offline.rehearsal",
+        "run",
+        "--stack=dev-aws",
+        "--boot",
+        f"--report={tmp_path / 'page.html'}",
+    ]
+    played = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert played.returncode == 0, played.stdout + played.stderr
+    titles = [line.split("  ")[0] for line in played.stdout.splitlines()]
+    assert ", ".join(title for title in titles if title in STEPS.split(", ")) == STEPS
+    assert remains() <= before

@@ -1,0 +1,79 @@
+"""A platform team's network and a cluster in it, planned by the real engine."""
+
+import json
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE, Ledger
+from kube_ha.offline.rehearsal import environment
+from kube_ha.offline.rehearsal.gke import PROJECT
+from tests.support.rehearsal import previewing
+
+NETWORKS: Final = "/subscriptions/00000000-0000-4000-8000-00000000000a/resourceGroups/hub/providers/Microsoft.Network"
+HUB: Final = f"{NETWORKS}/virtualNetworks/hub"
+DELEGATION: Final = {"name": "aks", "serviceName": "Microsoft.ContainerService/managedClusters"}
+SUBNETWORKS: Final = "projects/network-1/regions/europe-west1/subnetworks"
+SHARED: Final = "projects/network-1/global/networks/shared"
+RANGES: Final = {"pods": "172.21.0.0/16", "services": "172.22.0.0/20"}
+
+THERE: Final[dict[str, dict[str, tuple[str, dict[str, Any]]]]] = {
+    "dev-aks": {
+        HUB: (
+            "azure-native:network:VirtualNetwork",
+            {"location": "westeurope", "addressSpace": {"addressPrefixes": ["172.20.0.0/20"]}},
+        ),
+        f"{HUB}/subnets/aks": (
+            "azure-native:network:Subnet",
+            {"addressPrefix": "172.20.0.0/24", "routeTable": {"id": f"{NETWORKS}/routeTables/out"}},
+        ),
+        f"{HUB}/subnets/aks-api": (
+            "azure-native:network:Subnet",
+            {"addressPrefix": "172.20.1.0/28", "delegations": [DELEGATION]},
+        ),
+        f"{NETWORKS}/routeTables/out": (
+            "azure-native:network:RouteTable",
+            {"routes": [{"addressPrefix": "0.0.0.0/0", "nextHopType": "VirtualAppliance"}]},
+        ),
+    },
+    "dev-gke": {
+        SHARED: ("gcp:compute/network:Network", {}),
+        f"{SUBNETWORKS}/gke": (
+            "gcp:compute/subnetwork:Subnetwork",
+            {
+                "name": "gke",
+                "network": SHARED,
+                "ipCidrRange": "172.20.0.0/24",
+                "privateIpGoogleAccess": True,
+                "secondaryIpRanges": [{"rangeName": name, "ipCidrRange": block} for name, block in RANGES.items()],
+            },
+        ),
+    },
+}
+"""Stack → what the platform team has: identity → type and state."""
+
+SAID: Final = {
+    "dev-aks": {"vpc": HUB, "privateSubnets": {"nodes": "aks", "controlPlane": "aks-api"}},
+    "dev-gke": {"vpc": SHARED, "privateSubnets": {"nodes": "gke"}},
+}
+
+
+SUBNETS: Final = {"dev-aks": f"{HUB}/subnets/aks", "dev-gke": f"{SUBNETWORKS}/gke"}
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("stack", THERE)
+def test_the_engine_looks_at_the_network_and_plans_the_cluster_in_it(stack: str, tmp_path: Path) -> None:
+    project = previewing.project(tmp_path, stack)
+    project.configure({"network": {"existing": SAID[stack]}})
+    ledger = Ledger(tmp_path / "ledger")
+    for identity, (kind, state) in THERE[stack].items():
+        ledger.add(identity, kind, state)
+    cloud = {"GOOGLE_PROJECT": PROJECT, FOLDER_VARIABLE: str(ledger.folder)}
+    shown = previewing.preview(project, environment.whole(project.home, project.state, cloud), "--json")
+    assert shown.returncode == 0, shown.stdout[-3000:] + shown.stderr[-3000:]
+    planned = {step["newState"]["type"]: step["newState"] for step in json.loads(shown.stdout)["steps"]}
+    assert not planned.keys() & {kind for kind, _ in THERE[stack].values()}
+    (cluster,) = (state for kind, state in planned.items() if kind.endswith(("ManagedCluster", "cluster:Cluster")))
+    assert SUBNETS[stack] in json.dumps(cluster["inputs"])

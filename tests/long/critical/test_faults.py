@@ -1,0 +1,29 @@
+"""A critical control plane outlives two members at once, and the zones of a production one as well."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.support.machines.drilling import declared, drill, failover
+from tests.support.machines.stack import Stack
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.mark.parametrize("name", ["two-members-kill", "master-kill"])
+def test_service_resumes_without_the_killed_machines(stack: Stack, tmp_path: Path, name: str) -> None:
+    failover(stack, declared(name), tmp_path)
+
+
+def test_service_resumes_without_a_zone(stack: Stack, tmp_path: Path) -> None:
+    drill(stack, declared("zone-silent"), tmp_path)
+
+
+def test_leadership_leaves_a_member_whose_link_is_slow(
+    stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # A link is slow while it is full: by a probe that asks as seldom as drills do on a crowded host it is not.
+    monkeypatch.setattr("kube_ha.drills.local.CROWDED_PACE", 1.0)
+    before = stack.leader()
+    drill(stack, declared("slow-link"), tmp_path)
+    assert stack.leader() != before, "moves come to nothing there, so it has to be paused"

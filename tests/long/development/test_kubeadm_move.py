@@ -1,0 +1,47 @@
+"""A cluster that kubeadm made goes on in a stack, by the steps of docs/snapshots.md."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.long.development.test_restore import kubectl, review
+from tests.support.machines import clone as clones
+from tests.support.machines import kubeadm_cluster
+from tests.support.machines.stack import Stack
+
+pytestmark = pytest.mark.timeout(1200)
+
+
+def test_a_cluster_of_kubeadms_moves_in_with_objects_secrets_tokens_and_kubeconfig(clone: Path, tmp_path: Path) -> None:
+    with kubeadm_cluster.running() as old:
+        old.kubectl("create", "namespace", "shop")
+        old.kubectl("create", "configmap", "prices", "--namespace=shop", "--from-literal=tea=3")
+        old.kubectl("create", "secret", "generic", "kept", "--namespace=shop", "--from-literal=word=open")
+        old.kubectl("create", "service", "clusterip", "web", "--namespace=shop", "--tcp=80")
+        address = old.kubectl("get", "service", "web", "--namespace=shop", "--output=jsonpath={.spec.clusterIP}")
+        old.kubectl("create", "serviceaccount", "deployer", "--namespace=shop")
+        token = old.kubectl("create", "token", "deployer", "--namespace=shop", "--duration=24h").strip()
+        snapshot, pki = old.snapshot(tmp_path), old.fetch("/etc/kubernetes/pki", tmp_path)
+        administrator = old.fetch("/etc/kubernetes/admin.conf", tmp_path)
+
+    stack = Stack(clones.SUCCESSOR, clone)
+    file = clone / f"stacks/Pulumi.{stack.name}.yaml"
+    file.write_text(file.read_text().replace("}", f", serviceCidr: {kubeadm_cluster.SERVICES}}}"))
+    try:
+        stack.make("adopt-keys", f"FILE={pki}")
+        stack.up()
+        print(stack.make("restore", f"FROM={snapshot}", "DRY_RUN=1").output)
+        print(stack.make("restore", f"FROM={snapshot}", "YES=1").output)
+        assert stack.kubectl("get", "configmap", "prices", "--namespace=shop", "--output=jsonpath={.data.tea}") == "3"
+        word = stack.kubectl("get", "secret", "kept", "--namespace=shop", "--output=jsonpath={.data.word}")
+        assert word == "b3Blbg=="
+        assert address in stack.kubectl("get", "service", "web", "--namespace=shop")
+        reviewed = stack.run("sh", "-c", f"echo '{review(token)}' | {kubectl(stack)} create -f - -o json").output
+        assert '"authenticated": true' in reviewed, "a token of the old cluster is good in the new one"
+        server = f"--server=https://{stack.machines()['master-1'].address}:6443"
+        assert "shop" in stack.run("kubectl", f"--kubeconfig={administrator}", server, "get", "namespaces").output
+        # The dry run names it: its machine stayed where it was.
+        stack.kubectl("delete", "node", kubeadm_cluster.NAME)
+        stack.wait_whole()
+    finally:
+        stack.down()

@@ -1,0 +1,79 @@
+"""The slower cases of damaged data and full databases, with real etcd processes."""
+
+import os
+
+import pytest
+
+from kube_ha.node.agent.etcd.etcdctl import AlarmKind
+from tests.integration.healing.test_damage import MARKER, _frequent_checks, alter, database, fill, mark, rebuilt, small
+from tests.support.agent.processes import eventually
+from tests.support.healing.case import case
+from tests.support.healing.machines import Machines
+
+__all__ = ["_frequent_checks", "small"]
+
+pytestmark = pytest.mark.timeout(240)
+
+
+def test_data_that_differs_is_found_at_the_start_and_rebuilt(three: Machines) -> None:
+    name = three.follower()
+    before = three.listed(name)[name]
+    mark(three, name)
+    with case(three, "three voters", "a value changes on a dead member's disk", "refused at its start, rebuilt"):
+        three.die(name)
+        alter(database(three, name))
+        three.boot(name)
+        rebuilt(three, name, before)
+    assert three.value("marker", by=name) == MARKER.decode()
+
+
+def test_a_damaged_log_is_rebuilt(three: Machines) -> None:
+    name = three.follower()
+    before = three.listed(name)[name]
+    with case(three, "three voters", "a dead member's log has changed bytes", "checksum fails, rebuilt"):
+        three.die(name)
+        log = max((three.data(name) / "member/wal").glob("*.wal"))
+        with log.open("r+b") as file:
+            file.seek(200)
+            file.write(os.urandom(400))
+        three.boot(name)
+        rebuilt(three, name, before)
+
+
+def test_a_corrupt_member_is_not_removed_while_the_others_need_it(three: Machines) -> None:
+    name = three.follower()
+    other = next(one for one in three.names if one not in {name, three.leader()})
+    before = three.listed(name)[name]
+    with case(three, "a corrupt member, one away", "it cannot start", "kept until the other is back, then rebuilt"):
+        three.die(name, other)
+        database(three, name).write_bytes(os.urandom(1024**2))
+        three.boot(name)
+        three.await_said(name, "no quorum without it")
+        assert not (three.volume(name) / "set-aside").exists() or three.data(name).exists()
+        three.boot(other)
+        rebuilt(three, name, before)
+
+
+def test_a_corrupt_member_that_is_half_of_a_quorum_goes_on_until_the_other_is_back(three: Machines) -> None:
+    name = three.follower()
+    other = next(one for one in three.names if one not in {name, three.leader()})
+    before = three.listed(name)[name]
+    with case(three, "CORRUPT of a member, one away", "its repair would end the quorum", "serves, rebuilt when it may"):
+        three.die(other)
+        with three.client(name) as client:
+            eventually(lambda: client.raise_alarm(before, AlarmKind.CORRUPT), "the two left have a quorum")
+        three.await_said(name, "no quorum without it")
+        assert three.serving(name)
+        assert three.data(name).exists()
+        three.boot(other)
+        rebuilt(three, name, before)
+
+
+def test_a_database_full_of_objects_says_so_and_takes_deletions(small: Machines) -> None:
+    with case(small, "three voters, 16 MiB quota", "live objects fill it; some are deleted", "said; then room again"):
+        fill(small, keys=10_000)
+        eventually(
+            lambda: any("delete objects" in small.agents[name].said for name in small.names), "it says what to do"
+        )
+        small.etcdctl("member-1", "del", "--prefix", "fill")
+        small.heal()

@@ -1,0 +1,145 @@
+"""etcd goes up by a minor version and back, a member after the other, under load: real ones, and no write is lost."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from kube_ha.node.agent.etcd.downgrade import prepare
+from kube_ha.node.agent.step import NotYetError
+from kube_ha.node.boot import size
+from kube_ha.releases import ETCD, NEWEST
+from kube_ha.toolchain import store, versions
+from kube_ha.toolchain.install import Installer
+from tests.support.agent.processes import eventually
+from tests.support.healing.case import case
+from tests.support.healing.machines import Machines
+
+pytestmark = pytest.mark.timeout(600)
+
+NEW, OLD = list(ETCD)[:2]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _binaries() -> None:
+    """The desk has the newest alone."""
+    with versions.of(NEWEST.kubernetes, OLD), store.lock(print):
+        Installer().install(versions.tool("etcd"))
+
+
+@pytest.fixture
+def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    made = Machines(tmp_path_factory.mktemp("versions"))
+    yield made
+    made.end()
+
+
+def boot(machines: Machines, etcd: str, *names: str) -> None:
+    with versions.of(NEWEST.kubernetes, etcd):
+        machines.boot(*names)
+
+
+def tell(machines: Machines, etcd: str) -> None:
+    """The program says which version the stack has from now on."""
+    addresses = {one.name: one.address for one in machines.members}
+    machines.objects[size.KEY] = (size.Size(masters=3, members=addresses, etcd=etcd).encode(), f"etcd-{etcd}")
+
+
+def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) -> None:
+    """A machine leaves as one whose template has changed, and comes back from the new one."""
+    context = machines.machines[name]
+
+    def ready() -> bool:
+        try:
+            prepare(context)
+        except NotYetError:
+            return False
+        return True
+
+    eventually(ready, f"etcd {etcd} opens what {name} has")
+    machines.agents[name].dead = True
+    machines.agents[name].thread.join(30)
+    machines.steps[name].leave(context)
+    machines.die(name)
+    if empty:
+        machines.wipe(name)
+    boot(machines, etcd, name)
+    machines.heal()
+
+
+def begin(machines: Machines, etcd: str) -> None:
+    """A whole cluster of this version."""
+    tell(machines, etcd)
+    boot(machines, etcd)
+    machines.heal()
+
+
+def running(machines: Machines) -> set[str]:
+    return {machines.status(name).version for name in machines.names}
+
+
+def stored(machines: Machines) -> set[str]:
+    """The oldest versions that open what members have."""
+    return {machines.status(name).storage_version for name in machines.names}
+
+
+@pytest.mark.parametrize(("before", "after"), [(OLD, NEW), (NEW, OLD)], ids=["up", "back"])
+def test_a_minor_version(before: str, after: str, machines: Machines) -> None:
+    begin(machines, before)
+    with case(machines, f"etcd {before}", f"the stack wants {after}", f"all have {after}"):
+        tell(machines, after)
+        for name in machines.names:
+            replace(machines, name, after)
+    assert running(machines) == {ETCD[after]}
+    eventually(lambda: stored(machines) == {f"{after}.0"}, "the data is in the format of its version")
+
+
+@pytest.mark.parametrize("lost", ["member-1", "member-2"])
+def test_a_disk_is_lost_on_the_way_back(lost: str, machines: Machines) -> None:
+    """While members are told to go back etcd lets none join."""
+    begin(machines, NEW)
+    with case(machines, f"etcd {NEW}", f"on the way to {OLD} the disk of {lost} is lost", f"all have {OLD}"):
+        tell(machines, OLD)
+        for name in machines.names:
+            replace(machines, name, OLD, empty=name == lost)
+    assert running(machines) == {ETCD[OLD]}
+
+
+@pytest.mark.parametrize("disk", ["stays", "is lost"])
+def test_a_machine_dies_before_the_members_were_told_to_go_back(disk: str, machines: Machines) -> None:
+    begin(machines, NEW)
+    eventually(lambda: stored(machines) == {f"{NEW}.0"}, "the data is in the newer format")
+    with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, its disk {disk}", f"all have {OLD}"):
+        tell(machines, OLD)
+        machines.die("member-1")
+        if disk == "is lost":
+            machines.wipe("member-1")
+        boot(machines, OLD, "member-1")
+        machines.heal()
+        for name in machines.names[1:]:
+            replace(machines, name, OLD)
+    assert running(machines) == {ETCD[OLD]}
+
+
+def test_the_way_back_is_turned_round(machines: Machines) -> None:
+    begin(machines, NEW)
+    with case(machines, f"etcd {NEW}", f"one goes back to {OLD}, then all are to have {NEW}", f"all have {NEW}"):
+        tell(machines, OLD)
+        replace(machines, "member-1", OLD)
+        tell(machines, NEW)
+        replace(machines, "member-1", NEW)
+    assert running(machines) == {ETCD[NEW]}
+
+
+def test_a_version_that_cannot_open_the_data_leaves_it_alone(machines: Machines) -> None:
+    """The stack does not want that version, or not any more: it serves again in the newer version."""
+    begin(machines, NEW)
+    with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, then {NEW} again", "three voters"):
+        before = machines.listed("member-2")
+        machines.die("member-1")
+        boot(machines, OLD, "member-1")
+        machines.await_said("member-1", "does not answer")
+        assert machines.serving("member-2")
+        machines.die("member-1")
+        boot(machines, NEW, "member-1")
+        machines.heal()
+    assert machines.listed("member-2") == before

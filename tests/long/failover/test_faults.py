@@ -1,0 +1,50 @@
+"""Any one machine may die and any one zone may be cut: the API goes on, and all of it comes back by itself."""
+
+import socket
+import time
+
+import pytest
+
+from kube_ha.drills.fault import Aim, Cut, Fault, Heal
+from kube_ha.node.agent.etcd.cluster import answers
+from kube_ha.node.etcd.etcd import metrics_url
+from kube_ha.node.health import API_PORT, shutdown_delay_seconds
+from tests.support.machines.drilling import declared, drill, failover
+from tests.support.machines.stack import Stack
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.mark.parametrize("name", ["master-kill", "balancer-kill"])
+def test_service_resumes_without_a_killed_machine_and_only_that_machine_is_replaced(stack, tmp_path, name):
+    before = {machine: view.incarnation for machine, view in stack.machines().items()}
+    run = failover(stack, declared(name), tmp_path)
+    after = {machine: view.incarnation for machine, view in stack.machines().items()}
+    assert after == {machine: count + (machine in run.targets) for machine, count in before.items()}
+
+
+def test_a_master_that_is_shut_down_serves_on_while_unready_and_etcd_outlives_its_api_server(stack: Stack) -> None:
+    name = stack.leader()
+    address, begun = stack.machines()[name].address, time.monotonic()
+    stack.injector.power_off(name)
+    while listens(address, API_PORT):
+        # Both may end between two looks; an etcd that has ended refuses at once.
+        lives = answers(metrics_url(address, "/livez"), 5) or not listens(address, API_PORT)
+        assert lives, "etcd ended under an API server that serves"
+        time.sleep(0.1)
+    assert shutdown_delay_seconds("local") <= time.monotonic() - begun
+
+
+def listens(address: str, port: int) -> bool:
+    """Whether a connection is accepted there."""
+    try:
+        socket.create_connection((address, port), timeout=5).close()
+    except OSError:
+        return False
+    return True
+
+
+def test_service_resumes_without_the_zone_of_the_balancer_and_the_leader(stack, tmp_path):
+    stack.lead_beside_balancer()
+    steps = (Cut(do="cut", target=Aim.ZONE_OF_BALANCER, how="link"), Heal(do="heal"))
+    drill(stack, Fault(name="zone-link", title="The zone of the balancer and the leader is cut", steps=steps), tmp_path)

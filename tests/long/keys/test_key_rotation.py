@@ -1,0 +1,93 @@
+"""New keys of service accounts and of Secrets for a cluster that runs, and a snapshot of before them."""
+
+import base64
+import json
+from collections.abc import Iterator
+from itertools import pairwise
+from pathlib import Path
+from typing import Final
+
+import pytest
+import yaml
+
+from tests.support.machines import clone as clones
+from tests.support.machines import leftovers
+from tests.support.machines.fixtures import ROOT
+from tests.support.machines.stack import Stack
+from tests.support.machines.steady_writer import LABEL, SECRETS, Writer
+
+pytestmark = pytest.mark.timeout(1200)
+
+OUTAGE_SECONDS: Final = 20.0
+"""Failures that are closer belong to the same replacement of the only master."""
+
+LEGACY: Final = {
+    "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
+    "metadata": {"name": "legacy", "annotations": {"kubernetes.io/service-account.name": "default"}},
+}  # fmt: skip
+
+
+@pytest.fixture
+def stack(clone: Path) -> Iterator[Stack]:
+    """One that is up; none afterwards, and its settings as they were."""
+    made = Stack(clones.DEVELOPMENT, clone)
+    settings = clone / "stacks" / f"Pulumi.{made.name}.yaml"
+    before = settings.read_text()
+    made.up()
+    made.wait_whole()
+    yield made
+    made.down()
+    settings.write_text(before)
+    assert leftovers.settled(made, ROOT) == []
+
+
+def as_account(stack: Stack, folder: Path, number: int) -> Path:
+    """A kubeconfig whose user is a service account, with a token of now, as a kubelet renews it."""
+    document = yaml.safe_load(stack.kubeconfig.read_text())
+    document["users"][0]["user"] = {"token": stack.kubectl("create", "token", "default").strip()}
+    path = folder / f"account-{number}"
+    path.write_text(yaml.safe_dump(document))
+    return path
+
+
+def keys_in_etcd(stack: Stack) -> set[str]:
+    """By the names that stand before what they have encrypted."""
+    found = json.loads(stack.etcdctl("master-1", "get", "/registry/secrets/", "--prefix", "--write-out=json"))
+    return {base64.b64decode(one["value"]).split(b":")[4].decode() for one in found["kvs"]}
+
+
+def word(stack: Stack) -> str:
+    return stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}")
+
+
+def test_three_steps_replace_both_keys_and_a_snapshot_of_before_still_opens(stack: Stack, tmp_path: Path) -> None:
+    stack.kubectl("create", "clusterrolebinding", "writer", "--clusterrole=edit", "--serviceaccount=default:default")
+    stack.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
+    (tmp_path / "legacy.json").write_text(json.dumps(LEGACY))
+    stack.kubectl("create", f"--filename={tmp_path}/legacy.json")
+    snapshot = stack.make("snapshot").output.split()[-1]
+    first = as_account(stack, tmp_path, 0)
+    found = [keys_in_etcd(stack)]
+    with Writer(first, objects=SECRETS) as writer:
+        for number in range(1, 4):
+            if number > 1:
+                refused = stack.make("rotate-keys", "YES=1", fails=True).output
+                assert ("good until" if number == 2 else "default/legacy") in refused
+            ran = stack.make("rotate-keys", "YES=1", "NOW=1")
+            print(f"{ran.output}\nstep {number}: {ran.seconds:.0f} s, {len(writer.acknowledged)} written")
+            writer.take(as_account(stack, tmp_path, number))
+            stack.wait_whole()
+            found.append(keys_in_etcd(stack))
+            assert word(stack) == "b3Blbg=="
+    print(f"{len(writer.failed)} failed, longest gap {writer.longest_gap:.1f} s: {sorted(set(writer.failed))}")
+    assert found == [{"key1"}, {"key1"}, {"key2"}, {"key2"}]
+    outages = 1 + sum(later - earlier > OUTAGE_SECONDS for earlier, later in pairwise(writer.failed_at))
+    assert outages <= 3, "writes failed at other times than when the only master was replaced"
+    listed = stack.kubectl("get", "secrets", f"--selector={LABEL}", "--output=name").split()
+    assert set(writer.acknowledged) <= {name.removeprefix("secret/") for name in listed}
+    assert "Unauthorized" in stack.run("kubectl", f"--kubeconfig={first}", "get", "secrets", fails=True).output
+    print(stack.make("prove", f"SNAPSHOT={snapshot}").output)
+    print(stack.make("restore", f"SNAPSHOT={snapshot}", "YES=1").output)
+    assert word(stack) == "b3Blbg=="
+    assert keys_in_etcd(stack) >= {"key1"}
+    stack.wait_whole()

@@ -1,0 +1,12 @@
+"""The managed stacks that the integration tests leave out, under the real engine."""
+
+import pytest
+
+from tests.support.rehearsal.managed_life import MANAGED, TYPED, live, make_down
+
+__all__ = ["make_down"]
+
+
+@pytest.mark.parametrize("stack", sorted(set(MANAGED) - {TYPED}))
+def test_a_managed_stack_is_created_changed_destroyed_and_created_again(stack, tmp_path, make_down):
+    live(stack, tmp_path, make_down)

@@ -1,0 +1,28 @@
+"""Every stack in stacks/ passes the policy pack under the real engine."""
+
+import json
+
+import pytest
+
+from kube_ha.offline.rehearsal import environment
+from kube_ha.offline.rehearsal.project import Project, rehearsable
+from tests.support.machines.clone import Declared
+from tests.support.machines.stack import Stack
+from tests.support.program.stacks import NAMES
+from tests.support.rehearsal.previewing import preview
+
+
+@pytest.mark.parametrize("stack", rehearsable())
+def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
+    project = Project(tmp_path / "project", stack)
+    variables = environment.variables(project.home, project.state)
+    result = preview(project, variables, "--json", "--policy-pack", str(project.program / "policy"))
+    assert result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:]
+    assert any(step["urn"].endswith(f":ControlPlane::{stack}") for step in json.loads(result.stdout)["steps"])
+
+
+@pytest.mark.parametrize("stack", sorted(set(NAMES) - set(rehearsable())))
+def test_a_local_stack_passes(stack, clone):
+    output = Stack(Declared(stack, scenario="", cidr=""), clone).make("preview").output
+    assert "Policies:" in output
+    assert "mandatory" not in output

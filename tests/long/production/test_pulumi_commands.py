@@ -1,0 +1,34 @@
+"""Up, refresh, preview and destroy behave on a running stack as they do on any Pulumi stack."""
+
+import json
+
+import pytest
+
+from kube_ha.cli import deletion
+from tests.support.machines.stack import Stack
+
+pytestmark = pytest.mark.timeout(900)
+
+
+def test_a_second_up_changes_nothing(stack: Stack) -> None:
+    again = stack.up()
+    assert "unchanged" in again.output
+    assert not any(word in again.output for word in (" created", " updated", " replaced", " deleted"))
+
+
+def test_refresh_and_preview_see_nothing_to_do(stack: Stack) -> None:
+    refreshed = stack.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes").output
+    assert "unchanged" in refreshed
+    assert "unchanged" in stack.pulumi("preview", "--diff", "--expect-no-changes").output
+
+
+def test_destroy_refuses_first_and_names_what_is_protected(stack: Stack) -> None:
+    before = {name: view.incarnation for name, view in stack.machines().items()}
+    exported = json.loads(stack.pulumi("stack", "export").output)["deployment"]["resources"]
+    protected = [deletion.described(resource) for resource in exported if resource.get("protect")]
+    said = stack.pulumi("destroy", "--yes", "--skip-preview", fails=True).output
+    assert "protected" in said
+    assert any(name.split()[1] in said for name in protected), (protected, said)
+    assert {name: view.incarnation for name, view in stack.machines().items()} == before
+    # Nor is anything gone that a machine needs only when it boots the next time.
+    stack.pulumi("preview", "--expect-no-changes")

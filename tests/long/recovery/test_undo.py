@@ -1,0 +1,79 @@
+"""Acknowledged writes against those that the bucket has, and that a restore brings back. `RUNS=5` repeats each."""
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from typing import Final
+
+import pytest
+
+from kube_ha.drills import kubeconfig
+from kube_ha.drills.api import Api
+from tests.support.machines import bucket
+from tests.support.machines.drilling import RUNS
+from tests.support.machines.stack import Stack, eventually
+from tests.support.machines.steady_writer import CONFIG_MAPS, Writer, collected
+
+pytestmark = pytest.mark.timeout(900)
+
+UPLOADER: Final = "master-1"
+PAUSE: Final = 0.02
+
+
+@pytest.fixture(autouse=True)
+def _uploading(stack: Stack) -> None:
+    since = time.time()
+    eventually(lambda: any(at > since for _, at in bucket.uploads(stack)), stack.machines, 120)
+
+
+@pytest.mark.parametrize("run", range(RUNS))
+@pytest.mark.parametrize("fault", ["killed", "zone cut off", "bucket out of reach"])
+def test_writes_reach_the_bucket_without_the_member_that_uploads(stack: Stack, fault: str, run: int) -> None:
+    with ExitStack() as faults:
+        with Writer(stack.kubeconfig, PAUSE) as writer:
+            time.sleep(4 + run)
+            if fault == "killed":
+                stack.injector.kill(UPLOADER)
+            elif fault == "zone cut off":
+                stack.injector.cut(stack.machines()[UPLOADER].zone, "silent")
+            else:
+                faults.enter_context(bucket.out_of_reach(stack, UPLOADER))
+            time.sleep(7)
+            writer.await_service()
+        there = [one["metadata"] for one in Api(kubeconfig.load(stack.kubeconfig)).call("GET", CONFIG_MAPS)["items"]]
+        revisions, epoch = {one["name"]: int(one["resourceVersion"]) for one in there}, time.time() - time.monotonic()
+        last = revisions[writer.acknowledged[-1]]
+        eventually(lambda: any(one.last >= last for one, _ in bucket.uploads(stack)), stack.machines, 300)
+        uploads = bucket.uploads(stack)
+    collected(stack)
+    lag = max(
+        min((at for one, at in uploads if one.first <= revisions[name] <= one.last), default=float("inf"))
+        - epoch
+        - when
+        for name, when in zip(writer.acknowledged, writer.answered, strict=True)
+    )
+    print(f"{fault}: each of {len(writer.acknowledged)} acknowledged writes was in the bucket after {lag:.2f} s")
+    assert lag < float("inf"), "a write is in no upload"
+
+
+@pytest.mark.parametrize("run", range(RUNS))
+def test_all_disks_lost_under_load_cost_only_the_last_writes(stack: Stack, run: int) -> None:
+    members = [one.name for one in stack.view().members]
+    with Writer(stack.kubeconfig, PAUSE) as writer, ThreadPoolExecutor() as pool:
+        writer.await_service()
+        since = time.time() + 10 + run
+        eventually(lambda: any(at > since for _, at in bucket.uploads(stack)), stack.machines, 300)
+        list(pool.map(stack.injector.wipe, members))
+        time.sleep(2)
+    assert writer.failed, "the cluster went on"
+    restored = stack.make("restore", "YES=1")
+    stack.wait_whole()
+    there = collected(stack)
+    lost = [when for name, when in zip(writer.acknowledged, writer.answered, strict=True) if name not in there]
+    seconds = writer.answered[-1] - min(lost, default=writer.answered[-1])
+    print(
+        f"lost {len(lost)} of {len(writer.answered)} writes, the last {seconds:.1f} s; back in {restored.seconds:.0f} s"
+    )
+    kept = len(writer.acknowledged) - len(lost)
+    assert kept > 0, "writes after the snapshot are replayed"
+    assert set(writer.acknowledged[:kept]) <= there, "a write is lost although a later one is kept"

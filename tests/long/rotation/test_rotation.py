@@ -1,0 +1,17 @@
+"""New certificate authorities for three masters: a client that writes all the while loses nothing."""
+
+import pytest
+
+from tests.support.machines.steady_writer import writing
+
+pytestmark = pytest.mark.timeout(1800)
+
+
+def test_every_ca_is_replaced_under_a_client_that_writes(stack):
+    with writing(stack) as writer:
+        for _ in range(3):
+            print(stack.make("rotate-authorities", "YES=1", timeout=1200).output)
+            stack.wait_whole()
+            # The kubeconfig from before this step still works.
+            writer.await_service()
+            writer.take(stack.kubeconfig)

@@ -1,0 +1,155 @@
+"""The real engine runs programs through kube-ha's own language host, which replaces Pulumi's without internet."""
+
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+import pytest
+
+from kube_ha.toolchain import environment
+from kube_ha.waiting import comes_true
+from tests.integration.toolchain.test_language_host import (
+    PACK,
+    PROGRAM,
+    PROJECT,
+    PULUMI,
+    REPORTING_HOST,
+    REPOSITORY,
+    VIRTUAL_ENVIRONMENT,
+    Project,
+    configured,
+    engine,
+    host,
+    project,
+    wait_for,
+)
+
+__all__ = ["configured", "host", "project"]
+
+our_host_only = pytest.mark.skipif(
+    PULUMI is not None and not Path(PULUMI).resolve().with_name("pulumi-language-python").is_symlink(),
+    reason="tests kube-ha's own language host, and this pulumi has the official one",
+)
+
+
+class TestEngine:
+    """Needs the real engine."""
+
+    pytestmark = engine
+
+    def test_a_stack_exports_configuration_keeps_secrets_secret_and_goes(self, project: Project) -> None:
+        assert "1 created" in project.run("up", "--yes", "--skip-preview")
+        assert json.loads(project.run("stack", "output", "--json")) == {"greeting": "hello", "token": "[secret]"}
+        shown = json.loads(project.run("stack", "output", "--json", "--show-secrets"))
+        assert shown == {"greeting": "hello", "token": "hidden"}
+        assert "hidden" not in "".join(path.read_text() for path in (project.folder / "state").rglob("*.json"))
+        output = project.run("up", "--yes", "--skip-preview")
+        assert "1 unchanged" in output
+        assert "warning" not in output
+        assert "1 unchanged" in project.run("refresh", "--yes", "--skip-preview")
+        assert "1 deleted" in project.run("destroy", "--yes", "--skip-preview")
+
+    def test_a_refused_setting_reaches_the_user_as_its_message_alone(self, project: Project) -> None:
+        project.program(
+            f"import sys\nsys.path.insert(0, {str(REPOSITORY)!r})\nfrom kube_ha.program import run\nrun()\n"
+        )
+        output = project.run("preview", status=1)
+        assert "kube-ha:cloud: missing" in output
+        assert "Traceback" not in output
+        assert "unhandled" not in output
+
+    def test_programs_run_through_pulumis_own_launcher(self, project: Project) -> None:
+        project.program("import inspect\nprint(inspect.stack()[-1].filename)\n")
+        assert "/pulumi-language-python-exec" in project.run("preview")
+
+    def test_the_providers_of_installed_sdks_are_not_downloaded(self, project: Project, site, tmp_path: Path) -> None:
+        host = tmp_path / "bin/pulumi-language-python"
+        host.parent.mkdir()
+        host.write_text(REPORTING_HOST.format(python=sys.executable, repository=REPOSITORY, url=site.start().url))
+        host.chmod(0o755)
+        project.env |= {
+            "KUBE_HA_PYTHON_EXEC": f"{Path(PULUMI).resolve().parent}/pulumi-language-python-exec",
+            "PATH": f"{host.parent}:{os.environ['PATH']}",
+            "PULUMI_HOME": str(tmp_path / "home"),
+            "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "false",
+        }
+        option = "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL"
+        project.env[option] = environment.variables({}, tmp_path)[option]
+        project.run("preview")
+        assert site.requests == []
+        del project.env[option]
+        with project.start("preview") as control:
+            control.communicate(timeout=120)
+        assert "pulumi-resource-unused" in site.requests[0]
+
+    def test_an_exception_reaches_the_user_with_the_programs_own_frames_only(self, project: Project) -> None:
+        project.program('def inner():\n    return {}["absent"]\n\ninner()\n')
+        output = project.run("up", "--yes", "--skip-preview", status=1)
+        assert "Program failed with an unhandled exception" in output
+        assert "KeyError: 'absent'" in output
+        assert f'{project.folder}/__main__.py", line 2, in inner' in output
+        assert "runpy" not in output
+        assert "language_host" not in output
+
+    def test_a_program_that_ends_itself_fails_the_run_with_its_status(self, project: Project) -> None:
+        project.program("import sys\nsys.exit(3)\n")
+        assert "non-zero exit code: 3" in project.run("preview", status=1)
+
+    def test_what_runs_later_still_imports_from_the_programs_namespace_package(self, project: Project) -> None:
+        # Pulumi's launcher takes the program's folder off sys.path when the program returns. kube_ha imports lazily.
+        (project.folder / "package").mkdir()
+        (project.folder / "package/later.py").write_text("VALUE = 'imported later'\n")
+        project.program(
+            "import pulumi, package\n"
+            "def late(_):\n    from package import later\n    return later.VALUE\n"
+            'pulumi.export("late", pulumi.Output.from_input(1).apply(late))\n'
+        )
+        project.run("up", "--yes", "--skip-preview")
+        assert json.loads(project.run("stack", "output", "--json"))["late"] == "imported later"
+
+    def test_a_policy_pack_that_is_violated_fails_the_preview(self, project: Project) -> None:
+        pack = project.folder / "pack"
+        pack.mkdir()
+        options = f"runtime: {{name: python, options: {{virtualenv: {VIRTUAL_ENVIRONMENT}}}}}\n"
+        (pack / "PulumiPolicy.yaml").write_text(options)
+        (pack / "__main__.py").write_text(PACK)
+        output = project.run("preview", "--policy-pack", str(pack), status=1)
+        assert "this stack is refused" in output
+
+    def test_about_names_the_projects_interpreter_and_what_is_installed(self, project: Project) -> None:
+        about = json.loads(project.run("about", "--json"))
+        assert about["runtime"]["executable"] == str(VIRTUAL_ENVIRONMENT / "bin/python")
+        assert "pulumi-policy" in {dependency["name"].replace("_", "-") for dependency in about["dependencies"]}
+
+    @our_host_only
+    def test_a_missing_virtual_environment_is_named_with_the_command_that_makes_it(self, project: Project) -> None:
+        (project.folder / "Pulumi.yaml").write_text(PROJECT.replace(str(VIRTUAL_ENVIRONMENT), "absent"))
+        assert "run `pulumi install`" in project.run("preview", status=1)
+        project.run("install", "--no-plugins")
+        assert (project.folder / "absent/bin/python").exists()
+
+    def test_an_interrupt_ends_a_hanging_program_at_once_and_the_next_up_works(self, project: Project) -> None:
+        project.program("import time, pathlib\npathlib.Path('started').touch()\ntime.sleep(300)\n")
+        with project.start("up", "--yes", "--skip-preview") as process:
+            wait_for(project.folder / "started")
+            process.send_signal(signal.SIGINT)
+            output, _ = process.communicate(timeout=60)
+        assert "Traceback" not in output
+        project.program(PROGRAM)
+        project.run("up", "--yes", "--skip-preview")
+
+    @our_host_only
+    def test_nothing_outlives_an_engine_that_was_killed(self, project: Project) -> None:
+        project.program(
+            "import os, pathlib, time\n"
+            "pathlib.Path('pids').write_text(f'{os.getpid()} {os.getppid()}')\n"
+            "pathlib.Path('started').touch()\n"
+            "time.sleep(300)\n"
+        )
+        with project.start("up", "--yes", "--skip-preview") as process:
+            wait_for(project.folder / "started")
+            process.kill()
+        pids = [int(pid) for pid in (project.folder / "pids").read_text().split()]
+        assert comes_true(lambda: not any(Path(f"/proc/{pid}").exists() for pid in pids), 60, 0.1), pids

@@ -1,0 +1,186 @@
+"""Three machines that carry a member each, on loopback addresses of their own."""
+
+import random
+import shutil
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.backup.take_snapshot import PURPOSE, lock_of, lock_seconds, take
+from kube_ha.node.agent.base.log import Log
+from kube_ha.node.agent.cloud import Instance
+from kube_ha.node.agent.etcd.member import Etcd, cluster
+from kube_ha.node.agent.etcd.secrets import Secrets
+from kube_ha.node.agent.step import Context, NotYetError, Paths
+from kube_ha.node.boot.machine import Etcd as EtcdDocument
+from kube_ha.node.boot.machine import Kubernetes, Machine, Peer, Role, Snapshots
+from kube_ha.node.etcd.etcd import UNIT, client_url
+from kube_ha.node.etcd.record import Keys, Record
+from kube_ha.node.etcd.snapshots import Reason, Snapshot
+from kube_ha.node.kubernetes.certificates import KeyPair, authority
+from kube_ha.toolchain import cache
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.memory_cloud import SOMEWHERE, MemoryCloud
+from tests.support.agent.processes import Processes, eventually
+
+ME, OTHER, THIRD = (Peer(name=f"member-{i}", zone="z", address=f"10.0.{i}.21") for i in (1, 2, 3))
+"""Members of whom nobody is there; tests look at one."""
+
+
+def document(name: str, members: tuple[Peer, ...], uid: str = "u1", role: Role = Role.MEMBER) -> Machine:
+    """A machine document in which `name` is one of `members`."""
+    me = next((member for member in members if member.name == name), Peer(name=name, zone="z", address="127.0.0.1"))
+    return Machine(
+        cloud="local", cluster="test", uid=uid, bucket="b", role=role, name=name, zone=me.zone, address=me.address,
+        etcd=EtcdDocument(members=members, heartbeat_ms=40, election_ms=400),
+        kubernetes=Kubernetes(
+            version="v1.37.2", endpoint="127.0.0.1:6443", pod_cidr="10.244.0.0/16", service_cidr="10.96.0.0/16",
+            masters=3, zones=("z",),
+        ),
+        snapshots=Snapshots(interval_seconds=900, keep=(), locked=False),
+    )  # fmt: skip
+
+
+def context_of(machine: Machine, folder: Path, cloud: Callable[[Instance], MemoryCloud] = MemoryCloud) -> Context:
+    """What an agent on this machine has in hand, before it has started a process."""
+    instance = Instance("i-1", "g", machine.name, machine.zone, machine.address, "t", "t", machine.provider_id)
+    return Context(
+        machine=machine, cloud=cloud(instance), instance=instance,
+        log=Log(console=None), services=Processes(folder / "etcd.log"), paths=Paths(folder),
+    )  # fmt: skip
+
+
+def idle_member(folder: Path) -> Context:
+    """`ME`, without a process or a network."""
+    return context_of(document(ME.name, (ME, OTHER, THIRD)), folder)
+
+
+class World:
+    """Machines that share an object store."""
+
+    def __init__(self, folder: Path, count: int = 3) -> None:
+        self.folder = folder
+        self.objects: dict[str, tuple[bytes, str]] = {}
+        self.secrets = {name: authority_secret(name) for name in ("etcd-client-ca", "etcd-peer-ca")}
+        network = f"127.{random.randint(1, 250)}.{random.randint(1, 250)}"  # noqa: S311 tests may run side by side
+        numbers = range(1, count + 1)
+        self.members = tuple(Peer(name=f"member-{i}", zone=f"zone-{i}", address=f"{network}.{i}") for i in numbers)
+        self.machines: dict[str, Context] = {}
+        self.steps: dict[str, Etcd] = {}
+
+    def machine(self, name: str, members: tuple[Peer, ...] | None = None) -> Context:
+        """Boot a machine up to the step before etcd; its volume is whatever is in its folder."""
+        context = context_of(document(name, members or self.members), self.folder / name, self.cloud)
+        paths = context.paths
+        paths.etcd_volume.mkdir(parents=True, exist_ok=True)
+        paths.binaries.mkdir(parents=True, exist_ok=True)
+        for tool in ("etcd", "etcdctl", "etcdutl"):
+            (paths.binaries / tool).unlink(missing_ok=True)
+            (paths.binaries / tool).symlink_to(cache.binary(tool))
+        Secrets().run(context)
+        self.machines[name] = context
+        self.steps[name] = Etcd()
+        return context
+
+    def cloud(self, instance: Instance) -> MemoryCloud:
+        """What one machine asks."""
+        return MemoryCloud(instance, self.objects, self.secrets)
+
+    def form(self) -> None:
+        """Boot all members at the same time, as `up` does, and wait until they are healthy."""
+        contexts = [self.machine(member.name) for member in self.members]
+        threads = [threading.Thread(target=self.insist, args=(c,)) for c in contexts]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join(60)
+            assert not thread.is_alive()
+        self.await_healthy(*self.machines)
+
+    def insist(self, context: Context) -> None:
+        """Bring a machine's etcd up as the agent's loop does: members wait for each other."""
+        while True:
+            try:
+                self.steps[context.machine.name].run(context)
+                return
+            except NotYetError:
+                time.sleep(0.1)
+
+    def kill(self, name: str) -> None:
+        """End a machine's etcd as the machine's death would."""
+        self.processes(name).kill(UNIT)
+
+    def wipe(self, name: str) -> None:
+        """Lose a volume's content."""
+        shutil.rmtree(self.machines[name].paths.etcd_volume)
+
+    def processes(self, name: str) -> Processes:
+        services = self.machines[name].services
+        assert isinstance(services, Processes)
+        return services
+
+    def healthy(self, name: str) -> bool:
+        return self.steps[name].tick(self.machines[name]) is None
+
+    def await_healthy(self, *names: str) -> None:
+        for name in names:
+            eventually(partial(self.healthy, name), f"{name} is healthy")
+
+    def etcdctl(self, name: str, *words: str) -> str:
+        """What etcdctl prints, asked of one member."""
+        context = self.machines[name]
+        return cluster(context).etcdctl._run((client_url(context.machine.address),), *words, timeout=30).strip()
+
+    def put(self, key: str, value: str = "x", by: str = "member-1") -> None:
+        self.etcdctl(by, "put", key, value)
+
+    def value(self, key: str, by: str = "member-1") -> str:
+        return self.etcdctl(by, "get", key, "--print-value-only")
+
+    def snapshot(self) -> Snapshot:
+        """Take one as a member does."""
+        context = self.machines["member-1"]
+        with (held := lock_of(context)).hold(PURPOSE, lock_seconds(context.machine.address)):
+            return take(context, held, context.machine.address, Reason.REQUEST)
+
+    def record(self) -> Record:
+        return Record.model_validate_json(self.cloud(SOMEWHERE).get(Keys("u1").record)[0])
+
+    def listed(self, by: str) -> dict[str, int]:
+        """Members and their IDs in the list of the member `by`."""
+        context = self.machines[by]
+        answer = cluster(context).etcdctl.member_list((client_url(context.machine.address),))
+        return {member.name: member.id for member in answer.members if not member.learner}
+
+    def end(self) -> None:
+        for name in self.machines:
+            self.kill(name)
+
+
+@pytest.fixture
+def world(tmp_path: Path) -> Iterator[World]:
+    """An empty world whose processes end with the test."""
+    made = World(tmp_path)
+    yield made
+    made.end()
+
+
+@pytest.fixture
+def context(tmp_path: Path) -> Context:
+    return idle_member(tmp_path)
+
+
+@pytest.fixture
+def open_things() -> Iterator[ExitStack]:
+    with ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture(scope="session")
+def issuer() -> KeyPair:
+    return authority(authority_secret("ca"), "ca")

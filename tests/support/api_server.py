@@ -1,0 +1,159 @@
+"""A real API server on a real etcd, on loopback, that authorises by RBAC as a cluster's does."""
+
+import json
+import os
+import subprocess
+from base64 import b64encode
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+from kube_ha.node.agent.backup.throwaway import free_ports
+from kube_ha.node.agent.base import reader
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
+from kube_ha.node.agent.kubernetes.master_keys import PKI
+from kube_ha.node.agent.step import Context
+from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.toolchain import cache
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.processes import eventually
+
+HOST: Final = "127.0.0.1"
+PAIR: Final = {"certificate": "crt", "key": "key"}
+
+
+@dataclass(frozen=True)
+class ApiServer:
+    """One that answers."""
+
+    folder: Path
+    url: str
+    kubectl: Kubectl
+    """As its administrator."""
+
+    def kubeconfig(self, user: Mapping[str, str]) -> Path:
+        """For somebody else."""
+        path = self.folder / "user.kubeconfig"
+        path.write_text(json.dumps(kubeconfig(self.folder, self.url, user)))
+        return path
+
+    def reached_by(self, context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Make it the API server of a master, which has the files that kubeadm writes."""
+        port = urlsplit(self.url).port
+        monkeypatch.setattr(reader, "API_PORT", port)
+        kubernetes = context.machine.kubernetes.model_copy(update={"endpoint": f"{HOST}:{port}"})
+        context.machine = context.machine.model_copy(update={"address": HOST, "kubernetes": kubernetes})
+        for path, text in {
+            KUBECONFIG: embedded(self.folder),
+            f"{PKI}/ca.crt": (self.folder / "ca.crt").read_text(),
+        }.items():
+            (context.paths.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (context.paths.root / path).write_text(text)
+        context.paths.run.mkdir(parents=True, exist_ok=True)
+
+
+def embedded(folder: Path) -> str:
+    """The administrator's certificate as a kubeconfig of kubeadm's has it."""
+    pair = {part: b64encode((folder / f"admin.{end}").read_bytes()).decode() for part, end in PAIR.items()}
+    return "".join(f"    client-{part}-data: {content}\n" for part, content in pair.items())
+
+
+@contextmanager
+def running(folder: Path) -> Iterator[ApiServer]:
+    """Ends with the context, and its etcd with it. Without Kubernetes' binaries the test is skipped."""
+    try:
+        cache.binary("kube-apiserver")
+    except cache.MissingToolError as error:
+        pytest.skip(str(error))
+    client, peer, port = free_ports(3)
+    url = f"https://{HOST}:{port}"
+    keys(folder)
+    with ExitStack() as processes:
+        processes.enter_context(process("etcd", etcd(folder, client, peer), folder))
+        server = processes.enter_context(process("api", api(folder, client, port), folder))
+        administrator = {"client-certificate": str(folder / "admin.crt"), "client-key": str(folder / "admin.key")}
+        (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, url, administrator)))
+        kubectl = Kubectl(cache.binary("kubectl"), folder / "kubeconfig", url)
+        eventually(lambda: answers(server, kubectl), f"the API server answers; see {folder / 'api.log'}")
+        yield ApiServer(folder, url, kubectl)
+
+
+def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
+    """Whether it is ready and has what it makes itself at its first start."""
+    assert server.poll() is None, "the API server ended"
+    try:
+        kubectl("get", "--raw=/readyz")
+        return kubectl.get("namespace", "kube-system") is not None
+    except KubectlError:
+        return False
+
+
+def keys(folder: Path) -> None:
+    """Certificates and the key of service accounts."""
+    issuer = authority(authority_secret("kubernetes"), "kubernetes-ca")
+    (folder / "ca.crt").write_bytes(issuer.certificate)
+    for name, request in {
+        "api": Request("kube-apiserver", addresses=(HOST,), server=True),
+        "admin": Request("admin", organization="system:masters", client=True),
+    }.items():
+        pair = issue(issuer, request)
+        (folder / f"{name}.crt").write_bytes(pair.certificate)
+        (folder / f"{name}.key").write_bytes(pair.key)
+    key = ec.generate_private_key(ec.SECP256R1())
+    traditional, open_to_all = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
+    private = key.private_bytes(serialization.Encoding.PEM, traditional, open_to_all)
+    (folder / "accounts.key").write_bytes(private)
+
+
+def etcd(folder: Path, client: int, peer: int) -> list[str]:
+    """A member of a cluster of one that keeps nothing."""
+    clients, peers = f"http://{HOST}:{client}", f"http://{HOST}:{peer}"
+    return [
+        str(cache.binary("etcd")), "--unsafe-no-fsync", "--log-level=error", f"--data-dir={folder / 'data'}",
+        f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}", f"--listen-peer-urls={peers}",
+        f"--initial-advertise-peer-urls={peers}", f"--initial-cluster=default={peers}",
+    ]  # fmt: skip
+
+
+def api(folder: Path, client: int, port: int) -> list[str]:
+    """With the rules that a cluster's own has."""
+    return [
+        str(cache.binary("kube-apiserver")), f"--etcd-servers=http://{HOST}:{client}",
+        f"--bind-address={HOST}", f"--secure-port={port}", "--endpoint-reconciler-type=none",
+        f"--tls-cert-file={folder / 'api.crt'}", f"--tls-private-key-file={folder / 'api.key'}",
+        f"--client-ca-file={folder / 'ca.crt'}", "--authorization-mode=RBAC", "--allow-privileged",
+        "--service-account-issuer=https://kubernetes.default.svc",
+        f"--service-account-key-file={folder / 'accounts.key'}",
+        f"--service-account-signing-key-file={folder / 'accounts.key'}",
+    ]  # fmt: skip
+
+
+def kubeconfig(folder: Path, url: str, user: Mapping[str, str]) -> dict[str, object]:
+    """How somebody reaches it."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Config",
+        "clusters": [{"name": "c", "cluster": {"server": url, "certificate-authority": str(folder / "ca.crt")}}],
+        "users": [{"name": "u", "user": dict(user)}],
+        "contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
+        "current-context": "c",
+    }
+
+
+@contextmanager
+def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.Popen[bytes]]:
+    """Ends with the context; what it says is in the folder."""
+    with (folder / f"{name}.log").open("wb") as log:
+        started = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, env={**os.environ, "GOMAXPROCS": "2"})
+    try:
+        yield started
+    finally:
+        started.kill()
+        started.wait()

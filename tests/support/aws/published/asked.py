@@ -1,0 +1,133 @@
+"""What AWS stacks ask of AWS, property by property, with identities as AWS writes them: its patterns hold for those."""
+
+import hashlib
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import pulumi
+from pulumi.runtime.mocks import MockResourceArgs
+from pulumi.runtime.rpc import _special_sig_key
+
+from kube_ha.offline.plugins.aws.kinds import KINDS
+from kube_ha.offline.plugins.messages import whole
+from kube_ha.settings.stack import Settings
+from tests.support.aws.stacks import ACCOUNT, Aws, register
+from tests.unit.aws.test_existing_network import Existing
+
+EC2 = {
+    "Eip": "eipalloc",
+    "InternetGateway": "igw",
+    "LaunchTemplate": "lt",
+    "NatGateway": "nat",
+    "RouteTable": "rtb",
+    "SecurityGroup": "sg",
+    "Subnet": "subnet",
+    "Volume": "vol",
+    "Vpc": "vpc",
+    "VpcEndpoint": "vpce",
+}
+"""How EC2's identities begin."""
+
+ARNS = {
+    "autoscaling:Group": "autoscaling:{region}:{account}:autoScalingGroup:{uuid}:autoScalingGroupName/{name}",
+    "backup:Vault": "backup:{region}:{account}:backup-vault:{name}",
+    "cloudwatch:LogGroup": "logs:{region}:{account}:log-group:{name}",
+    "cloudwatch:MetricAlarm": "cloudwatch:{region}:{account}:alarm:{name}",
+    "ec2:RouteTable": "ec2:{region}:{account}:route-table/{id}",
+    "eks:Cluster": "eks:{region}:{account}:cluster/{name}",
+    "iam:InstanceProfile": "iam::{account}:instance-profile/{name}",
+    "iam:OpenIdConnectProvider": "iam::{account}:oidc-provider/{name}",
+    "iam:Role": "iam::{account}:role/{name}",
+    "kms:Key": "kms:{region}:{account}:key/{uuid}",
+    "lb:LoadBalancer": "elasticloadbalancing:{region}:{account}:loadbalancer/net/{name}/{digits}",
+    "lb:TargetGroup": "elasticloadbalancing:{region}:{account}:targetgroup/{name}/{digits}",
+    "s3:Bucket": "s3:::{name}",
+    "secretsmanager:Secret": "secretsmanager:{region}:{account}:secret:{name}-a1B2c3",
+    "sns:Topic": "sns:{region}:{account}:{name}",
+}
+"""ARNs that a stack passes on, after `arn:aws:`."""
+
+
+@dataclass(frozen=True)
+class Asked:
+    """A resource as the official provider gets it: with its automatic name and the provider's default tags."""
+
+    type: str
+    """`ec2:Vpc`"""
+    token: str
+    """`aws:ec2/vpc:Vpc`"""
+    name: str
+    inputs: Mapping[str, Any]
+    tags: Mapping[str, str]
+    """All that it ends up with; empty where it has none."""
+    identity: str
+
+
+@dataclass
+class Listening(Aws):
+    """An AWS that keeps what it is asked for."""
+
+    region: str
+    default_tags: Mapping[str, str] = field(default_factory=dict)
+    asked: list[Asked] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        super().__init__()
+        self.answers["aws:ssm/getParameter:getParameter"] = {"value": "ami-0123456789abcdef0"}
+
+    def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
+        if args.typ == "pulumi:providers:aws":
+            self.default_tags = json.loads(args.inputs.get("defaultTags", "{}")).get("tags", {})
+        if not args.typ.startswith("aws:"):
+            return super().new_resource(args)
+        _, module, title = args.typ.split(":")
+        short = f"{module.split('/')[0]}:{title}"
+        kind = KINDS[args.typ]
+        inputs = whole(plain(args.inputs))
+        if kind.named:
+            inputs.setdefault(kind.named, f"{args.name}-1a2b3c4")
+        defaults = {} if "overrideProvider" in inputs else self.default_tags
+        tagged = kind.taggable or short == "s3:BucketObjectv2"
+        tags = {**defaults, **inputs.get("tags", {})} if tagged else {}
+        _, outputs = super().new_resource(args)
+        identity, arn = self.identify(short, inputs.get(kind.named or "", args.name))
+        self.asked.append(Asked(short, args.typ, args.name, inputs, tags, identity))
+        made = {"allocationId": identity, "arn": arn, "bucket": identity, "name": identity}
+        named = {kind.named: inputs[kind.named]} if kind.named else {}
+        return identity, {**outputs, **made, **args.inputs, **named}
+
+    def identify(self, short: str, name: str) -> tuple[str, str]:
+        """A resource's identity and its ARN."""
+        digits = hashlib.sha256(f"{short} {name}".encode()).hexdigest()
+        uuid = "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:32]))
+        prefix = EC2.get(short.split(":")[1])
+        identity = f"{prefix}-{digits[:17]}" if prefix else uuid if short == "kms:Key" else name
+        written = ARNS.get(short, "{name}").format(
+            region=self.region, account=ACCOUNT, name=name, id=identity, uuid=uuid, digits=digits[:16]
+        )
+        return identity, f"arn:aws:{written}"
+
+
+def plain(value: Any) -> Any:
+    """Properties without the engine's marks: a secret's value, a file's path."""
+    match value:
+        case {"value": secret, **marks} if _special_sig_key in marks:
+            return plain(secret)
+        case dict():
+            return {name: plain(item) for name, item in value.items()}
+        case list():
+            return [plain(item) for item in value]
+        case pulumi.FileAsset():
+            return {"path": value.path}
+    return value
+
+
+def ask(stack: str, settings: Settings) -> list[Asked]:
+    """Everything that a stack with these settings asks of AWS."""
+    aws = Listening(settings.region)
+    if settings.network.existing:
+        aws.answers |= Existing().answers
+    register(stack, settings, aws=aws)
+    return aws.asked

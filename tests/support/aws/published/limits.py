@@ -1,0 +1,161 @@
+"""What AWS documents of its requests and no schema says: quotas, sizes, and rules between two properties."""
+
+import json
+import re
+from base64 import b64decode
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from ipaddress import ip_network
+from typing import Any
+
+from kube_ha.offline.plugins.aws.kinds import KINDS
+from tests.support.aws.published.asked import Asked
+from tests.support.aws.published.violation import Violation
+from tests.unit.program.test_stack_name import TAKEN
+
+DESCRIPTION = re.compile(r"[a-zA-Z0-9 ._\-:/()#,@\[\]+=&;{}!$*]{0,255}")
+METADATA_KEY = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
+PROVIDER_RANGES = {
+    "lb:TargetGroup": {"deregistrationDelay": (0, 3600)},
+    "secretsmanager:Secret": {"recoveryWindowInDays": (7, 30)},
+}
+"""Type → property that no schema has → from where to where the official provider takes it."""
+RULES = 60
+TAGS = 50
+OBJECT_TAGS = 10
+USER_DATA_BYTES = 16 * 1024
+S3_PREFIX_LIST = 1
+"""Rules that it counts for ("AWS-managed prefix list weight")."""
+
+
+def descriptions(asked: Asked) -> Iterator[Violation]:
+    if not asked.type.startswith(("ec2:SecurityGroup", "vpc:SecurityGroup")):
+        return
+    texts = {"description": asked.inputs.get("description", "")}
+    texts |= {f"ingress[{n}].description": rule.get("description", "") for n, rule in enumerate(inline(asked))}
+    for path, text in texts.items():
+        if not DESCRIPTION.fullmatch(text):
+            accepted = "up to 255 letters, digits, spaces and ._-:/()#,@[]+=&;{}!$*"
+            yield Violation(asked, path, text, accepted, "EC2, IpRange.Description")
+
+
+def inline(asked: Asked) -> Sequence[Any]:
+    """Rules of a group that are no resources of their own."""
+    rules: Sequence[Any] = asked.inputs.get("ingress", [])
+    return rules
+
+
+def tags(asked: Asked) -> Iterator[Violation]:
+    most = OBJECT_TAGS if asked.type == "s3:BucketObjectv2" else TAGS
+    if len(asked.tags) > most:
+        yield Violation(asked, "tags", len(asked.tags), f"up to {most}", "Tagging AWS resources; S3, PutObjectTagging")
+
+
+def tags_in_metadata(asked: Asked) -> Iterator[Violation]:
+    """A machine that shows its tags to itself has none whose key its metadata cannot have in a path."""
+    if asked.inputs.get("metadataOptions", {}).get("instanceMetadataTags") != "enabled":
+        return
+    for given in asked.inputs["tagSpecifications"]:
+        for key in given["tags"] if given["resourceType"] == "instance" else ():
+            if not METADATA_KEY.fullmatch(key):
+                accepted = "letters, digits and -_+=,.@:"
+                yield Violation(asked, "tagSpecifications", key, accepted, "EC2 User Guide, tags in instance metadata")
+
+
+def provider_ranges(asked: Asked) -> Iterator[Violation]:
+    for name, (least, most) in PROVIDER_RANGES.get(asked.type, {}).items():
+        value = asked.inputs.get(name, least)
+        if not least <= value <= most:
+            yield Violation(asked, name, value, f"{least} to {most}", "the official provider's own validation")
+
+
+def user_data(asked: Asked) -> Iterator[Violation]:
+    size = len(b64decode(asked.inputs.get("userData", "")))
+    if size > USER_DATA_BYTES:
+        yield Violation(asked, "userData", size, f"up to {USER_DATA_BYTES} bytes", "EC2 User Guide, user data")
+
+
+def automatic_names(asked: Asked) -> Iterator[Violation]:
+    """With what Pulumi adds to them."""
+    longest, taken = TAKEN.get(asked.token, (0, ""))
+    named = KINDS[asked.token].named
+    if longest and named:
+        name = asked.inputs[named]
+        if len(name) > longest or not re.fullmatch(taken, name):
+            yield Violation(asked, named, name, f"up to {longest} characters that match {taken}", "the service's API")
+
+
+def health_checks(asked: Asked) -> Iterator[Violation]:
+    check = asked.inputs.get("healthCheck", {}) if asked.type == "lb:TargetGroup" else {}
+    if check and check["timeout"] >= check["interval"]:
+        accepted = f"less than the interval of {check['interval']} seconds"
+        yield Violation(asked, "healthCheck.timeout", check["timeout"], accepted, "ELB, CreateTargetGroup")
+
+
+def clusters(asked: Asked) -> Iterator[Violation]:
+    if asked.type != "eks:Cluster":
+        return
+    services = asked.inputs["kubernetesNetworkConfig"]["serviceIpv4Cidr"]
+    private = [ip_network(block) for block in ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")]
+    if not any(ip_network(services).subnet_of(block) for block in private):
+        accepted = "a part of 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16"
+        yield Violation(
+            asked, "kubernetesNetworkConfig.serviceIpv4Cidr", services, accepted, "EKS, KubernetesNetworkConfigRequest"
+        )
+    clients = asked.inputs["vpcConfig"].get("publicAccessCidrs", [])
+    for cidr in clients:
+        if not ip_network(cidr).is_global and cidr != "0.0.0.0/0":
+            yield Violation(asked, "vpcConfig.publicAccessCidrs", cidr, "public addresses", "EKS, cluster endpoint")
+    if len(clients) > 40:
+        yield Violation(asked, "vpcConfig.publicAccessCidrs", len(clients), "up to 40", "EKS service quotas")
+
+
+def rules(everything: Sequence[Asked]) -> Iterator[Violation]:
+    """Of each group, in each direction: how many, and none twice."""
+    found: dict[tuple[str, str], list[tuple[Any, ...]]] = defaultdict(list)
+    groups = {}
+    for asked in everything:
+        if asked.type == "ec2:SecurityGroup":
+            groups[asked.identity] = asked
+            found[asked.identity, "ingress"] += [
+                (rule["protocol"], rule["fromPort"], rule["toPort"], cidr)
+                for rule in inline(asked)
+                for cidr in rule["cidrBlocks"]
+            ]
+        elif asked.type.startswith("vpc:SecurityGroup"):
+            direction = "ingress" if "Ingress" in asked.type else "egress"
+            same = ("ipProtocol", "fromPort", "toPort", "cidrIpv4", "referencedSecurityGroupId", "prefixListId")
+            rule = tuple(asked.inputs.get(name) for name in same)
+            found[asked.inputs["securityGroupId"], direction].append(rule)
+    for (group, direction), given in found.items():
+        if len(given) > RULES:
+            accepted = f"up to {RULES} rules, a prefix list of S3's counting {S3_PREFIX_LIST}"
+            yield Violation(groups[group], direction, len(given), accepted, "Amazon VPC quotas")
+        for rule, times in Counter(given).items():
+            if times > 1:
+                yield Violation(groups[group], direction, rule, "each rule once", "EC2, InvalidPermission.Duplicate")
+
+
+def role_policies(everything: Sequence[Asked]) -> Iterator[Violation]:
+    """All policies of a role's own together; white space does not count."""
+    sizes: Counter[str] = Counter()
+    for asked in everything:
+        if asked.type == "iam:RolePolicy":
+            sizes[asked.inputs["role"]] += len("".join(json.dumps(json.loads(asked.inputs["policy"])).split()))
+    for asked in everything:
+        if asked.type == "iam:Role" and sizes[asked.identity] > 10_240:
+            accepted = "up to 10240 characters in all of them"
+            yield Violation(asked, "policies", sizes[asked.identity], accepted, "IAM and STS quotas")
+
+
+OF_ONE = (descriptions, tags, tags_in_metadata, provider_ranges, user_data, automatic_names, health_checks, clusters)
+OF_ALL = (rules, role_policies)
+
+
+def broken(everything: Sequence[Asked]) -> Iterator[Violation]:
+    """Everything that a stack asks against these rules."""
+    for asked in everything:
+        for rule in OF_ONE:
+            yield from rule(asked)
+    for rule_of_all in OF_ALL:
+        yield from rule_of_all(everything)

@@ -1,0 +1,61 @@
+"""IAM's grammar of policies and the actions that AWS knows, as cfn-lint ships them."""
+
+import json
+from collections.abc import Iterator, Mapping
+from fnmatch import fnmatchcase
+from functools import cache
+from typing import Any
+
+from referencing import Registry
+from referencing.jsonschema import DRAFT7
+
+from tests.support.aws.published.asked import Asked
+from tests.support.aws.published.schemas import Validator, shipped
+from tests.support.aws.published.violation import Violation
+
+DOCUMENTS = {
+    "iam:Role": ("assumeRolePolicy", "policy_trust", 2048),
+    "iam:RolePolicy": ("policy", "policy_identity", 10_240),
+    "kms:Key": ("policy", "policy_resource", 32_768),
+    "s3:BucketPolicy": ("policy", "policy_resource", 20 * 1024),
+}
+"""Type of a resource → its policy, what it may consist of, and how many characters AWS takes by default."""
+
+
+@cache
+def grammar(name: str) -> Any:
+    """A validator of one kind of policy."""
+    folder = shipped() / "other" / "iam"
+    known = Registry().with_resource("policy", DRAFT7.create_resource(json.loads((folder / "policy.json").read_text())))
+    return Validator(json.loads((folder / f"{name}.json").read_text()), registry=known)
+
+
+@cache
+def actions() -> Mapping[str, Any]:
+    """Service → its actions, in lower case."""
+    file = shipped().parent / "AdditionalSpecs" / "Policies.json"
+    return {service: known["Actions"] for service, known in json.loads(file.read_text()).items() if "Actions" in known}
+
+
+def unknown(action: str) -> bool:
+    """Whether no service has an action, or any that a pattern means."""
+    service, _, name = action.lower().partition(":")
+    return not any(fnmatchcase(known, name) for known in actions().get(service, ()))
+
+
+def broken(asked: Asked) -> Iterator[Violation]:
+    """Everything that AWS would not take in a resource's policy, or that would never grant a thing."""
+    if asked.type not in DOCUMENTS:
+        return
+    name, kind, longest = DOCUMENTS[asked.type]
+    document = json.loads(asked.inputs[name])
+    size = len(json.dumps(document, separators=(",", ":")))
+    if size > longest:
+        yield Violation(asked, name, size, f"up to {longest} characters", "IAM and STS quotas; KMS; S3")
+    for error in grammar(kind).iter_errors(document):
+        yield Violation(asked, f"{name}{error.json_path[1:]}", error.instance, error.message, f"IAM, {kind}")
+    for statement in document["Statement"]:
+        given = statement.get("Action", [])
+        for action in [given] if isinstance(given, str) else given:
+            if unknown(action):
+                yield Violation(asked, name, action, "an action of AWS", "Service Authorization Reference")

@@ -1,0 +1,86 @@
+"""The stacks that are held against AWS's rules: the repository's own, and what users make of them."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from kube_ha.control_plane.managed import CLIENT_RANGES, SECURITY_GROUP_RANGES
+from kube_ha.control_plane.tagging import MOST
+from kube_ha.settings.stack import Settings
+from tests.support.aws.stacks import NAMES
+from tests.support.program.stacks import settings_of, varied, workers
+from tests.unit.aws.test_existing_network import SUBNETS
+
+TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MOST)}
+"""As many as are accepted; the schemas of EKS have room for one character less than its API."""
+
+CERTIFICATE = "arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd-0123-0123-0123-0123456789ab"
+SCRIPT = Path(__file__).resolve().parents[4] / ".ci/run"
+"""Any."""
+
+
+def clients(count: int, *, public: bool = True) -> dict[str, Any]:
+    return {"public": public, "cidrs": [f"9.{number}.0.0/16" for number in range(count)]}
+
+
+STACKS: Mapping[str, tuple[str, Settings]] = {
+    **{name: (name, settings_of(name)) for name in (*NAMES, "dev-eks", "small-eks", "prod-eks")},
+    "public, for the most clients, with the most tags": varied(
+        "prod-aws",
+        region="us-east-2",
+        loadBalancer=clients(SECURITY_GROUP_RANGES),
+        tags=TAGS,
+        authentication={"oidc": {"issuerUrl": f"https://issuer.example.com/{'x' * 100}", "clientId": "kubernetes"}},
+    ),
+    "without a load balancer, for the most clients": varied(
+        "dev-aws", region="ap-southeast-7", loadBalancer=clients(SECURITY_GROUP_RANGES, public=False)
+    ),
+    "behind a load balancer of the team's own": varied(
+        "small-aws", loadBalancer={"endpoint": "192.0.2.10:8443", "cidrs": ["192.0.2.0/24"]}
+    ),
+    "with groups of workers, all for their pods, and the most tags": varied(
+        "prod-aws",
+        tags=TAGS,
+        addOns={"podIdentity": True, "loadBalancers": True, "autoscaler": True},
+        workers=[
+            {"name": "general"},
+            {
+                "name": "x" * 12,
+                "types": ["m7i.2xlarge", "m7a.2xlarge"],
+                "min": 0,
+                "max": 1000,
+                "spot": True,
+                "labels": {"example.com/team": "shop"},
+                "taints": ["dedicated=batch:NoSchedule", "gpu:NoExecute"],
+            },
+        ],
+    ),
+    "with a probe of the user's, and public for tokens too": varied(
+        "small-aws", loadBalancer={**clients(3), "probe": str(SCRIPT), "certificate": CERTIFICATE}
+    ),
+    "in an existing network": varied("prod-aws", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}}),
+    "EKS, in an existing network": varied(
+        "prod-eks", network={"existing": {"vpc": "vpc-1", "privateSubnets": SUBNETS}}
+    ),
+    "EKS, public, for the most clients, with the most tags": varied(
+        "prod-eks",
+        region="us-west-2",
+        loadBalancer=clients(CLIENT_RANGES["aws"]),
+        tags=TAGS,
+        administrators=["arn:aws:iam::123456789012:role/oncall"],
+        dns={
+            "failover": {
+                "zoneId": "Z0123456789",
+                "name": "shop.example.com",
+                "role": "primary",
+                "target": "shop.elb.amazonaws.com",
+                "healthPath": "/healthz",
+            }
+        },
+    ),
+    "EKS, with groups of workers and the most tags": varied(
+        "prod-eks", **workers("eu-west-1b", "m7i.2xlarge", "m7a.2xlarge"), tags=TAGS
+    ),
+    "EKS, private, for the most clients": varied("dev-eks", loadBalancer=clients(SECURITY_GROUP_RANGES, public=False)),
+}
+"""In words → name and settings."""

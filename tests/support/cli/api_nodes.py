@@ -1,0 +1,112 @@
+"""Control plane nodes that say of themselves whether they are ready, on loopback addresses, with a cluster's keys."""
+
+import json
+import ssl
+import threading
+from base64 import b64encode
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any, Self
+
+from kube_ha.node.agent.backup.throwaway import free_ports
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, issue
+from tests.support.agent.authorities import authority_secret
+
+
+class Answers(BaseHTTPRequestHandler):
+    """Those of an API server, as far as anybody here asks."""
+
+    protocol_version = "HTTP/1.1"
+    server: "Node"
+
+    def do_GET(self) -> None:
+        if self.path.startswith("/readyz"):
+            status = 200 if self.server.ready else 500
+        else:
+            status = 200 if self.connection.getpeercert() else 403  # type: ignore[attr-defined]
+        self.send_response(status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *said: Any) -> None:
+        pass
+
+
+class Node(ThreadingHTTPServer):
+    """One of them."""
+
+    daemon_threads = True
+    ready = True
+
+    def __init__(self, address: tuple[str, int], tls: ssl.SSLContext) -> None:
+        super().__init__(address, Answers)
+        # Whoever connects and says nothing keeps nobody else waiting.
+        self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+
+    def handle_error(self, *about: Any) -> None:
+        """Checks hang up as they like."""
+
+    @contextmanager
+    def serving(self) -> Iterator[Self]:
+        """It ends with the context."""
+        with self:
+            threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+            try:
+                yield self
+            finally:
+                self.shutdown()
+
+
+@dataclass
+class Nodes:
+    """A control plane of them."""
+
+    folder: Path
+    issuer: KeyPair
+    port: int
+    running: dict[str, Node] = field(default_factory=dict)
+
+    @property
+    def peers(self) -> Sequence[Peer]:
+        """As a load balancer's configuration names them."""
+        return [Peer(name=name, zone="a", address=str(node.server_address[0])) for name, node in self.running.items()]
+
+    def tls(self, name: str, request: Request, issuer: KeyPair | None = None) -> ssl.SSLContext:
+        """A server's."""
+        made = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        pair = issue(issuer or self.issuer, request)
+        (self.folder / name).write_bytes(pair.certificate + pair.key)
+        made.load_cert_chain(self.folder / name)
+        made.load_verify_locations(cadata=self.issuer.certificate.decode())
+        made.verify_mode = ssl.CERT_OPTIONAL
+        return made
+
+    def kubeconfig(self, port: int) -> str:
+        """The administrator's, for a load balancer at a port of this machine."""
+        pair = issue(self.issuer, Request("admin", organization="system:masters", client=True))
+        cluster = {
+            "server": f"https://127.0.0.1:{port}",
+            "certificate-authority-data": b64encode(self.issuer.certificate).decode(),
+        }
+        user = {
+            "client-certificate-data": b64encode(pair.certificate).decode(),
+            "client-key-data": b64encode(pair.key).decode(),
+        }
+        return json.dumps({"clusters": [{"cluster": cluster}], "users": [{"user": user}]})
+
+
+@contextmanager
+def answering(folder: Path, count: int = 3) -> Iterator[Nodes]:
+    """They end with the context."""
+    (port,) = free_ports(1)
+    found = Nodes(folder, authority(authority_secret("kubernetes"), "kubernetes-ca"), port)
+    with ExitStack() as stack:
+        for number in range(1, count + 1):
+            name, address = f"master-{number}", f"127.0.77.{number}"
+            request = Request("kube-apiserver", addresses=(address, "127.0.0.1"), server=True)
+            found.running[name] = stack.enter_context(Node((address, port), found.tls(name, request)).serving())
+        yield found

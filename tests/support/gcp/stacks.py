@@ -1,0 +1,82 @@
+"""The GKE stacks of the repository, built without an engine."""
+
+import os
+from copy import deepcopy
+from functools import cache
+from typing import Any, Final
+from unittest import mock
+
+from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
+
+from kube_ha.offline.plugins.gcp.package import KINDS, get_project
+from kube_ha.offline.plugins.messages import whole
+from kube_ha.settings.stack import Settings
+from tests.support.program.recorder import Outputs, Registration, build, of_type
+from tests.support.program.stacks import program, settings_of
+
+NAMES: Final = ("dev-gke", "small-gke", "prod-gke")
+PROJECT: Final = "kube-ha-tests"
+LONG_AGO: Final = "01700000-0000-7000-8000-000000000000"
+"""A UUIDv7 of 2020: the project's APIs answer."""
+
+
+class Gcp(Outputs):
+    """A Google Cloud that answers as the stand-in for its provider does, and remembers what it was asked for."""
+
+    def __init__(self) -> None:
+        self.asked: list[tuple[str, str, dict[str, Any]]] = []
+        """Type, name and inputs of each resource."""
+
+    def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
+        self.asked.append((args.typ, args.name, whole(dict(args.inputs))))
+        if args.typ.endswith(":RandomUuid7"):
+            return LONG_AGO, {"result": LONG_AGO}
+        kind = KINDS.get(args.typ)
+        if kind is None:
+            return super().new_resource(args)
+        inputs = {"name": args.name, **args.inputs} if kind.named else args.inputs
+        config = {"project": PROJECT, "region": "europe-west1"}
+        identity = kind.identify(inputs, config)
+        return identity, {**inputs, **kind.outputs(identity, inputs, config)}
+
+    def call(self, args: MockCallArgs) -> Any:
+        return get_project(args.args, {"project": PROJECT})
+
+
+def register(
+    stack: str, settings: Settings | None, *, preview: bool = False, cloud: Gcp | None = None
+) -> list[Registration]:
+    """Everything that a stack with these settings registers."""
+    # The SDK would tell the provider a developer's default zone.
+    others = {name: value for name, value in os.environ.items() if not name.endswith("_ZONE")}
+    with mock.patch.dict(os.environ, {**others, "GOOGLE_PROJECT": PROJECT}, clear=True):
+        return build(lambda: program(stack, settings), stack, preview=preview, mocks=cloud or Gcp())
+
+
+def ask(stack: str, settings: Settings) -> list[tuple[str, str, dict[str, Any]]]:
+    """What a stack with these settings asks Google for, resource by resource."""
+    cloud = Gcp()
+    register(stack, settings, cloud=cloud)
+    return [found for found in cloud.asked if found[0].startswith("gcp:")]
+
+
+@cache
+def asked(stack: str) -> list[tuple[str, str, dict[str, Any]]]:
+    """The same of a stack of the repository."""
+    return ask(stack, settings_of(stack))
+
+
+def named(kind: str, name: str, inputs: dict[str, Any]) -> dict[str, Any]:
+    """A copy of inputs, with the name among them that the stand-in would give the resource."""
+    return deepcopy({"name": name, **inputs} if KINDS[kind].named else inputs)
+
+
+@cache
+def built(stack: str) -> list[Registration]:
+    """Everything that a stack of the repository registers."""
+    return register(stack, None)
+
+
+def of(stack: str, kind: str) -> dict[str, Registration]:
+    """Resources of a type (`Cluster`) by name."""
+    return of_type(built(stack), kind)

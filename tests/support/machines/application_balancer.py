@@ -1,0 +1,101 @@
+"""HAProxy in the place of AWS's Application Load Balancer, with the health check that the stack gives that one.
+
+It ends TLS with a certificate of another CA, sends each request to the next node over HTTP/1.1, and tries none again.
+"""
+
+import json
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+from kube_ha.aws.self_managed.load_balancer import health_check
+from kube_ha.load_balancers.front import IDLE_SECONDS
+from kube_ha.node.agent.backup.throwaway import free_ports
+from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.balancers import haproxy
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.health import LOAD_BALANCER
+from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from tests.support import api_server
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.processes import eventually
+
+HOST: Final = "127.0.0.1"
+LEFT_OUT_SECONDS: Final = 2 * LOAD_BALANCER["aws"].detection_seconds
+"""At most: HAProxy begins an interval when a check has ended, and one of a silent node takes nearly another."""
+
+
+@dataclass(frozen=True)
+class Front:
+    """One that runs."""
+
+    folder: Path
+    port: int
+
+    def kubeconfig(self, user: Mapping[str, str]) -> Path:
+        """For a client of it."""
+        path = self.folder / "kubeconfig"
+        path.write_text(json.dumps(api_server.kubeconfig(self.folder, f"https://{HOST}:{self.port}", user)))
+        return path
+
+    def up(self) -> list[str]:
+        """The nodes that get requests, by its checks."""
+        try:
+            return haproxy.up_servers(ask("show stat", str(self.folder / "admin")))
+        except OSError:
+            return []
+
+
+def render(front: Front, nodes: Sequence[Peer], port: int) -> str:
+    """Its configuration."""
+    check = health_check(asks_agents=False)
+    return f"""\
+global
+  stats socket {front.folder}/admin
+defaults
+  mode http
+  retries 0
+  timeout connect {check.timeout}s
+  timeout check {check.timeout}s
+  timeout client {IDLE_SECONDS}s
+  timeout server {IDLE_SECONDS}s
+frontend api
+  bind {HOST}:{front.port} ssl crt front.pem
+  default_backend {haproxy.BACKEND}
+backend {haproxy.BACKEND}
+  balance roundrobin
+  option httpchk GET {check.path}
+  http-check expect status {check.matcher}
+  default-server ssl verify none check inter {check.interval}s
+  default-server rise {check.healthy_threshold} fall {check.unhealthy_threshold}
+{haproxy.servers(nodes, port)}
+"""
+
+
+@contextmanager
+def balancing(nodes: Sequence[Peer], port: int) -> Iterator[Front]:
+    """Before the API servers at `port` of these nodes, once it has found all of them ready."""
+    binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
+    if binary is None:
+        pytest.skip("haproxy is not installed")
+    team = authority(authority_secret("team"), "team")
+    pair = issue(team, Request("api", addresses=(HOST,), server=True))
+    # A test's own folder may be too long for the path of a socket.
+    with tempfile.TemporaryDirectory() as folder:
+        front = Front(Path(folder), free_ports(1)[0])
+        (front.folder / "ca.crt").write_bytes(team.certificate)
+        (front.folder / "front.pem").write_bytes(pair.certificate + pair.key)
+        (front.folder / "front.cfg").write_text(render(front, nodes, port))
+        with subprocess.Popen([binary, "-db", "-f", "front.cfg"], cwd=folder) as process:
+            try:
+                eventually(lambda: len(front.up()) == len(nodes), "all nodes are ready")
+                yield front
+            finally:
+                process.terminate()

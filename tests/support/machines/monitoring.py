@@ -1,0 +1,36 @@
+"""A production stack with `make monitor` running beside it."""
+
+import json
+import os
+import signal
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from kube_ha.cli.monitor import PORT
+from tests.support.machines.stack import Stack, eventually
+
+START_SECONDS = 600
+"""The first time its programs are built."""
+
+
+@pytest.fixture
+def monitored(stack: Stack) -> Iterator[Stack]:
+    process = stack.start("make", "--no-print-directory", "monitor", f"STACK={stack.name}")
+    try:
+        eventually(lambda: ask("query", query="up") != [], process.poll, START_SECONDS)
+        yield stack
+    finally:
+        os.killpg(process.pid, signal.SIGINT)
+        said, _ = process.communicate(timeout=60)
+    assert "closed" in said, said
+
+
+def ask(what: str, **parameters: str) -> Any:
+    """What Prometheus' API answers."""
+    url = f"http://127.0.0.1:{PORT}/api/v1/{what}?{urllib.parse.urlencode(parameters)}"
+    with urllib.request.urlopen(url, timeout=10) as answer:
+        return json.loads(answer.read())["data"]["result" if what == "query" else what]

@@ -1,0 +1,81 @@
+"""The official providers, run by OpenTofu: what they refuse, `pulumi preview` refuses in every account."""
+
+import fcntl
+import json
+import re
+import shutil
+import subprocess
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.toolchain import cache
+from tests.support.official.terraform import Schema, UnknownPropertyError, block, type_of
+
+PACKAGES = {"opentofu": "1.11.5", "terraform-provider-aws": "6.46.0", "terraform-provider-google": "7.33.0"}
+"""Of conda-forge."""
+INSTALLER = "micromamba"
+
+Asked = tuple[str, str, Mapping[str, Any]]
+"""Type, name and inputs of a resource."""
+
+
+def installed() -> Path:
+    """The folder with them, made once, by whichever test comes first."""
+    folder = cache.root() / "tests" / "-".join(["official", *PACKAGES.values()])
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with (folder.parent / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not folder.exists():
+            making = folder.parent / f"{folder.name}.part"
+            shutil.rmtree(making, ignore_errors=True)
+            wanted = [f"{name}={version}" for name, version in PACKAGES.items()]
+            create = (INSTALLER, "create", "--yes", "--quiet", f"--prefix={making}", "--channel=conda-forge")
+            done = subprocess.run([*create, *wanted], capture_output=True, text=True, check=False)
+            if done.returncode != 0:
+                pytest.skip(f"conda-forge does not give the providers: {(done.stdout + done.stderr)[-300:]}")
+            making.rename(folder)
+    return folder
+
+
+class Official:
+    """One of them. Without settings it has no credentials and only validates."""
+
+    def __init__(self, name: str, folder: Path) -> None:
+        self.source, self.folder, self.tools = f"registry.terraform.io/hashicorp/{name}", folder, installed()
+        self.write({})
+        self.run("init", f"-plugin-dir={self.tools / 'plugins'}")
+        found = json.loads(self.run("providers", "schema", "-json"))["provider_schemas"][self.source]
+        self.types: Mapping[str, Schema] = found["resource_schemas"]
+
+    def refusals(self, asked: Iterable[Asked]) -> list[str]:
+        """What the provider has against any of these resources."""
+        resources: dict[str, dict[str, Any]] = {}
+        refused = []
+        for number, (token, name, inputs) in enumerate(asked):
+            kind = type_of(token, self.types)
+            try:
+                written = block(self.types[kind]["block"], inputs, token)
+            except UnknownPropertyError as error:
+                refused.append(f"{name}: {error}: no such property")
+            else:
+                resources.setdefault(kind, {})[re.sub(r"[^\w-]", "-", f"r{number}-{name}")] = written
+        self.write(resources)
+        found = json.loads(self.run("validate", "-json"))["diagnostics"]
+        return refused + [f"{one['snippet']['context']}: {one['summary']}: {one['detail']}" for one in found]
+
+    def write(self, resources: Mapping[str, Any], settings: Mapping[str, Any] | None = None) -> None:
+        """What OpenTofu is to look at next, with the provider's settings if it is to ask somebody."""
+        name = self.source.rpartition("/")[2]
+        written = {
+            "terraform": {"required_providers": {name: {"source": self.source}}},
+            **({"provider": {name: settings}} if settings else {}),
+            **({"resource": resources} if resources else {}),
+        }
+        (self.folder / "main.tf.json").write_text(json.dumps(written, indent=1))
+
+    def run(self, *arguments: str) -> str:
+        command = [self.tools / "bin/tofu", *arguments]
+        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, check=False).stdout

@@ -1,0 +1,80 @@
+"""The disk of a guest that looks like a user's laptop: Debian's stock kernel, systemd, sudo, swap and this checkout."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+from kube_ha.toolchain import artifacts, cache, versions
+from kube_ha.toolchain.image import debian, stage
+from kube_ha.toolchain.image.command import run, within
+from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.tool import DebianPackage
+from tests.support.machines.clone import NOT_CLONED, REPOSITORY
+
+USER = "user"
+CHECKOUT = Path(f"/home/{USER}/kube-ha")
+DISK_GIB = 40
+
+PACKAGES = (
+    *(f"linux-image-{here().architecture}", "systemd", "systemd-sysv", "udev", "dbus", "qemu-guest-agent"),
+    # The libraries of Debian's Python also serve a Python that was built on this host.
+    *("ca-certificates", "make", "python3", "python3-venv", "sudo"),
+    # The guest has no network, so it gets what `make up` would install.
+    *(
+        way.package
+        for tool in versions.TOOLS
+        for way in tool.ways
+        if isinstance(way, DebianPackage) and not tool.on_demand and tool.name not in versions.FOR_TESTS
+    ),
+)
+
+
+def system():
+    """Return the guest's root file system, which is built once and kept in the cache."""
+    root = cache.root() / "guest" / stage.fingerprint({"packages": PACKAGES})
+    if not root.exists():
+        shutil.rmtree(root.parent, ignore_errors=True)
+        partial = root.with_suffix(".partial")
+        partial.parent.mkdir(parents=True)
+        debian.bootstrap(partial, PACKAGES)
+        run(*within(partial, "useradd", "--create-home", "--uid=1000", USER))
+        (partial / "etc/sudoers.d/user").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
+        (partial / "etc/hostname").write_text("laptop\n")
+        (partial / "etc/hosts").write_text("127.0.0.1 localhost laptop\n")
+        (partial / "etc/resolv.conf").write_text("")
+        partial.rename(root)
+    return root
+
+
+def write(disk):
+    """Write a disk with the system, this checkout, its Python, and the tools and machine image of this host."""
+    artifacts.load()
+    with disk.open("wb") as file:
+        file.truncate(DISK_GIB << 30)
+    subprocess.run(["mkfs.ext4", "-q", disk], check=True)
+    root = disk.with_suffix(".mounted")
+    root.mkdir(exist_ok=True)
+    subprocess.run(["mount", "-o", "loop", disk, root], check=True)
+    try:
+        subprocess.run(["cp", "--archive", f"{system()}/.", root], check=True)
+        # The cache and the environment contain absolute paths. One `cp` keeps the hard links between them.
+        tools = [path for path in cache.root().iterdir() if path.name not in ("go", "guest", "stock", "images")]
+        python = [Path(sys.prefix), *([] if sys.base_prefix == "/usr" else [Path(sys.base_prefix)])]
+        subprocess.run(["cp", "--archive", "--parents", *tools, *python, root], cwd="/", check=True)
+        for folder in {parent for path in python for parent in path.parents}:
+            inside(root, folder).chmod(0o755)
+        inside(root, cache.root()).chmod(0o700)
+        shutil.copytree(REPOSITORY, inside(root, CHECKOUT), ignore=shutil.ignore_patterns(*NOT_CLONED))
+        inside(root, CHECKOUT / ".venv").symlink_to(sys.prefix)
+        with inside(root, CHECKOUT / "stacks/Pulumi.local-development.yaml").open("r+") as file:
+            text = file.read().replace("config:\n", "config:\n  kube-ha:workers: [{name: general, count: 1}]\n")
+            file.seek(0)
+            file.write(text)
+        subprocess.run(["chown", "-hR", "1000:1000", inside(root, CHECKOUT)], check=True)
+    finally:
+        subprocess.run(["umount", root], check=True)
+
+
+def inside(root, path):
+    return root / path.relative_to("/")

@@ -1,0 +1,20 @@
+"""The artifacts that an emulated AWS stack uploads."""
+
+import pytest
+
+from kube_ha.offline.images import cloud_controller
+from kube_ha.toolchain import artifacts, cloud_libraries, debian_packages
+from kube_ha.toolchain.cache import MissingToolError, binary
+
+
+@pytest.fixture(scope="module")
+def made() -> None:
+    """What machines fetch is there."""
+    try:
+        binary("pulumi")
+        artifacts.load()
+        cloud_libraries.build("aws")
+        cloud_controller.build("aws")
+        debian_packages.build()
+    except (MissingToolError, artifacts.MissingArtifactsError) as error:
+        pytest.skip(str(error))

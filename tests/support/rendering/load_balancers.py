@@ -1,0 +1,25 @@
+"""Render configurations for a load balancer that the user runs."""
+
+from dataclasses import replace
+from typing import Any, cast
+
+from kube_ha.cli import balancer
+from kube_ha.cli.engine import Engine
+from kube_ha.settings.stack import Settings
+from tests.support.program.stacks import settings_of
+
+ADDRESS = "192.0.2.10"
+
+
+def own(endpoint: str = ADDRESS, **said: Any) -> Settings:
+    return settings_of("local", loadBalancer={"endpoint": endpoint}, **said)
+
+
+def text(settings: Settings, kind: str, address: str = "") -> str:
+    front = balancer.told("local", settings, kind, address)
+    nodes = balancer.nodes(cast(Engine, None), settings)
+    return balancer.KINDS[kind](replace(front, nodes=nodes))
+
+
+def written(kind: str, **said: Any) -> str:
+    return text(own(**said), kind)

@@ -1,0 +1,14 @@
+"""The rendered pod of metrics-server."""
+
+from typing import Any
+
+from kube_ha.node.boot.machine import Machine
+from kube_ha.node.kubernetes import metrics_server
+from tests.support.rendering.fixtures import STACKS
+
+MASTER = STACKS["production"]
+
+
+def pod(machine: Machine = MASTER) -> dict[str, Any]:
+    spec: dict[str, Any] = metrics_server.deployment(machine)["spec"]["template"]["spec"]
+    return spec

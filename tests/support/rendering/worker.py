@@ -1,0 +1,30 @@
+"""A worker's rendered user data."""
+
+import json
+from typing import Any
+
+from kube_ha.node.boot import worker
+from kube_ha.node.kubernetes.kubelet import Host
+from tests.support.rendering.fixtures import CLOUD
+
+TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 nobody's
+
+
+def described(host: Host = CLOUD, **own: Any) -> worker.Worker:
+    zone = {"topology.kubernetes.io/region": "local", "topology.kubernetes.io/zone": "zone-a"}
+    given = {"token": TOKEN, "pod_cidr": "10.244.0.0/16", "labels": zone, **own}
+    return worker.Worker(
+        endpoint="10.77.0.10:6443",
+        authority_hash="sha256:" + "0" * 64,
+        service_cidr="10.96.0.0/16",
+        host=host,
+        **given,
+    )
+
+
+def config(host: Host = CLOUD, **own: Any) -> dict[str, Any]:
+    return json.loads(worker.render(described(host, **own)).removeprefix("#cloud-config\n"))
+
+
+def files(host: Host = CLOUD, **own: Any) -> dict[str, str]:
+    return {file["path"]: file["content"] for file in config(host, **own)["write_files"]}

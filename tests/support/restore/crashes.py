@@ -1,0 +1,71 @@
+"""Cut a member's power before a step of a restore."""
+
+import threading
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.backup.restore import MemberRestore
+from kube_ha.node.agent.etcd.cluster import EtcdCluster
+from kube_ha.node.agent.etcd.folders import Folders
+from kube_ha.node.agent.etcd.joining import Joining
+from tests.support.restore.case import restoring
+from tests.support.restore.machines import Restorable
+
+STEPS = {
+    "fetched": (EtcdCluster, "_restore_file"),
+    "restored beside": (Folders, "keep_restored"),
+    "said so": (MemberRestore, "_consent"),
+    "record renewed": (Joining, "_renew_record"),
+    "mark left": (Joining, "_leave_mark"),
+    "stopped": (EtcdCluster, "abandon"),
+    "restored adopted": (Folders, "adopt_restored"),
+    "old set aside": (Folders, "set_aside"),
+    "started": (EtcdCluster, "start"),
+    "mark spent": (Folders, "spend"),
+}
+"""What a restore does on a member, in order: (class, method)."""
+
+
+class PowerCutError(Exception):
+    """The machine is off."""
+
+
+def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch) -> threading.Event:
+    """Cut the power of `names` right before the step, once each; set when all of them are off."""
+    owner, method = STEPS[step]
+    original: Callable[..., Any] = getattr(owner, method)
+    left, off = set(names), threading.Event()
+
+    def wrapped(*arguments: Any, **named: Any) -> Any:
+        here = next((name for name in left if machines.agents[name].thread is threading.current_thread()), None)
+        if here is None:
+            return original(*arguments, **named)
+        left.discard(here)
+        machines.agents[here].dead = True
+        machines.machines[here].cloud.down = True  # type: ignore[attr-defined]
+        machines.kill(here)
+        if not left:
+            off.set()
+        raise PowerCutError(here)
+
+    monkeypatch.setattr(owner, method, wrapped)
+    return off
+
+
+def survives(machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    machines.put("k", "before")
+    who = "all lose" if len(names) > 1 else "one loses"
+    with restoring(machines, "three voters", f"restore; {who} power before: {step}", "done with them") as snapshot:
+        machines.put("k", "after")
+        off = cut_power(machines, names, step, monkeypatch)
+        order = machines.order(snapshot)
+        assert off.wait(60), f"nobody came to: {step}"
+        for name in names:
+            machines.agents[name].thread.join(30)
+            machines.boot(name)
+        machines.await_finished(order)
+        machines.heal()
+    assert machines.values("k") == {"before"}
+    assert machines.record().generation == order.generation

@@ -1,0 +1,100 @@
+"""Machines whose etcd is restored: by `make restore` on one side, by their agents on the other."""
+
+import json
+import secrets
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, Self
+
+import pytest
+
+from kube_ha.cli import restore as command
+from kube_ha.cli import restore_plan as plan
+from kube_ha.cli.object_store import Memory
+from kube_ha.cli.restore import Wanted, progress_of
+from kube_ha.local.provider.objects import Bucket
+from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
+from kube_ha.node.agent.cloud import Instance
+from kube_ha.node.etcd.record import Keys, RestoreOrder
+from kube_ha.node.etcd.restore import Progress
+from kube_ha.node.etcd.snapshots import Snapshot, SnapshotKeys
+from tests.support.agent.memory_cloud import SOMEWHERE
+from tests.support.agent.processes import eventually
+from tests.support.healing.machines import Machines
+from tests.support.snapshots.bucket_cloud import BucketCloud
+
+UID = "u1"
+ENGINE: Any = SimpleNamespace(stack="test", resources=list)
+
+
+class Restorable(Machines):
+    """Machines with a bucket, which is also their owner's to read."""
+
+    def __init__(self, folder: Path, count: int = 3) -> None:
+        super().__init__(folder, count)
+        self.bucket = Bucket(folder / "bucket")
+        self.store = self.cloud(SOMEWHERE)
+
+    def cloud(self, instance: Instance) -> BucketCloud:
+        return BucketCloud(instance, self.bucket, self.secrets)
+
+    @property
+    def memory(self) -> Memory:
+        return Memory(UID, self.store)  # type: ignore[arg-type]
+
+    def present(self) -> None:
+        """Machines say that they are there, as their step `rolling` does."""
+        for member in self.members:
+            said = {"machine": member.name, "role": "member", "address": member.address}
+            self.store.put(Keys(UID).presence(member.name), json.dumps(said).encode())
+
+    @contextmanager
+    def owned(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[Self]:
+        """They run, and the command line knows their object store."""
+        monkeypatch.setattr(command, "memory", lambda engine: self.memory)
+        # There is no API server here.
+        monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
+        with self.running():
+            self.present()
+            yield self
+
+    def content(self, snapshot: Snapshot) -> bytes:
+        return self.store.get(SnapshotKeys(UID).database(snapshot.name))[0]
+
+    def values(self, key: str) -> set[str]:
+        """What all members have."""
+        return {self.value(key, by=name) for name in self.names}
+
+    def damage(self, snapshot: Snapshot, content: bytes | None) -> None:
+        """Put something else where the snapshot's content was; None: nothing."""
+        key = SnapshotKeys(UID).database(snapshot.name)
+        self.store.delete(key)
+        if content is not None:
+            self.store.put(key, content)
+
+    def order(self, snapshot: Snapshot) -> RestoreOrder:
+        """Order a restore and leave: the machines do it by themselves."""
+        previous, _ = command.order_of(self.memory)
+        generation = plan.next_generation(self.record(), previous, time.time())
+        metadata = SnapshotStore(self.store, UID).metadata(snapshot.name)
+        bump = plan.bump(metadata.revision, previous)
+        made = RestoreOrder(
+            generation=generation, token=secrets.token_hex(8), members=self.record().members,
+            snapshot=SnapshotKeys(UID).database(snapshot.name), sha256=metadata.sha256,
+            begins_at=metadata.revision + bump, bump=bump,
+        )  # fmt: skip
+        self.store.put(Keys(UID).restore, made.encode())
+        return made
+
+    def progress(self, order: RestoreOrder) -> Progress:
+        return progress_of(self.memory, order)
+
+    def await_finished(self, order: RestoreOrder) -> None:
+        eventually(lambda: self.progress(order).finished, f"generation {order.generation} serves")
+
+    def restore(self, **wanted: Any) -> int:
+        """`make restore`; its exit status."""
+        return command.restore(ENGINE, Wanted(**wanted))

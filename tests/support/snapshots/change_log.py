@@ -1,0 +1,93 @@
+"""An etcd cluster whose changes are uploaded to a bucket."""
+
+import json
+import threading
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.backup import change_writer
+from kube_ha.node.agent.backup.replay import Tools, replay
+from kube_ha.node.agent.backup.take_snapshot import store
+from kube_ha.node.etcd.changes import (
+    Change,
+    ChangeKeys,
+    Segment,
+    following,
+    reached,
+    unpacked,
+)
+from kube_ha.node.etcd.snapshots import Snapshot
+from kube_ha.toolchain.cache import binary
+from tests.support.agent.processes import eventually
+from tests.support.snapshots.fixtures import SnapshotWorld
+from tests.support.snapshots.uploading import uploading
+
+KEYS = ChangeKeys("u1")
+TOOLS = Tools(binary("etcd"), binary("etcdutl"))
+
+
+@pytest.fixture(autouse=True)
+def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Segments of a moment."""
+    monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 0.3)
+
+
+class Kept:
+    """A cluster whose changes are kept."""
+
+    def __init__(self, world: SnapshotWorld, folder: Path) -> None:
+        self.world, self.folder = world, folder
+
+    def gauge(self, address: str, name: str, seconds: float) -> float | None:
+        """What a member's agent would answer."""
+        (other,) = (one for one in self.world.machines.values() if one.machine.address == address)
+        return other.metrics._values.get((name, ()))
+
+    def etcdctl(self, *words: str) -> str:
+        return self.world.etcdctl("member-1", *words)
+
+    def revision(self) -> int:
+        return int(json.loads(self.etcdctl("endpoint", "status", "-w=json"))[0]["Status"]["header"]["revision"])
+
+    def written_by(self, name: str) -> AbstractContextManager[threading.Thread]:
+        return uploading(self.world.context(name))
+
+    def segments(self) -> list[Segment]:
+        return KEYS.segments(entry.key for entry in self.world.bucket.list(KEYS.prefix))
+
+    def await_kept(self, snapshot: Snapshot, revision: int) -> None:
+        eventually(lambda: reached(self.segments(), snapshot.revision) >= revision, f"{revision} is kept")
+
+    def changes(self, snapshot: Snapshot, until: int) -> Iterator[Change]:
+        """Each revision once, as a reader takes them."""
+        last = snapshot.revision
+        for segment in following(self.segments(), snapshot.revision):
+            for one in unpacked(self.world.store_of("member-1").get(KEYS.segment(segment))[0]):
+                if last < one.revision <= until:
+                    yield one
+            last = segment.last
+
+    def fetched(self, snapshot: Snapshot) -> Path:
+        key = store(self.world.context("member-1")).keys.database(snapshot.name)
+        (file := self.folder / "base.db").write_bytes(self.world.store_of("member-1").get(key)[0])
+        return file
+
+    def replayed(self, snapshot: Snapshot, until: int) -> Path:
+        result, changes = self.folder / "result.db", self.changes(snapshot, until)
+        assert replay(TOOLS, self.fetched(snapshot), snapshot.revision, changes, result) == until
+        return result
+
+    def live_hash(self, revision: int) -> int:
+        return int(json.loads(self.etcdctl("endpoint", "hashkv", f"--rev={revision}", "-w=json"))[0]["HashKV"]["hash"])
+
+
+@pytest.fixture
+def kept(world: SnapshotWorld, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Kept:
+    for entry in world.bucket.list(KEYS.prefix):
+        world.bucket.delete(entry.key, force=True)
+    made = Kept(world, tmp_path)
+    monkeypatch.setattr(change_writer, "gauge", made.gauge)
+    return made

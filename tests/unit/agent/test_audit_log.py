@@ -1,0 +1,81 @@
+"""An audit log outlives its master: every line once, whatever is renamed, restarted or out of reach meanwhile."""
+
+import gzip
+import time
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, day
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.kubernetes import audit_log
+from kube_ha.node.agent.kubernetes.audit_log import AuditLog
+from kube_ha.node.agent.step import Context
+from kube_ha.node.etcd.record import Keys
+from kube_ha.node.kubernetes import audit
+from tests.support.agent.recorded import cloud_of
+
+
+@pytest.fixture
+def context(context: Context) -> Context:
+    current(context).parent.mkdir(parents=True)
+    return context
+
+
+def current(context: Context) -> Path:
+    return context.paths.root / audit.LOG.lstrip("/")
+
+
+def logged(context: Context, *lines: str, ended: bool = True) -> None:
+    with current(context).open("a") as log:
+        log.write("\n".join(lines) + "\n" * ended)
+
+
+def stored(context: Context) -> list[str]:
+    keys = [one.key for one in context.cloud.list(Keys(context.machine.uid).audit)]
+    return b"".join(gzip.decompress(context.cloud.get(key)[0]) for key in keys).decode().splitlines()
+
+
+def test_every_line_is_stored_once_over_a_rotation_and_a_restart_of_the_agent(context: Context) -> None:
+    AuditLog().ship(context)
+    logged(context, "1", "2")
+    AuditLog().ship(context)
+    AuditLog().ship(context)
+    logged(context, "3")
+    current(context).rename(current(context).with_name("audit-2026-12-20T06-00-00.000.log"))
+    logged(context, "4")
+    AuditLog().ship(context)
+    assert stored(context) == ["1", "2", "3", "4"]
+
+
+def test_half_a_line_waits_for_its_end_and_a_long_log_goes_in_pieces(
+    context: Context, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(audit_log, "PIECE_BYTES", 3)
+    logged(context, "one", "two", "thr", ended=False)
+    AuditLog().ship(context)
+    assert stored(context) == ["one", "two"]
+    assert len(context.cloud.list(Keys(context.machine.uid).audit)) == 2
+    logged(context, "ee")
+    AuditLog().ship(context)
+    assert stored(context) == ["one", "two", "three"]
+
+
+def test_what_the_bucket_did_not_take_is_sent_again(context: Context) -> None:
+    logged(context, "1")
+    cloud_of(context).down = True
+    with pytest.raises(CloudError):
+        AuditLog().ship(context)
+    cloud_of(context).down = False
+    AuditLog().leave(context)
+    assert stored(context) == ["1"]
+
+
+def test_it_is_kept_for_as_long_as_on_a_master(context: Context) -> None:
+    prefix, now = Keys(context.machine.uid).audit, time.time()
+    ages = (audit.MAX_AGE_DAYS + 1, audit.MAX_AGE_DAYS - 1)
+    old, kept = (f"{prefix}{day(now - age * DAY_SECONDS)}/m-1.log.gz" for age in ages)
+    for key in (old, kept):
+        context.cloud.put(key, b"")
+    AuditLog().ship(context)
+    assert [one.key for one in context.cloud.list(prefix)] == [kept]

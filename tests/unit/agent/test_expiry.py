@@ -1,0 +1,89 @@
+"""How long certificates last is told before it is too late."""
+
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.base.metrics import Metrics
+from kube_ha.node.agent.kubernetes import phases, renewal
+from kube_ha.node.agent.kubernetes.master_keys import LEAVES, PKI
+from kube_ha.node.agent.machine.expiry import days_left
+from kube_ha.node.kubernetes.certificates import LIFE, KeyPair, Request, issue
+from tests.support.agent.fixtures import idle_member
+
+
+def put(root: Path, place: str, issuer: KeyPair, age: timedelta) -> None:
+    """A leaf of this age, with its key as the kubelet has it."""
+    leaf = issue(issuer, Request(common_name="leaf"), datetime.now(UTC) - age)
+    path = root / place
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(leaf.certificate + leaf.key)
+
+
+@pytest.mark.parametrize(
+    "oldest",
+    ["etc/kubernetes/pki/apiserver.crt", "etc/kubernetes/pki/etcd/ca.crt", "etc/kube-ha/etcd/peer.crt",
+     "var/lib/kubelet/pki/kubelet-client-current.pem"],
+)  # fmt: skip
+def test_the_certificate_that_ends_first_counts_wherever_it_is(tmp_path: Path, issuer: KeyPair, oldest: str) -> None:
+    put(tmp_path, "etc/kubernetes/pki/front-proxy-client.crt", issuer, timedelta(days=10))
+    put(tmp_path, oldest, issuer, timedelta(days=350))
+    metrics = Metrics()
+    left = days_left(tmp_path, metrics)
+    assert left == pytest.approx(LIFE.days - 350, abs=0.1)
+    assert f'certificate_end_timestamp_seconds{{file="{oldest}"}}' in metrics.render()
+
+
+def test_a_machine_without_certificates_says_nothing(tmp_path: Path) -> None:
+    assert days_left(tmp_path, Metrics()) is None
+
+
+def test_a_certificate_that_is_being_written_is_not_an_error(tmp_path: Path, issuer: KeyPair) -> None:
+    put(tmp_path, "etc/kube-ha/etcd/peer.crt", issuer, timedelta(days=65))
+    (tmp_path / "etc/kube-ha/etcd/server.crt").write_bytes(b"")
+    assert days_left(tmp_path, Metrics()) == pytest.approx(LIFE.days - 65, abs=0.1)
+
+
+@pytest.mark.parametrize(("age", "made"), [(10, False), (300, True), (400, True)])
+def test_a_master_that_was_off_for_long_gets_its_certificates_before_its_api_starts(
+    tmp_path: Path, issuer: KeyPair, monkeypatch: pytest.MonkeyPatch, age: int, made: bool
+) -> None:
+    """No API server would start that could renew them."""
+    context, ran = idle_member(tmp_path), list[str]()
+    monkeypatch.setattr(phases, "files", lambda context, host: {})
+    monkeypatch.setattr(phases, "fingerprint", lambda context, contents: "the same")
+    monkeypatch.setattr(phases, "trust_every_generation", lambda context: None)
+    monkeypatch.setattr(phases, "kubeadm_init", lambda context, phase: ran.append(phase[0]))
+    phases.mark_of(context).parent.mkdir(parents=True)
+    phases.mark_of(context).write_text("the same")
+    for leaf in LEAVES:
+        put(tmp_path, f"{PKI}/{leaf}.crt", issuer, timedelta(days=age))
+    written = tmp_path / "var/lib/kubelet/config.yaml"
+    written.parent.mkdir(parents=True)
+    written.touch()
+    host: Any = None
+    assert phases.run_local(context, host) is made
+    assert ran == (["certs", "kubeconfig", "control-plane", "kubelet-start"] if made else [])
+    assert (tmp_path / PKI / "apiserver.crt").exists() is not made, "kubeadm keeps a certificate that is there"
+
+
+@pytest.mark.parametrize(("ends", "given_back"), [(True, ["kube-controller-manager"]), (False, [])])
+def test_a_controller_manager_that_restarts_for_its_certificate_leaves_no_lease_behind(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ends: bool, given_back: list[str]
+) -> None:
+    """The kubelet may have started the next one already; one that has not ended still controls."""
+    running, said = {"kube-controller-manager": [7], "kube-scheduler": [8]}, list[str]()
+
+    def terminate(component: str) -> None:
+        if ends:
+            running[component] = [9]
+
+    monkeypatch.setattr(renewal, "END_SECONDS", 0.2)
+    monkeypatch.setattr(renewal, "processes", lambda component: running[component])
+    monkeypatch.setattr(renewal, "terminate", terminate)
+    monkeypatch.setattr(renewal, "give_back", lambda lease: said.append(lease) or "free")
+    for component in running:
+        renewal.restart(idle_member(tmp_path), component)
+    assert said == given_back

@@ -1,0 +1,107 @@
+"""NOSPACE stops all writes: room is made member by member, the leader's last, and the alarm goes when all have some."""
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha.node.agent.etcd import defragmentation, repair
+from kube_ha.node.agent.etcd.defragmentation import Size
+from kube_ha.node.agent.etcd.etcdctl import Alarm, AlarmKind
+from kube_ha.node.agent.etcd.repair import FULL_SHARE, Repair
+from kube_ha.node.boot.machine import Peer
+from kube_ha.node.etcd.lock import ClusterLock, LockedError
+from kube_ha.node.etcd.record import Keys
+from tests.support.agent.fixtures import ME, OTHER, THIRD, idle_member
+
+QUOTA = 1000
+FULL, ROOM = QUOTA * FULL_SHARE + 1, QUOTA * FULL_SHARE
+OWN_ID = 11
+
+
+class Member:
+    """`EtcdCluster` of a member that has the alarm; remembers in which order what was done."""
+
+    def __init__(self, sizes: dict[str, Size], live_bytes: float) -> None:
+        self.etcdctl = self
+        self.etcd = SimpleNamespace(members=(ME, OTHER, THIRD), quota_bytes=QUOTA)
+        self.done: list[str] = []
+        self._sizes, self._live = sizes, live_bytes
+
+    def alarms(self, endpoints: object) -> tuple[Alarm, ...]:
+        return (Alarm(OWN_ID, AlarmKind.NOSPACE),)
+
+    def status(self, endpoint: str) -> Any:
+        return SimpleNamespace(member_id=OWN_ID, revision=70)
+
+    def compact(self, endpoint: str, revision: int) -> None:
+        self.done.append(f"compacted to {revision}")
+
+    def defragment(self, endpoint: str) -> None:
+        self.done.append("defragmented")
+        self._sizes[ME.address] = Size(self._live, self._live, self._sizes[ME.address].leader)
+
+    def disarm(self, endpoints: object) -> None:
+        self.done.append("alarm cleared")
+
+
+class World:
+    """A cluster with the alarm; by default only this member's file is full, and it is all history."""
+
+    def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
+        self.context = idle_member(folder)
+        self.sizes = {peer.address: Size(ROOM, 10, leader=False) for peer in (ME, OTHER, THIRD)}
+        self.sizes[ME.address] = Size(FULL, 10, leader=False)
+        self.live_bytes = 10.0
+        self.done: list[str] = []
+        for module in (repair, defragmentation):
+            patch.setattr(module, "size_at", lambda address: self.sizes[address])
+        patch.setattr(defragmentation, "lives", lambda address: True)
+        patch.setattr(repair, "hand_over", lambda etcdctl, endpoint: etcdctl.done.append("handed over"))
+
+    def answer(self) -> str:
+        """The member answers the alarm once; what it says."""
+        member: Any = Member(self.sizes, self.live_bytes)
+        self.done = member.done
+        way: Any = None
+        return Repair(way).alarms(self.context, member)
+
+
+@pytest.fixture
+def world(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> World:
+    return World(tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize(
+    ("full", "leader", "says", "done"),
+    [
+        ([ME], OTHER, "has room again", ["compacted to 70", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], ME, "followers make room first", []),
+        ([ME], ME, "has room again", ["compacted to 70", "handed over", "defragmented", "alarm cleared"]),
+        ([ME, OTHER], OTHER, "other members make room", ["compacted to 70", "defragmented"]),
+        ([], OTHER, "has room again", ["alarm cleared"]),
+    ],
+    ids=[
+        "history is forgotten before its space is given back", "the leader waits until the followers have room",
+        "the leader gives its leadership away before it stops serving", "the alarm stays while another member is full",
+        "who has room clears the alarm without a pause",
+    ],
+)  # fmt: skip
+def test_room_is_made_in_order(world: World, full: list[Peer], leader: Peer, says: str, done: list[str]) -> None:
+    world.sizes = {one.address: Size(FULL if one in full else ROOM, 10, one == leader) for one in (ME, OTHER, THIRD)}
+    assert says in world.answer()
+    assert world.done == done
+
+
+def test_the_alarm_stays_while_what_lives_fills_the_database(world: World) -> None:
+    world.live_bytes = FULL
+    assert "in use after compaction and defragmentation: delete objects" in world.answer()
+    assert world.done == ["compacted to 70", "defragmented"]
+
+
+def test_nobody_makes_room_while_another_member_changes_something(world: World) -> None:
+    ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("making room in etcd", 60)
+    with pytest.raises(LockedError):
+        world.answer()
+    assert world.done == []

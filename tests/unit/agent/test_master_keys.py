@@ -1,0 +1,125 @@
+"""Keys of service accounts and of Secrets on a master: those of its step, and older ones only after a restore."""
+
+import base64
+import json
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.node.agent.backup import restore_drill
+from kube_ha.node.agent.backup.restore import ASIDE, start
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.kubernetes import static_pods
+from kube_ha.node.agent.kubernetes.master_keys import PKI, SecretError, encryption_configuration, write_authorities
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot.machine import Authorities
+from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
+from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE
+from kube_ha.settings.authorities import AuthoritySettings
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.fixtures import idle_member
+from tests.unit.program.test_authorities import step
+
+ONE, TWO, THREE = (base64.b64encode(bytes([number]) * 32).decode() for number in (1, 2, 3))
+ORDER = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapshot="s", sha256="0")  # noqa: S106
+
+
+def master(folder: Path, settings: AuthoritySettings, **secret: str) -> Context:
+    """One that began with these generations."""
+    context = idle_member(folder)
+    keys = Authorities(signing=settings.signing, trusted=settings.trusted)
+    context.machine = context.machine.model_copy(update={"keys": keys})
+    context.cloud.secrets["encryption-at-rest"] = json.dumps(secret).encode()  # type: ignore[attr-defined]
+    return context
+
+
+def names(context: Context, *, every: bool = False) -> list[str]:
+    """Of the keys that the API server gets, the one that encrypts first."""
+    (resources,) = encryption_configuration(context, every=every)["resources"]
+    return [key["name"] for key in resources["providers"][0]["secretbox"]["keys"]]
+
+
+def test_the_key_of_the_released_version_keeps_its_name(tmp_path: Path) -> None:
+    assert names(master(tmp_path, step(0), key=ONE)) == ["key1"]
+
+
+@pytest.mark.parametrize(
+    ("number", "wanted"),
+    [(0, ["key1"]), (1, ["key1", "key2"]), (2, ["key2", "key1"]), (3, ["key2"]), (4, ["key2", "key3"])],
+)
+def test_a_machine_uses_the_keys_of_the_step_that_it_began_with(tmp_path: Path, number: int, wanted: list[str]) -> None:
+    context = master(tmp_path, step(number), key=TWO, key1=ONE, key2=TWO, key3=THREE)
+    encrypted(context, wanted[0], 0)
+    assert names(context) == wanted
+    assert sorted(names(context, every=True)) == ["key1", "key2", "key3"]
+
+
+def test_a_key_that_the_secret_does_not_have_is_named_and_no_other_is_told(tmp_path: Path) -> None:
+    with pytest.raises(SecretError, match="key2 missing") as refused:
+        encryption_configuration(master(tmp_path, step(1), key=ONE))
+    assert ONE not in str(refused.value)
+
+
+def encrypted(context: Context, key: str, generation: int) -> None:
+    """As `make rotate-keys` puts it down."""
+    context.cloud.put(Keys("u1").encrypted, Encrypted(key=key, generation=generation).encode())
+
+
+def test_no_key_leaves_before_everything_is_encrypted_anew(tmp_path: Path) -> None:
+    """Also where somebody wrote the last step into the settings by hand."""
+    context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
+    assert names(context) == ["key2", "key1"]
+    encrypted(context, "key1", 0)
+    assert names(context) == ["key2", "key1"]
+    encrypted(context, "key2", 0)
+    assert names(context) == ["key2"]
+
+
+def test_retired_keys_read_a_restored_snapshot_until_it_is_encrypted_anew(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
+    encrypted(context, "key2", 0)
+    context.cloud.put(Keys("u1").restore, ORDER.encode())
+    assert names(context) == ["key2", "key1"]
+    encrypted(context, "key2", ORDER.generation)
+    assert names(context) == ["key2"]
+
+    monkeypatch.setattr(context.cloud, "get", Mock(side_effect=CloudError("no answer")))
+    assert names(context) == ["key2", "key1"], "nobody knows whether one was restored"
+
+
+def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_path: Path) -> None:
+    context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
+    context.cloud.put(Keys("u1").restore, ORDER.encode())
+    (tmp_path / ASIDE).mkdir(parents=True)
+    start(context)
+    assert json.loads((tmp_path / ENCRYPTION_FILE.lstrip("/")).read_text()) == encryption_configuration(context)
+    assert names(context) == ["key2", "key1"]
+
+
+def test_a_restore_drill_opens_snapshots_of_every_generation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
+    encrypted(context, "key2", 0)
+    monkeypatch.setattr(static_pods, "processes", lambda _: [1])
+    context.cloud.secrets.update(  # type: ignore[attr-defined]
+        {name: authority_secret(name) for name in ("kubernetes-ca", "etcd-client-ca")}
+    )
+    kit = restore_drill.kit(context)
+    assert json.loads(kit.encryption.read_text()) == encryption_configuration(context, every=True)
+    assert kit.encryption.stat().st_mode & 0o077 == 0
+    assert names(context) == ["key2"]
+
+
+def test_a_running_master_keeps_the_keys_of_its_tokens_until_it_is_replaced(tmp_path: Path) -> None:
+    context, pki = idle_member(tmp_path), tmp_path / PKI
+    secrets = context.cloud.secrets  # type: ignore[attr-defined]
+    secrets.update({name: authority_secret(name) for name in ("kubernetes-ca", "front-proxy-ca")})
+    for word, kept in (("old", "old"), ("new", "old")):
+        secrets["service-account"] = json.dumps({"public": word, "key": f"{word} key"}).encode()
+        write_authorities(context)
+        assert ((pki / "sa.pub").read_text(), (pki / "sa.key").read_text()) == (kept, f"{kept} key")
+    (pki / "sa.pub").unlink()  # as on the root disk of its successor
+    write_authorities(context)
+    assert (pki / "sa.key").read_text() == "new key"

@@ -1,0 +1,71 @@
+"""A master's Node: of this machine and no other, and whose concern it is when it is not Ready."""
+
+from dataclasses import replace
+from pathlib import Path
+from unittest.mock import Mock, call
+
+import pytest
+
+from kube_ha.node.agent.kubernetes import addons
+from kube_ha.node.agent.kubernetes.addons import Addons, unready
+from kube_ha.node.agent.kubernetes.nodes import of_another_machine
+from kube_ha.node.agent.step import Context, NotYetError
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.kubernetes import kubelet
+from tests.support.agent.fixtures import context_of, document
+from tests.support.agent.nodes import node
+from tests.support.rendering.fixtures import with_kubernetes
+
+MINE = "aws:///eu-west-1a/i-new"
+BEFORE = "aws:///eu-west-1a/i-old"
+NOT_READY = node("master-1", providerID=MINE, ready=False, message="cni plugin not initialized")
+RESTART = call.restart(kubelet.UNIT, wait=False)
+
+
+@pytest.fixture
+def recorded() -> Mock:
+    """Services and kubectl that remember what they were asked for; there is nothing to get."""
+    return Mock(get=lambda *_: None, return_value="")
+
+
+@pytest.fixture
+def context(tmp_path: Path, recorded: Mock) -> Context:
+    machine = document("master-1", (), role=Role.MASTER).model_copy(update={"provider_id": MINE})
+    return replace(context_of(machine, tmp_path), services=recorded)
+
+
+@pytest.mark.parametrize("told", [BEFORE, ""])
+def test_a_node_of_the_machine_before_is_made_anew_since_the_cloud_would_judge_the_wrong_one(
+    told: str, context: Context, recorded: Mock
+) -> None:
+    said = Addons()._look_after(context, recorded, [node("master-1", providerID=told)])
+    assert said is not None
+    assert "the machine before" in said
+    assert recorded.mock_calls == [call("delete", "node", "master-1", "--wait=false"), RESTART]
+
+
+def test_a_kubelet_whose_node_somebody_deleted_starts_again_to_register(
+    context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(addons, "NODE_SECONDS", 0)
+    monkeypatch.setattr(addons, "local", lambda context: recorded)
+    step = Addons()
+    for _ in range(addons.ABSENT_ROUNDS):
+        assert recorded.mock_calls == []
+        with pytest.raises(NotYetError, match="Node is not there"):
+            step.run(context)
+    assert recorded.mock_calls == [RESTART]
+
+
+def test_a_node_of_this_machine_stays_and_so_does_any_where_no_cloud_controller_asks(context: Context) -> None:
+    assert not of_another_machine(node("master-1", providerID=MINE), context.machine.provider_id)
+    assert not of_another_machine(node("master-1", providerID=BEFORE), "")
+
+
+def test_without_a_pod_network_a_master_is_unwell_only_where_its_agent_makes_it(context: Context) -> None:
+    assert unready(context, NOT_READY) == "Node: cni plugin not initialized"
+    context.machine = with_kubernetes(context.machine, pod_network=False)
+    assert unready(context, NOT_READY) is None
+    assert context.concerns == {"node": "Node: cni plugin not initialized"}
+    assert unready(context, node("master-1", providerID=MINE)) is None
+    assert context.concerns == {}

@@ -1,0 +1,294 @@
+"""Machines replace themselves one at a time."""
+
+import dataclasses
+import json
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.health import rolling as rolling_module
+from kube_ha.node.agent.health.rolling import LOCK_SECONDS, PURPOSE, Rolling
+from kube_ha.node.agent.loop import Loop
+from kube_ha.node.agent.machine.status import Reporter
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot import size
+from kube_ha.node.etcd.lock import ClusterLock
+from kube_ha.node.etcd.record import Keys, Record, State
+from tests.support.agent.recorded import MEMBERS, Recorded, cloud_of, first_master
+from tests.support.rendering.fixtures import with_kubernetes
+
+
+@pytest.fixture
+def context(tmp_path: Path) -> Context:
+    return first_master(tmp_path)
+
+
+@pytest.fixture
+def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
+    """Names of machines that do not answer; all are known to be there."""
+    unwell: set[str] = set()
+    for member in MEMBERS:
+        presence = {"machine": member.name, "role": "master", "address": member.address}
+        context.cloud.put(Keys("u1").presence(member.name), json.dumps(presence).encode())
+    names = {member.address: member.name for member in MEMBERS}
+    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] not in unwell)
+    monkeypatch.setattr(
+        rolling_module, "answers", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unwell
+    )
+    monkeypatch.setattr(rolling_module, "END_SECONDS", 0)
+    return unwell
+
+
+def change_template(context: Context) -> None:
+    cloud_of(context).here = dataclasses.replace(cloud_of(context).here, desired_template="new")
+
+
+def replaced(context: Context, *, whole: bool = True) -> list[str]:
+    """For which reasons the machine has asked for another after one more look; who has asked does not go on."""
+    ended = False
+    try:
+        Rolling(context, lambda: None).tick(whole=whole)
+    except SystemExit:
+        ended = True
+    assert ended is bool(cloud_of(context).replacements)
+    return cloud_of(context).replacements
+
+
+def test_a_changed_template_replaces_the_machine_after_its_steps_have_left(context: Context, others: set[str]) -> None:
+    calls: list[str] = []
+    loop = Loop(context, (Recorded("a", calls), Recorded("b", calls)), Reporter(context))
+    loop.once()
+    change_template(context)
+    with pytest.raises(SystemExit, match="did not end this machine"):
+        Rolling(context, loop.leave).tick(whole=True)
+    assert calls[-2:] == ["leave b", "leave a"]
+    assert cloud_of(context).reports[-1][:2] == (False, "leaving")
+    assert cloud_of(context).replacements == ["its group's template changed"]
+
+
+def test_an_unchanged_template_replaces_nothing(context: Context, others: set[str]) -> None:
+    assert not replaced(context)
+
+
+def test_a_machine_that_cannot_be_mended_is_replaced_in_the_same_order(context: Context, others: set[str]) -> None:
+    context.replacement = "kubelet is unwell after 3 restarts within an hour"
+    others.add("master-3")
+    assert not replaced(context, whole=False)
+    others.clear()
+    assert replaced(context, whole=False) == ["kubelet is unwell after 3 restarts within an hour"]
+
+
+def test_no_machine_is_replaced_while_another_is_not_ready(context: Context, others: set[str]) -> None:
+    change_template(context)
+    others.add("master-3")
+    assert not replaced(context)
+
+
+def test_no_machine_is_replaced_while_a_member_has_no_vote_yet(
+    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A learner is as healthy as a voter, and no spare."""
+    change_template(context)
+    monkeypatch.setattr(rolling_module, "answers", lambda url, timeout: not url.endswith("non_learner"))
+    assert not replaced(context)
+
+
+def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Somebody may have deleted it, and all others would wait for this one before they change."""
+    monkeypatch.setattr(rolling_module, "CHECK_SECONDS", -1)
+    monkeypatch.setattr(rolling_module, "INTRODUCTION_SECONDS", 0)
+    rolling, key = Rolling(context, lambda: None), Keys("u1").presence("master-1")
+    for _ in range(2):
+        rolling.tick(whole=False)
+        assert context.cloud.get(key)
+        context.cloud.delete(key)
+
+
+@pytest.mark.parametrize(
+    ("booted", "api", "away", "goes"),
+    [
+        (False, "refused", set(), True),
+        (False, "refused", {"master-1", "master-2"}, True),
+        (False, "refused", {"master-2"}, False),
+        (False, None, set(), False),
+        (True, "refused", set(), False),
+    ],
+    ids=["no API server starts", "no etcd starts", "the quorum needs it", "it has clients", "its template worked"],
+)
+def test_two_machines_of_a_template_that_does_not_work_do_not_wait_for_each_other(
+    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, booted, api, away, goes
+) -> None:
+    monkeypatch.setattr(rolling_module, "BOOT_SECONDS", 0)
+    monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] != "master-2")
+    monkeypatch.setattr(rolling_module, "not_ready", lambda *_: api)
+    context.booted = booted
+    others.update(away)
+    change_template(context)
+    assert bool(replaced(context, whole=False)) is goes
+
+
+@pytest.mark.parametrize(("lacking", "goes"), [((), True), (("master-2",), False), (("master-1", "master-2"), True)])
+def test_a_roll_waits_for_the_users_network_plugin_where_a_machine_has_one_to_lose(
+    context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch, *, lacking, goes
+) -> None:
+    status = {"conditions": [{"type": "Ready", "status": "False", "message": "reason:NetworkPluginNotReady"}]}
+    found = {"items": [{"metadata": {"name": name}, "status": status} for name in lacking]}
+    monkeypatch.setattr("kube_ha.node.agent.base.kubectl.Kubectl.get", lambda *_: found)
+    context.machine = with_kubernetes(context.machine, pod_network=False)
+    change_template(context)
+    assert bool(replaced(context)) is goes
+
+
+def test_no_machine_is_replaced_before_all_masters_are_known(context: Context, others: set[str]) -> None:
+    change_template(context)
+    context.cloud.delete(Keys("u1").presence("master-2"))
+    assert not replaced(context)
+
+
+def test_masters_that_the_stack_has_no_more_hold_up_no_change(context: Context, others: set[str]) -> None:
+    """Of five two are gone. This machine's document is older than that; the program's last word is not."""
+    change_template(context)
+    keys = Keys("u1")
+    for name in ("master-4", "master-5"):
+        presence = {"machine": name, "role": "master", "address": "10.0.9.21"}
+        context.cloud.put(keys.presence(name), json.dumps(presence).encode())
+        others.add(name)
+    context.cloud.put(size.KEY, size.Size(masters=5).encode())
+    assert not replaced(context), "they may only be away"
+    context.cloud.put(size.KEY, size.Size(masters=3).encode())
+    others.add("master-2")
+    assert not replaced(context), "one that is to be there is away"
+    others.remove("master-2")
+    assert replaced(context)
+    assert {entry.key for entry in context.cloud.list("clusters/u1/machines/")} == {
+        keys.presence(f"master-{number}") for number in (1, 2, 3)
+    }
+
+
+def lists(context: Context, *names: str) -> None:
+    """The cluster's record: whom etcd lists."""
+    members = {name: f"https://{name}:2380" for name in names}
+    record = Record(generation=1, token="t", members=members, state=State.FORMED)  # noqa: S106
+    context.cloud.put(Keys("u1").record, record.encode())
+
+
+def has(context: Context, *names: str) -> None:
+    """The program's last word: which members the stack has."""
+    context.cloud.put(size.KEY, size.Size(masters=len(names), members=dict.fromkeys(names, "10.0.9.21")).encode())
+
+
+def test_members_that_the_stack_has_no_more_hold_up_no_change_once_etcd_has_let_them_go(
+    context: Context, others: set[str]
+) -> None:
+    """This machine's document still names master-3, which is gone."""
+    change_template(context)
+    others.add("master-3")
+    key = Keys("u1").presence("master-3")
+    presence = {"machine": "master-3", "role": "master", "member": True, "address": "10.0.3.21"}
+    context.cloud.put(key, json.dumps(presence).encode())
+    lists(context, "master-1", "master-2", "master-3")
+    Rolling(context, lambda: None).tick(whole=True)
+    has(context, "master-1", "master-2")
+    assert not replaced(context), "first etcd, then machines"
+    lists(context, "master-1", "master-2")
+    assert replaced(context)
+    assert key not in cloud_of(context).objects
+
+
+def test_a_machine_that_the_stack_has_no_more_is_neither_replaced_nor_introduced(
+    context: Context, others: set[str]
+) -> None:
+    key = Keys("u1").presence("master-1")
+    context.cloud.delete(key)
+    change_template(context)
+    lists(context, "master-2", "master-3")
+    has(context, "master-2", "master-3")
+    assert not replaced(context)
+    assert key not in cloud_of(context).objects
+
+
+def test_a_machine_that_is_to_end_stays_while_etcd_lists_it_and_the_stack_has_it_no_more(
+    context: Context, others: set[str]
+) -> None:
+    left: list[str] = []
+    cloud_of(context).is_ending = True
+    lists(context, "master-1", "master-2", "master-3")
+    has(context, "master-2", "master-3")
+    Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+    assert (left, cloud_of(context).stayed) == ([], 1)
+    context.cloud.delete(Keys("u1").record)
+    Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+    assert (left, cloud_of(context).stayed) == ([], 1), "its members write it again"
+    lists(context, "master-2", "master-3")
+    with pytest.raises(SystemExit):
+        Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+    assert left == ["master-1"]
+
+
+def test_what_is_no_size_is_nobodys_last_word(context: Context) -> None:
+    context.cloud.put(size.KEY, b"five")
+    assert size.read(context.cloud) is None
+    context.cloud.put(size.KEY, b'{"masters": 3}')
+    known = size.read(context.cloud)
+    assert known is not None
+    assert not known.gives_up("master-1")
+    assert size.members(context.cloud) is None
+
+
+def test_no_two_machines_are_replaced_at_once(context: Context, others: set[str]) -> None:
+    change_template(context)
+    ClusterLock(context.cloud, Keys("u1").lock, "master-2").acquire(PURPOSE, LOCK_SECONDS)
+    assert not replaced(context)
+
+
+def test_the_next_incarnation_frees_the_lock_only_when_it_is_whole(context: Context, others: set[str]) -> None:
+    ClusterLock(context.cloud, Keys("u1").lock, "master-1").acquire(PURPOSE, LOCK_SECONDS)
+    rolling = Rolling(context, lambda: None)
+    for whole, holder in ((False, "master-1"), (True, "")):
+        rolling.tick(whole=whole)
+        assert context.lock.read()[0].holder == holder
+
+
+@pytest.fixture
+def impatient(context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    change_template(context)
+    monkeypatch.setattr(rolling_module, "ASK_SECONDS", 0.2)
+    monkeypatch.setattr(rolling_module, "ASK_PAUSE_SECONDS", 0)
+
+
+def test_a_machine_that_has_left_asks_again_if_the_cloud_is_busy(context, impatient, monkeypatch):
+    replace_me, leave = Mock(side_effect=[CloudError("Throttling"), None]), Mock()
+    monkeypatch.setattr(context.cloud, "replace_me", replace_me)
+    with pytest.raises(SystemExit, match="did not end this machine"):
+        Rolling(context, leave).tick(whole=True)
+    assert (leave.call_count, replace_me.call_count) == (1, 2)
+
+
+def test_a_request_whose_answer_was_lost_is_not_made_twice(context, impatient, monkeypatch):
+    replace_me, let_go = Mock(side_effect=CloudError("timed out")), Mock()
+    monkeypatch.setattr(context.cloud, "replace_me", replace_me)
+    monkeypatch.setattr(context.cloud, "ending", lambda: replace_me.called)
+    monkeypatch.setattr(context.cloud, "let_go", let_go)
+    with pytest.raises(SystemExit, match="did not end this machine"):
+        Rolling(context, Mock()).tick(whole=True)
+    assert (replace_me.call_count, let_go.call_count) == (1, 1)
+
+
+@pytest.mark.parametrize("ending", [False, True], ids=["it asked", "the cloud began"])
+def test_no_step_runs_without_its_volume_if_the_cloud_does_not_answer(context, impatient, monkeypatch, ending):
+    """etcd's step would take the empty mount point for a wiped disk, and remove its own member."""
+    monkeypatch.setattr(context.cloud, "ending", lambda: ending)
+    for call in ("replace_me", "let_go"):
+        monkeypatch.setattr(context.cloud, call, Mock(side_effect=CloudError("timed out")))
+    with pytest.raises(SystemExit, match="timed out"):
+        Rolling(context, Mock()).tick(whole=True)
+
+
+def test_nor_if_the_lock_cannot_be_released_either(context, impatient, monkeypatch):
+    def lose_the_bucket():
+        monkeypatch.setattr(context.cloud, "put", Mock(side_effect=CloudError("no route to host")))
+
+    with pytest.raises(SystemExit, match="no route to host"):
+        Rolling(context, lose_the_bucket).tick(whole=True)

@@ -1,0 +1,51 @@
+"""Services of type LoadBalancer on the local cloud: where they are reached, and which are left alone."""
+
+from typing import Any
+
+from kube_ha.node.agent.kubernetes.service_addresses import GIVEN, wrong
+from tests.support.agent.nodes import node
+
+WORKERS = ["10.0.1.41", "10.0.2.41"]
+
+
+def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **spec: Any) -> dict[str, Any]:
+    return {
+        "metadata": {
+            "name": name,
+            "uid": name,
+            "creationTimestamp": f"2026-01-01T00:00:0{born}Z",
+            "annotations": {GIVEN: "10.0.3.41" if has == ("10.0.3.41",) else " ".join(WORKERS)},
+        },
+        "spec": {"type": "LoadBalancer", "ports": [{"protocol": "TCP", "port": port} for port in ports], **spec},
+        "status": {"loadBalancer": {"ingress": [{"ip": one} for one in has]} if has else {}},
+    }
+
+
+def changed(*services: dict[str, Any], nodes: tuple[dict[str, Any], ...] = ()) -> dict[str, list[str]]:
+    found = (node("master", address="10.0.1.21", master=True), *(node(one, address=one) for one in WORKERS), *nodes)
+    return {one["metadata"]["name"]: addresses for one, addresses in wrong(services, found)}
+
+
+def test_a_service_is_reached_at_each_worker_that_is_ready() -> None:
+    assert changed(service("web", 80), nodes=(node("worker", address="10.0.3.41", ready=False),)) == {"web": WORKERS}
+    assert changed(service("web", 80, has=tuple(WORKERS))) == {}
+    assert changed(service("web", 80, has=("10.0.3.41",))) == {"web": WORKERS}, "its worker is gone"
+
+
+def test_the_older_of_two_services_has_the_port() -> None:
+    older, newer = service("older", 80, 443), service("newer", 443, born=2)
+    assert changed(newer, older) == {"older": WORKERS}
+    assert changed(newer) == {"newer": WORKERS}
+
+
+def test_a_port_of_the_node_itself_is_not_taken_from_it() -> None:
+    assert changed(service("kubelet", 10250)) == {}
+    assert changed(service("kubelet", 10250, has=tuple(WORKERS))) == {"kubelet": []}
+
+
+def test_services_of_others_are_left_alone() -> None:
+    assert changed(
+        service("inside", 80, type="ClusterIP"),
+        service("of-a-class", 81, loadBalancerClass="example.com/own"),
+        service("of-metallb", 82, has=("192.0.2.7",)),
+    ) == {}  # fmt: skip

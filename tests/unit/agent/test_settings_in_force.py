@@ -1,0 +1,73 @@
+"""What a machine's components run with: gathered without a secret, written when it changes."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kube_ha.node.agent.health.settings_in_force import FORGET_SECONDS, SettingsInForce, gather
+from kube_ha.node.agent.step import Context
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.etcd.record import Keys
+from kube_ha.node.kubernetes import encryption, kubeadm
+from tests.support.agent.fixtures import ME, document
+from tests.support.agent.recorded import cloud_of
+
+SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="  # noqa: S105 - of nothing
+
+
+@pytest.fixture
+def context(context: Context, tmp_path: Path, monkeypatch) -> Context:
+    """A master with a file of each kind; nothing runs on it."""
+    monkeypatch.setattr("kube_ha.node.agent.health.settings_in_force.proxy", dict)
+    context.machine = document(ME.name, (ME,), role=Role.MASTER)
+    for path, content in {
+        kubeadm.ENCRYPTION_FILE: json.dumps(encryption.render({"key1": SECRET})),
+        "/etc/kubernetes/pki/ca.crt": "public",
+        "/etc/kubernetes/pki/ca.key": "private",
+        "/var/lib/etcd/u1-1-a/member/wal/0.wal": "data",
+    }.items():
+        file = tmp_path / path.lstrip("/")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(content)
+    (tmp_path / "etc/kubernetes/pki/ca.key").chmod(0o600)
+    (tmp_path / "proc").mkdir()
+    return context
+
+
+def test_files_are_told_by_owner_and_permissions_and_keys_by_nothing_else(context: Context) -> None:
+    found = gather(context)
+    key = context.paths.root / "etc/kubernetes/pki/ca.key"
+    assert found["files"]["/etc/kubernetes/pki/ca.key"] == {"owner": f"{key.owner()}:{key.group()}", "mode": "600"}
+    assert "sha256" in found["files"]["/etc/kubernetes/pki/ca.crt"]
+    assert "/var/lib/etcd/u1-1-a" in found["files"]
+    assert found["encryption"] == [["secretbox", "identity"]]
+    assert SECRET not in json.dumps(found)
+
+
+def test_flags_are_those_of_the_process_that_runs(context: Context) -> None:
+    folder = context.paths.root / "proc/7"
+    folder.mkdir()
+    assert gather(context)["flags"]["kube-apiserver"] is None
+    (folder / "cmdline").write_text("/usr/local/bin/kube-apiserver\0--profiling=false\0--verbose\0--a=b=c\0")
+    assert gather(context)["flags"]["kube-apiserver"] == {"profiling": "false", "verbose": "true", "a": "b=c"}
+
+
+def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_are_forgotten(context: Context) -> None:
+    cloud, keys, step = context.cloud, Keys(context.machine.uid), SettingsInForce()
+    cloud.put(keys.settings("gone"), b"{}")
+    cloud.clock = FORGET_SECONDS + 1
+    step.look(context)
+    assert [one.key for one in cloud.list(keys.all_settings)] == [keys.settings(ME.name)]
+    first = cloud.get(keys.settings(ME.name))
+    step.look(context)
+    assert cloud.get(keys.settings(ME.name)) == first
+    (context.paths.root / "etc/kubernetes/pki/ca.key").chmod(0o644)
+    step.look(context)
+    assert cloud.get(keys.settings(ME.name)) != first
+
+
+def test_a_bucket_that_does_not_answer_is_no_concern_of_this_step(context: Context) -> None:
+    cloud_of(context).down = True
+    SettingsInForce().look(context)
+    assert context.concerns == {}

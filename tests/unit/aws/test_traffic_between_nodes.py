@@ -1,0 +1,61 @@
+"""Security groups let through what nodes send each other. Pods reach other nodes with their own node's address."""
+
+import pytest
+
+from tests.support.aws.stacks import NAMES, built
+from tests.support.program.recorder import inputs_of
+from tests.support.program.stacks import settings_of
+
+BETWEEN_NODES = {
+    "Cilium's VXLAN": ("udp", 8472),
+    "Cilium's Geneve": ("udp", 6081),
+    "Cilium's WireGuard": ("udp", 51871),
+    "Cilium's health checks": ("tcp", 4240),
+    "Hubble": ("tcp", 4244),
+    "Calico's VXLAN": ("udp", 4789),
+    "Calico's WireGuard": ("udp", 51820),
+    "Typha": ("tcp", 5473),
+    "the Service kubernetes": ("tcp", 6443),
+    "agents' metrics": ("tcp", 9900),
+    "CoreDNS, for pods on the host's network": ("udp", 53),
+    "its long answers": ("tcp", 53),
+    "a webhook": ("tcp", 9443),
+    "node-exporter": ("tcp", 9100),
+    "kubelets": ("tcp", 10250),
+}
+
+
+def passes(stack: str, source: str, target: str, protocol: str, port: int) -> bool:
+    """Whether a packet with a machine's address leaves one group and enters the other."""
+    ranges = {"0.0.0.0/0", str(settings_of(stack).network.cidr)}
+
+    def allows(kind: str, owner: str, peer: str) -> bool:
+        return any(
+            rule["securityGroupId"] == f"{stack}-{owner}-id"
+            and (rule.get("referencedSecurityGroupId") == f"{stack}-{peer}-id" or rule.get("cidrIpv4") in ranges)
+            and rule["ipProtocol"] in ("-1", protocol)
+            and rule.get("fromPort", port) <= port <= rule.get("toPort", port)
+            for rule in inputs_of(built(stack), f"SecurityGroup{kind}Rule").values()
+        )
+
+    return allows("Egress", source, target) and allows("Ingress", target, source)
+
+
+@pytest.mark.parametrize("stack", NAMES)
+@pytest.mark.parametrize("source", ["masters", "workers"])
+@pytest.mark.parametrize("target", ["masters", "workers"])
+def test_nodes_reach_each_other_as_pods_and_network_plugins_need(stack: str, source: str, target: str) -> None:
+    assert [name for name, way in BETWEEN_NODES.items() if not passes(stack, source, target, *way)] == []
+
+
+@pytest.mark.parametrize(("stack", "members"), [("small-aws", "masters"), ("prod-aws", "members")])
+def test_workers_reach_the_metrics_of_etcd_and_not_its_data(stack: str, members: str) -> None:
+    ports = (22, 2379, 2380, 2381, 9900)
+    assert [port for port in ports if passes(stack, "workers", members, "tcp", port)] == [2381, 9900]
+
+
+@pytest.mark.parametrize("role", ["masters", "members"])
+def test_machines_reach_debians_security_updates(role: str) -> None:
+    rules = inputs_of(built("prod-aws"), "SecurityGroupEgressRule").values()
+    ways = {(rule["securityGroupId"], rule.get("cidrIpv4"), rule["ipProtocol"], rule.get("toPort")) for rule in rules}
+    assert (f"prod-aws-{role}-id", "0.0.0.0/0", "tcp", 443) in ways, "Debian's EC2 image asks its mirror by HTTPS"

@@ -1,0 +1,139 @@
+"""AKS in a virtual network that is there already: nothing of it is made or changed, and it is looked at first."""
+
+from typing import Any
+
+import pulumi
+import pytest
+from pulumi.runtime.mocks import MockCallArgs
+
+from kube_ha.azure.virtual_network import flat
+from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION
+from tests.support.azure.stacks import Azure, register
+from tests.support.program.recorder import Registration, inputs_of, only
+from tests.support.program.stacks import settings_of
+
+PLATFORM = "00000000-0000-4000-8000-00000000000a"
+HUB = f"/subscriptions/{PLATFORM}/resourceGroups/platform/providers/Microsoft.Network/virtualNetworks/hub"
+TABLE = HUB.replace("virtualNetworks/hub", "routeTables/to-firewall")
+SUBNETS = {"nodes": "aks", "controlPlane": "aks-api"}
+
+
+def network(nodes: dict[str, Any] | None = None, api: dict[str, Any] | None = None, **changed: Any) -> dict[str, Any]:
+    """As Azure's REST API shows it."""
+    aks = {"addressPrefix": "172.20.0.0/24", "serviceEndpoints": [{"service": "Microsoft.Storage"}], **(nodes or {})}
+    delegation = {"name": "aks", "properties": {"serviceName": "Microsoft.ContainerService/managedClusters"}}
+    endpoint = {"addressPrefixes": ["172.20.1.0/28"], "delegations": [delegation], **(api or {})}
+    peering = {"name": "office", "properties": {"remoteAddressSpace": {"addressPrefixes": ["192.168.0.0/16"]}}}
+    properties = {
+        "addressSpace": {"addressPrefixes": ["172.20.0.0/20", "fd00::/64"]},
+        "subnets": [
+            {"id": f"{HUB}/subnets/{name}", "name": name, "properties": said}
+            for name, said in {"aks": aks, "aks-api": endpoint}.items()
+        ],
+        "virtualNetworkPeerings": [peering],
+        **changed,
+    }
+    return {"id": HUB, "name": "hub", "location": "westeurope", "properties": properties}
+
+
+class Existing(Azure):
+    """An Azure with a network of somebody else."""
+
+    def __init__(self, found: dict[str, Any], hop: str = "") -> None:
+        super().__init__()
+        route = {"name": "out", "properties": {"addressPrefix": "0.0.0.0/0", "nextHopType": hop}}
+        self.answers = {"getVirtualNetwork": found, "getRouteTable": {"properties": {"routes": [route] if hop else []}}}
+        self.calls: list[MockCallArgs] = []
+
+    def call(self, args: MockCallArgs) -> Any:
+        self.calls.append(args)
+        answer = self.answers.get(args.token.rpartition(":")[2])
+        return super().call(args) if answer is None else flat(answer)
+
+
+def made(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registration]:
+    existing = {"vpc": HUB, "privateSubnets": SUBNETS}
+    return register(stack, settings_of(stack, network={"existing": existing, **said}), cloud=cloud)
+
+
+def test_the_cluster_is_in_its_subnets_and_nothing_of_the_network_is_made() -> None:
+    cloud = Existing(network())
+    found = made(cloud)
+    assert not [one for one in found if one.type.startswith("azure-native:network:")]
+    cluster = only(found, "ManagedCluster").inputs
+    assert cluster["apiServerAccessProfile"]["subnetId"] == f"{HUB}/subnets/aks-api"
+    pools = [*cluster["agentPoolProfiles"], *inputs_of(found, "AgentPool").values()]
+    assert {pool["vnetSubnetID"] for pool in pools} == {f"{HUB}/subnets/aks"}
+    assert cluster["networkProfile"]["outboundType"] == "loadBalancer"
+
+
+def test_the_clusters_identity_may_join_both_subnets() -> None:
+    roles = inputs_of(made(Existing(network())), "RoleAssignment").values()
+    scopes = {one["scope"] for one in roles if one["roleDefinitionId"].endswith("4d97b98b-1d4f-4787-a291-c67834d212e7")}
+    assert {f"{HUB}/subnets/{name}" for name in SUBNETS.values()} <= scopes
+
+
+def test_a_network_of_another_subscription_is_asked_for_there() -> None:
+    found = made(Existing(network()))
+    (other,) = [one for one in found if one.type == "pulumi:providers:azure-native" and one.name == "prod-aks-network"]
+    assert other.inputs["subscriptionId"] == PLATFORM != SUBSCRIPTION
+
+
+@pytest.mark.parametrize(
+    ("nodes", "hop", "outbound"),
+    [
+        ({"natGateway": {"id": "nat"}}, "", "userAssignedNATGateway"),
+        ({"routeTable": {"id": TABLE}}, "VirtualAppliance", "userDefinedRouting"),
+        ({"routeTable": {"id": TABLE}, "natGateway": {"id": "nat"}}, "VirtualAppliance", "userDefinedRouting"),
+        ({"routeTable": {"id": TABLE}}, "Internet", "loadBalancer"),
+    ],
+)
+def test_traffic_leaves_as_the_network_has_it(nodes: dict[str, Any], hop: str, outbound: str) -> None:
+    found = made(Existing(network(nodes), hop))
+    assert only(found, "ManagedCluster").inputs["networkProfile"]["outboundType"] == outbound
+
+
+@pytest.mark.parametrize(
+    ("found", "says"),
+    [
+        ({**network(), "location": "northeurope"}, r"existing.vpc: hub is in northeurope; name one in westeurope"),
+        (network(encryption={"enabled": True}), r"existing.vpc: hub is encrypted"),
+        (
+            network(addressSpace={"addressPrefixes": ["10.0.0.0/8"]}),
+            r"network.podCidr: got 10.244.0.0/16, which overlaps 10.0.0.0/8 of hub; choose another",
+        ),
+        (
+            network(addressSpace={"addressPrefixes": ["172.16.0.0/12"]}),
+            r"hub has 172.16.0.0/12, of which AKS reserves 172",
+        ),
+        (network(subnets=[]), r"privateSubnets.nodes: hub has no subnet aks; there are: none"),
+        (
+            network({"addressPrefix": "172.20.0.0/29"}),
+            r"nodes: aks has 3 addresses; the stack takes up to 10",
+        ),
+        (network({"serviceEndpoints": []}), r"nodes: aks has no service endpoint Microsoft.Storage"),
+        (
+            network({"delegations": [{"name": "x", "properties": {"serviceName": "Microsoft.Web/serverFarms"}}]}),
+            r"nodes: aks is delegated to Microsoft.Web/serverFarms",
+        ),
+        (network(api={"delegations": []}), r"controlPlane: aks-api is delegated to nothing; AKS takes one that is"),
+        (network(api={"addressPrefixes": ["172.20.1.0/29"]}), r"aks-api has 172.20.1.0/29; AKS takes a /28 or larger"),
+    ],
+)
+def test_a_network_that_does_not_fit_is_refused_before_anything_is_made(found: dict[str, Any], says: str) -> None:
+    cloud = Existing(found)
+    with pytest.raises(pulumi.RunError, match=says):
+        made(cloud)
+    assert not cloud.asked
+
+
+def test_a_route_that_drops_everything_is_no_way_out() -> None:
+    with pytest.raises(pulumi.RunError, match=r"nodes: its route table drops what goes to 0.0.0.0/0"):
+        made(Existing(network({"routeTable": {"id": TABLE}}), "None"))
+
+
+def test_services_may_not_have_addresses_of_a_peered_network() -> None:
+    with pytest.raises(
+        pulumi.RunError, match=r"serviceCidr: got 192.168.0.0/20, which overlaps .* of its peering office"
+    ):
+        made(Existing(network()), serviceCidr="192.168.0.0/20")

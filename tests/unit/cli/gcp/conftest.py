@@ -1,0 +1,3 @@
+from tests.support.cli.gcp.fixtures import google, project
+
+__all__ = ["google", "project"]

@@ -1,0 +1,246 @@
+"""What is said of a project on Google Cloud before anything is made in it."""
+
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.cli.finding import Finding, Kind
+from kube_ha.cli.gcp import check
+from kube_ha.cli.refused import RefusedError
+from kube_ha.gcp.permissions import ROLES
+from tests.support.cli.engines import said
+from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
+from tests.support.program.stacks import settings_of, workers
+
+HOME = f"/v1/projects/{NAME}"
+COMPUTE = f"compute/compute/v1/projects/{NAME}"
+CLUSTERS = f"GET container{HOME}/locations/-/clusters"
+SERVICES = f"GET serviceusage{HOME}/services:batchGet"
+RIGHTS = f"POST cloudresourcemanager{HOME}:testIamPermissions"
+TYPES = f"GET {COMPUTE}/aggregated/machineTypes"
+ZONES = [f"{REGION}-{letter}" for letter in "bcd"]
+ALL = [permission for needed in ROLES.values() for permission in needed]
+
+
+def quotas(**limits: int) -> list[dict[str, Any]]:
+    """Metric → limit, of which two are used."""
+    return [{"metric": metric, "limit": float(limit), "usage": 2.0} for metric, limit in limits.items()]
+
+
+@pytest.fixture
+def ready(project: Project) -> Project:
+    """A project that lacks nothing."""
+    offered = [{"name": "n2d-standard-4", "guestCpus": 4}, {"name": "e2-standard-2", "guestCpus": 2}]
+    channels = [
+        {"channel": "STABLE", "defaultVersion": "1.35.2-gke.1", "validVersions": ["1.35.2-gke.1", "1.34.9-gke.2"]}
+    ]
+    project.answers = {
+        f"GET cloudresourcemanager{HOME}": {"projectId": NAME, "lifecycleState": "ACTIVE"},
+        "GET openidconnect/v1/userinfo": {"email": "ann@example.com"},
+        f"GET cloudbilling{HOME}/billingInfo": {"billingEnabled": True},
+        SERVICES: {"services": [{"name": f"{HOME[4:]}/services/compute.googleapis.com", "state": "ENABLED"}]},
+        RIGHTS: {"permissions": ALL},
+        f"GET container{HOME}/locations/{REGION}/serverConfig": {"channels": channels},
+        TYPES: {"items": {f"zones/{zone}": {"machineTypes": offered} for zone in ZONES}},
+        f"GET {COMPUTE}": {"quotas": quotas(NETWORKS=5, CPUS_ALL_REGIONS=64)},
+        f"GET {COMPUTE}/regions/{REGION}": {"quotas": quotas(CPUS=24, N2D_CPUS=24, SSD_TOTAL_GB=500)},
+        CLUSTERS: {},
+        f"GET {COMPUTE}/global/networks": {},
+    }
+    return project
+
+
+def found(**changes: Any) -> list[Finding]:
+    return list(check.findings("prod-gke", settings_of("prod-gke", **changes), {"project": NAME}))
+
+
+def test_a_project_that_lacks_nothing_is_told_what_it_will_cost(ready: Project) -> None:
+    findings = found()
+    assert not said(findings, Kind.PROBLEM)
+    facts = said(findings, Kind.FACT)
+    assert facts[:2] == [
+        f"project {NAME} in {REGION}, as user:ann@example.com",
+        "Kubernetes 1.35.2-gke.1, of GKE's channel STABLE",
+    ]
+    assert any(line.startswith("a month costs about US$ 594, by Google's price list of ") for line in facts)
+
+
+@pytest.mark.parametrize(
+    ("where", "answer", "says"),
+    [
+        (f"GET cloudbilling{HOME}/billingInfo", {}, "has no billing account: link one at https://console"),
+        (RIGHTS, {"permissions": ALL[3:]}, "--role roles/cloudkms.admin --member user:ann@"),
+        (f"GET {COMPUTE}", {"quotas": quotas(NETWORKS=2, CPUS_ALL_REGIONS=64)}, "networks (NETWORKS): the stack"),
+        (f"GET {COMPUTE}", {"quotas": quotas(NETWORKS=5, CPUS_ALL_REGIONS=9)}, "_REGIONS): the stack takes 18"),
+        (
+            f"GET {COMPUTE}/regions/{REGION}",
+            {"quotas": quotas(CPUS=24, N2D_CPUS=8, SSD_TOTAL_GB=500)},
+            "vCPUs (N2D_CPUS): the stack takes 12, others have 2, and the quota is 8; ask for 18 or more at https://",
+        ),
+        (
+            TYPES,
+            {"items": {f"zones/{ZONES[0]}": {"machineTypes": [{"name": "n2d-standard-4", "guestCpus": 4}]}}},
+            f"{ZONES[1]}, {ZONES[2]} has no n2d-standard-4; set kube-ha:nodes.type to a type",
+        ),
+        (
+            SERVICES,
+            {"services": [{"name": f"{HOME[4:]}/services/serviceusage.googleapis.com", "state": "DISABLED"}]},
+            "`gcloud services enable serviceusage.googleapis.com --project shop-1234`",
+        ),
+    ],
+)  # fmt: skip
+def test_a_problem_is_one_line_with_its_remedy(ready: Project, where: str, answer: Any, says: str) -> None:
+    ready.answers[where] = answer
+    lines = said(found(), Kind.PROBLEM)
+    assert any(says in line for line in lines), lines
+
+
+def test_an_upgrade_that_has_no_room_for_one_node_more_is_a_note(ready: Project) -> None:
+    ready.answers[f"GET {COMPUTE}/regions/{REGION}"] = {"quotas": quotas(CPUS=24, N2D_CPUS=24, SSD_TOTAL_GB=250)}
+    findings = found()
+    assert not said(findings, Kind.PROBLEM)
+    (line,) = (one for one in said(findings, Kind.NOTE) if "SSD" in one)
+    assert line.startswith("`up` works, but an upgrade of the nodes takes 50 more for some minutes.")
+    assert "the stack takes 240, others have 2, and the quota is 250; ask for 292 or more" in line
+
+
+def test_what_the_stack_has_already_is_not_counted_twice(ready: Project) -> None:
+    pool = {"config": {"machineType": "n2d-standard-4", "diskSizeGb": 50}, "initialNodeCount": 1, "locations": ZONES}
+    ours = {"resourceLabels": {"kube-ha-cluster": "prod-gke"}, "nodePools": [pool]}
+    usage = [{"metric": "N2D_CPUS", "limit": 16.0, "usage": 12.0}, {"metric": "CPUS", "limit": 24.0, "usage": 0.0}]
+    ready.answers |= {CLUSTERS: {"clusters": [ours]}, f"GET {COMPUTE}/regions/{REGION}": {"quotas": usage}}
+    assert not said(found(), Kind.PROBLEM)
+    ours["resourceLabels"] = {"kube-ha-cluster": "small-gke"}
+    (line,) = said(found(), Kind.PROBLEM)
+    assert "the stack takes 12, others have 12, and the quota is 16" in line
+
+
+def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(ready: Project) -> None:
+    offered = ready.answers[TYPES]["items"][f"zones/{ZONES[1]}"]["machineTypes"]
+    ready.answers[TYPES]["items"][f"zones/{ZONES[1]}"] = {
+        "machineTypes": [*offered, {"name": "n2-standard-8", "guestCpus": 8}]
+    }
+    ready.answers[f"GET {COMPUTE}/regions/{REGION}"] = {"quotas": quotas(N2D_CPUS=64, N2_CPUS=64, SSD_TOTAL_GB=500)}
+    findings = found(**workers(ZONES[1], "n2-standard-8"))
+    assert not said(findings, Kind.PROBLEM)
+    assert any(
+        "while all groups of workers are at their largest: GB of SSD" in one for one in said(findings, Kind.NOTE)
+    )
+    (line,) = said(found(**workers(ZONES[2], "n2-standard-8")), Kind.PROBLEM)
+    assert line.startswith(f"{ZONES[2]} has no n2-standard-8; set kube-ha:workers[1].types to a type")
+
+
+def test_a_version_is_one_that_the_region_offers(ready: Project) -> None:
+    assert not said(found(kubernetesVersion="1.34"), Kind.PROBLEM)
+    (line,) = said(found(kubernetesVersion="1.37"), Kind.PROBLEM)
+    assert "GKE has no Kubernetes 1.37 in its channel STABLE in europe-west1; set kube-ha:kubernetesVersion to" in line
+    assert "one of 1.34, 1.35, or leave it out" in line
+    ready.answers[CLUSTERS] = {"clusters": [{"resourceLabels": {"kube-ha-cluster": "prod-gke"}}]}
+    assert not said(found(kubernetesVersion="1.33"), Kind.PROBLEM), "a cluster that is there keeps its own"
+
+
+def test_what_may_not_be_read_is_a_note(ready: Project) -> None:
+    ready.answers[f"GET {COMPUTE}"] = (403, refused("Compute Engine API has not been used", "SERVICE_DISABLED"))
+    findings = found()
+    assert not said(findings, Kind.PROBLEM)
+    (line,) = (one for one in said(findings, Kind.NOTE) if "quotas" in one)
+    assert (
+        line
+        == "types of machines and quotas: not checked (GET compute projects/shop-1234: this API is not switched on)"
+    )
+
+
+def test_a_project_that_cannot_be_seen_is_named_with_how_to_name_another(ready: Project) -> None:
+    ready.answers[f"GET cloudresourcemanager{HOME}"] = (403, refused("The caller does not have permission"))
+    (line,) = said(found(), Kind.PROBLEM)
+    assert line.startswith(f"project {NAME} is not there, or user:ann@example.com may not see it")
+
+
+def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(check, "Google", Mock(side_effect=RefusedError("no credentials for Google Cloud: log in")))
+    findings = found()
+    assert said(findings, Kind.PROBLEM) == ["no credentials for Google Cloud: log in"]
+    assert any(one.text.startswith("a month costs about US$ ") for one in findings)
+
+
+def test_a_missing_plugin_of_kubectl_is_told_with_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(check.shutil, "which", lambda _: None)
+    assert "`gcloud components install gke-gcloud-auth-plugin`" in check.reached(settings_of("prod-gke")).text
+    monkeypatch.setattr(check.shutil, "which", lambda name: name)
+    assert check.reached(settings_of("prod-gke")).kind is Kind.FACT
+
+
+HOST = "projects/network-1"
+REGIONAL = f"compute/compute/v1/{HOST}/regions/{REGION}"
+NODES = f"{HOST}/regions/{REGION}/subnetworks/gke"
+USABLE = f"GET container{HOME}/aggregated/usableSubnetworks"
+EXISTING = {"existing": {"vpc": f"{HOST}/global/networks/shared", "privateSubnets": {"nodes": "gke"}}}
+
+
+@pytest.fixture
+def shared(ready: Project) -> Project:
+    """A project that may use a network of another one."""
+    link = f"https://www.googleapis.com/compute/v1/{HOST}/global/networks/shared"
+    ranges = [
+        {"rangeName": "pods", "ipCidrRange": "172.21.0.0/16"},
+        {"rangeName": "services", "ipCidrRange": "172.22.0.0/20"},
+    ]
+    gateway = {"name": "out", "sourceSubnetworkIpRangesToNat": "ALL_SUBNETWORKS_ALL_IP_RANGES"}
+    ready.answers |= {
+        f"GET {REGIONAL}/subnetworks/gke": {
+            **{"name": "gke", "network": link, "ipCidrRange": "172.20.0.0/24"},
+            **{"privateIpGoogleAccess": True, "secondaryIpRanges": ranges},
+        },
+        f"POST {REGIONAL}/subnetworks/gke/testIamPermissions": {"permissions": ["compute.subnetworks.use"]},
+        f"GET {REGIONAL}/routers": {"items": [{"network": link, "nats": [gateway]}]},
+        USABLE: {
+            "subnetworks": [{"subnetwork": NODES, "secondaryIpRanges": [{**one, "status": "UNUSED"} for one in ranges]}]
+        },
+    }
+    ready.answers[f"GET cloudresourcemanager{HOME}"]["projectNumber"] = "42"
+    return ready
+
+
+def test_an_existing_network_that_fits_is_no_problem_and_costs_no_way_out(shared: Project) -> None:
+    # No quota for another network, and no right to make one.
+    shared.answers[f"GET {COMPUTE}"] = {"quotas": quotas(NETWORKS=2, CPUS_ALL_REGIONS=64)}
+    shared.answers[RIGHTS] = {"permissions": [one for one in ALL if not one.startswith("compute.")]}
+    findings = found(network=EXISTING)
+    assert not said(findings, Kind.PROBLEM)
+    assert not any("Cloud NAT" in line for line in said(findings, Kind.NOTE) + said(findings, Kind.FACT))
+
+
+@pytest.mark.parametrize(
+    ("where", "answer", "says"),
+    [
+        (f"GET {REGIONAL}/subnetworks/gke", (404, refused("gone")), f"privateSubnets.nodes: there is no {NODES}"),
+        (f"POST {REGIONAL}/subnetworks/gke/testIamPermissions", {}, "ann@example.com lacks compute.subnetworks.use"),
+        (USABLE, {}, "service-42@container-engine-robot.iam.gserviceaccount.com"),
+        (
+            USABLE,
+            (403, refused("off", "SERVICE_DISABLED")),
+            "gcloud services enable container.googleapis.com --project",
+        ),
+        (
+            USABLE,
+            {
+                "subnetworks": [
+                    {"subnetwork": NODES, "secondaryIpRanges": [{"rangeName": "pods", "status": "IN_USE_SERVICE"}]}
+                ]
+            },
+            "existing.podRange: pods is taken by another cluster (IN_USE_SERVICE); name another range",
+        ),
+    ],
+)
+def test_an_existing_network_that_cannot_be_used_is_a_problem(
+    shared: Project, where: str, answer: Any, says: str
+) -> None:
+    shared.answers[where] = answer
+    (problem,) = said(found(network=EXISTING), Kind.PROBLEM)
+    assert says in problem
+
+
+def test_a_network_without_a_way_out_gets_a_note(shared: Project) -> None:
+    shared.answers[f"GET {REGIONAL}/routers"] = {}
+    assert any(f"no Cloud NAT serves {NODES}" in line for line in said(found(network=EXISTING), Kind.NOTE))

@@ -1,0 +1,67 @@
+"""`make upgrade` on GKE: node pools after the control plane."""
+
+from contextlib import nullcontext
+from typing import Any, Final
+
+import pytest
+
+from kube_ha.cli import configuration, upgrade
+from kube_ha.cli.refused import RefusedError
+from kube_ha.gcp.marks import CLUSTER_LABEL
+from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
+from tests.support.cli.upgraded import Managed
+
+HOME: Final = f"container/v1/projects/{NAME}/locations"
+UPDATE: Final = f"PUT {HOME}/{REGION}/clusters/s-1"
+OPERATION: Final = f"GET {HOME}/{REGION}/operations/o"
+
+
+@pytest.fixture
+def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
+    """One whose control plane gets 1.36 from `up`; one of its pools has that already."""
+    made = Managed()
+    made.config |= {"cloud": "gcp", "region": REGION}
+    pools = {"nodes": "1.35.3-gke.1", "new": "1.36.0-gke.2", "system": "1.35.3-gke.1"}
+    cluster = {
+        "name": "s-1",
+        "location": REGION,
+        "resourceLabels": {CLUSTER_LABEL: "s"},
+        "nodePools": [{"name": name, "version": version} for name, version in pools.items()],
+    }
+
+    def up(engine: Managed) -> int:
+        assert not project.asked
+        return engine.up()
+
+    project.answers = {
+        f"GET {HOME}/-/clusters": {"clusters": [cluster]},
+        UPDATE: {"name": "o", "status": "RUNNING"},
+        OPERATION: {"name": "o", "status": "DONE"},
+    }
+    monkeypatch.setattr(configuration, "of", lambda _, space: {"project": NAME} if space == "gcp" else made.config)
+    monkeypatch.setattr(upgrade, "administrator", nullcontext)
+    monkeypatch.setattr(upgrade, "up", up)
+    monkeypatch.setattr("kube_ha.cli.upgrade_checks.of_cluster", lambda *_, **__: [])
+    monkeypatch.setattr("time.sleep", lambda _: None)
+    return made
+
+
+def test_pools_that_are_behind_follow_one_at_a_time(stack: Any, project: Project) -> None:
+    assert upgrade.upgrade(stack, "1.36") == 0
+    assert project.asked[1:] == [
+        (UPDATE, {"update": {"desiredNodePoolId": "nodes", "desiredNodeVersion": "-"}}),
+        (OPERATION, None),
+        (UPDATE, {"update": {"desiredNodePoolId": "system", "desiredNodeVersion": "-"}}),
+        (OPERATION, None),
+    ]
+
+
+@pytest.mark.parametrize(
+    "answer",
+    [{UPDATE: (400, refused("no room"))}, {OPERATION: {"status": "DONE", "error": {"message": "no room"}}}],
+)
+def test_a_pool_that_fails_holds_the_others(answer: dict[str, Any], stack: Any, project: Project) -> None:
+    project.answers |= answer
+    with pytest.raises(RefusedError, match=r"no room.*To go on: make upgrade STACK=s TO=1\.36"):
+        upgrade.upgrade(stack, "1.36")
+    assert [place for place, _ in project.asked].count(UPDATE) == 1

@@ -1,0 +1,68 @@
+"""As whom the command line asks Google Cloud: as the program's own provider does."""
+
+import json
+from pathlib import Path
+from unittest.mock import Mock
+
+import google.auth
+import pytest
+from google.auth.exceptions import DefaultCredentialsError, RefreshError
+
+from kube_ha.cli.gcp import session
+from kube_ha.cli.gcp.session import VARIABLES, Google
+from kube_ha.cli.refused import RefusedError
+from tests.support.cli.gcp.fixtures import NAME, REGION, Project
+
+USER = {"type": "authorized_user", "client_id": "1", "client_secret": "2", "refresh_token": "3"}
+
+
+@pytest.fixture(autouse=True)
+def nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in (name for names in VARIABLES.values() for name in names):
+        monkeypatch.delenv(name, raising=False)
+
+
+@pytest.mark.filterwarnings("ignore:The load_credentials_from_dict:DeprecationWarning")
+def test_a_key_file_is_taken_by_its_path_or_its_text(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    file = tmp_path / "key.json"
+    file.write_text(json.dumps(USER))
+    for text in (str(file), file.read_text()):
+        assert session.credentials({"credentials": text}, NAME).client_id == "1"
+    monkeypatch.setenv("GOOGLE_CREDENTIALS", str(file))
+    assert session.credentials({}, NAME).client_id == "1"
+
+
+def test_a_token_goes_before_a_key_and_a_role_is_taken_on_with_either(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GOOGLE_OAUTH_ACCESS_TOKEN", "ya29")
+    assert session.credentials({"credentials": json.dumps(USER)}, NAME).client_id is None
+    deployer = "deploy@shop.iam.gserviceaccount.com"
+    taken = session.credentials({"impersonateServiceAccount": deployer, "userProjectOverride": "true"}, NAME)
+    assert (taken.service_account_email, taken.quota_project_id) == (deployer, NAME)
+
+
+@pytest.mark.parametrize(
+    ("said", "error", "says"),
+    [
+        ({}, None, "no project of Google Cloud is named"),
+        ({"project": NAME}, DefaultCredentialsError("none"), "no credentials for Google Cloud: log in"),
+        (
+            {"project": NAME},
+            RefreshError("invalid_grant"),
+            r"has expired or is refused \(invalid_grant\): `gcloud auth",
+        ),
+        ({"project": NAME, "credentials": "{"}, None, "neither a key file's path nor its JSON"),
+        ({"project": NAME, "credentials": "gone.json"}, None, "neither a key file's path nor its JSON"),
+    ],
+)
+def test_who_is_nobody_is_told_what_to_do(
+    said: dict[str, str], error: Exception | None, says: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(google.auth, "default", Mock(side_effect=error or AssertionError))
+    with pytest.raises(RefusedError, match=says):
+        Google(REGION, said)
+
+
+def test_a_token_that_is_over_is_a_refusal(project: Project, google: Google) -> None:
+    project.answers[f"GET cloudresourcemanager/v1/projects/{NAME}"] = (401, {"error": {"message": "expired"}})
+    with pytest.raises(RefusedError, match="they have expired: `gcloud auth application-default login`"):
+        google.ask("cloudresourcemanager", google.home)

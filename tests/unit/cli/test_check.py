@@ -1,0 +1,38 @@
+"""`make check`, and what `make up` makes of it."""
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha.cli import check
+from kube_ha.cli.finding import Finding, fact, problem
+from kube_ha.cli.refused import RefusedError
+from tests.support.program.stacks import ROOT
+
+
+def engine(stack: str) -> Any:
+    return SimpleNamespace(stack=stack, repository=ROOT)
+
+
+def find(monkeypatch: pytest.MonkeyPatch, *found: Finding) -> None:
+    monkeypatch.setattr("kube_ha.cli.aws.check.findings", lambda *_: iter(found))
+
+
+def test_a_problem_stops_an_up_before_it_makes_anything(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    find(monkeypatch, fact("account 1"), problem("5 of 11"))
+    assert check.check(engine("prod-aws")) == 1
+    assert "stack prod-aws:\n  account 1\n  problem: 5 of 11\n" in capsys.readouterr().err
+    with pytest.raises(RefusedError, match="nothing was created"):
+        check.refuse(engine("prod-aws"))
+    find(monkeypatch, fact("account 1"))
+    assert check.check(engine("prod-aws")) == 0
+    check.refuse(engine("prod-aws"))
+
+
+def test_a_stack_without_an_account_to_look_at_goes_up_unasked() -> None:
+    check.refuse(engine("local"))
+    with pytest.raises(RefusedError, match="there is no cloud account"):
+        check.check(engine("local"))

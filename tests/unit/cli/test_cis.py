@@ -1,0 +1,148 @@
+"""`make cis`: every check can fail, and what is wrong on one machine is said with its name."""
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha.cli import cis
+from kube_ha.cli.cis_table import CHECKS, Check, File, Value
+from kube_ha.cli.object_store import Memory
+from kube_ha.cli.refused import RefusedError
+from kube_ha.node.agent.cloud import Instance
+from kube_ha.node.etcd.record import Keys
+from tests.support.agent.memory_cloud import MemoryCloud
+
+MASTER = json.loads((Path(__file__).parent / "master.json").read_text())
+"""What a master of a local stack wrote of itself, without what no check looks at."""
+WORDS = "AlwaysAllow,AlwaysAdmit,ServiceAccount,NamespaceLifecycle,RotateKubeletServerCertificate=false"
+UNLIKELY = (None, "true", "false", True, False, "0s", "0", "none", "0.0.0.0:10249", WORDS)
+
+
+@pytest.fixture
+def memory() -> Memory:
+    instance = Instance("i", "g", "m", "z", "10.0.0.1", "t", "t")
+    return Memory("u1", MemoryCloud(instance, {}, {}))  # type: ignore[arg-type]
+
+
+def write(memory: Memory, **machines: Mapping[str, Any]) -> None:
+    for name, facts in machines.items():
+        memory.store.put(Keys(memory.uid).settings(name), json.dumps(facts).encode())
+
+
+def test_numbers_are_the_benchmarks_and_none_is_left_out() -> None:
+    last: dict[str, int] = {}
+    for check in CHECKS:
+        section, _, number = check.number.rpartition(".")
+        assert int(number) == last.get(section, 0) + 1, check.number
+        last[section] = int(number)
+    assert last == {
+        "1.1": 21,
+        "1.2": 30,
+        "1.3": 7,
+        "1.4": 2,
+        "2": 7,
+        "3.1": 3,
+        "3.2": 2,
+        "4.1": 10,
+        "4.2": 14,
+        "4.3": 1,
+    }
+
+
+def test_a_master_as_it_boots_fails_nothing(memory: Memory, capsys: pytest.CaptureFixture[str]) -> None:
+    write(memory, one=MASTER, two=MASTER)
+    assert cis.show(memory) == 0
+    assert "one, two: 89 pass, 8 are exceptions, 0 fail" in capsys.readouterr().out
+
+
+def test_what_is_wrong_on_one_machine_is_said_with_its_name(memory: Memory, capsys: pytest.CaptureFixture[str]) -> None:
+    key = "/etc/kubernetes/pki/ca.key"
+    files = {**MASTER["files"], key: {"owner": "root:root", "mode": "644"}}
+    write(memory, one=MASTER, two={**MASTER, "files": files})
+    assert cis.show(memory) == 1
+    assert f"FAIL: two: {key} is 644" in capsys.readouterr().out
+
+
+@pytest.fixture(autouse=True)
+def clock(monkeypatch):
+    """A clock that only sleeping advances. Each sleep runs the next function in `events`."""
+    fake = SimpleNamespace(now=0.0, events=[])
+
+    def sleep(seconds):
+        fake.now += seconds
+        if fake.events:
+            fake.events.pop(0)()
+
+    monkeypatch.setattr("kube_ha.waiting.time", SimpleNamespace(monotonic=lambda: fake.now, sleep=sleep))
+    return fake
+
+
+def test_right_after_up_it_waits_until_every_machine_has_reported(memory, clock, capsys):
+    clock.events = [
+        lambda: write(memory, one=MASTER),
+        lambda: write(memory, two={**MASTER, "kubelet": {}}),
+        lambda: write(memory, two={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": {}}}),
+        lambda: write(memory, two=MASTER),
+    ]
+    assert cis.show(memory, {"one", "two"}) == 0
+    assert clock.events == []
+    assert "one, two: 89 pass" in capsys.readouterr().out
+
+
+def test_machines_that_never_report_are_named(memory: Memory) -> None:
+    write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
+    with pytest.raises(RefusedError, match=r"^no settings from three, two after 180 s"):
+        cis.show(memory, {"one", "two", "three"})
+
+
+@pytest.mark.parametrize(("flags", "words"), [(None, "pass: no machine runs it"), ({}, "FAIL: one: metricsBind")])
+def test_kube_proxy_is_judged_only_where_it_runs(
+    memory: Memory, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
+) -> None:
+    write(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
+    assert cis.show(memory) == int(flags is not None)
+    assert words in capsys.readouterr().out
+
+
+def test_a_machine_that_has_written_nothing_for_long_is_there_no_more(memory: Memory) -> None:
+    with pytest.raises(RefusedError, match="no settings from any machine"):
+        cis.show(memory)
+    write(memory, gone={})
+    memory.store.clock = cis.GONE_SECONDS + 1  # type: ignore[attr-defined]
+    write(memory, here=MASTER)
+    assert set(cis.found(memory)) == {"here"}
+
+
+@pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.number)
+def test_every_check_that_a_machine_can_tell_may_fail(check: Check) -> None:
+    look = check.look
+    if look is None:
+        assert check.reason
+    elif isinstance(look, Value):
+        assert not all(look.wanted.holds(value) for value in UNLIKELY if fits(look, value))
+    elif isinstance(look, File):
+        path = look.pattern.replace("*", "a")
+        assert look.wrong({"files": {path: {"owner": "somebody:root", "mode": "777"}}})
+    else:
+        same = {"sha256": "same"}
+        files = {"/etc/kubernetes/pki/ca.crt": same, "/etc/kubernetes/pki/etcd/ca.crt": same}
+        assert look.wrong({"files": files, "encryption": [["identity"]], "audit": []})
+
+
+def fits(look: Value, value: object) -> bool:
+    """Whether a value is of the kind that the wanted one is."""
+    try:
+        look.wanted.holds(value)
+    except (TypeError, ValueError, AttributeError):
+        return False
+    return True
+
+
+def test_the_security_page_has_every_exception_with_its_reason() -> None:
+    page = (Path(__file__).parents[3] / "docs/security.md").read_text()
+    rows = [line for line in page.splitlines() if line.startswith("| ") and line[2].isdigit() and line[3] == "."]
+    assert rows == [f"| {check.number} | {check.title} | {check.reason} |" for check in CHECKS if check.reason]

@@ -1,0 +1,151 @@
+"""`make rotate-keys`: no step while a token of before, or published keys of before, would be turned away by it."""
+
+import base64
+import json
+from contextlib import nullcontext
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from kube_ha.cli import authorities, key_rotation, rewriting
+from kube_ha.cli.key_rotation import ServiceKeys
+from kube_ha.cli.kubectl import Kubectl
+from kube_ha.cli.object_store import Memory
+from kube_ha.cli.refused import RefusedError
+from kube_ha.node.agent.base.common_objects import read_encrypted
+from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
+from kube_ha.settings.authorities import AuthoritySettings
+from tests.support.agent.memory_cloud import MemoryCloud
+from tests.unit.program.test_authorities import step
+
+ENGINE: Any = None
+
+
+def ago(minutes: float) -> str:
+    return (datetime.now(UTC) - timedelta(minutes=minutes)).isoformat()
+
+
+def pod(name: str, made: float, started: float, *, token: bool = True) -> dict[str, Any]:
+    """One that was made and whose container began so many minutes ago."""
+    sources: list[dict[str, Any]] = [{"serviceAccountToken": {}}] if token else [{"configMap": {}}]
+    return {
+        "metadata": {"namespace": "shop", "name": name, "creationTimestamp": ago(made)},
+        "spec": {"volumes": [{"emptyDir": {}}, {"projected": {"sources": sources}}]},
+        "status": {"containerStatuses": [{"state": {"running": {"startedAt": ago(started)}}}]},
+    }
+
+
+def token(key: str) -> str:
+    return base64.urlsafe_b64encode(json.dumps({"kid": key}).encode()).decode().rstrip("=") + ".claims.signature"
+
+
+class Cluster:
+    """What kubectl finds; its API servers began two hours ago."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.servers = [pod("kube-apiserver-1", 9999, 150), pod("kube-apiserver-2", 9999, 120)]
+        self.pods: list[Any] = []
+        self.secrets: list[Any] = []
+        self.rewritten = 0
+        monkeypatch.setattr(key_rotation, "administrator", lambda _: nullcontext(Kubectl("none")))
+        monkeypatch.setattr(Kubectl, "get", lambda _, kind, *more: {"items": self.found(kind, *more)})
+        monkeypatch.setattr(Kubectl, "run", lambda *_: token("new"))
+        monkeypatch.setattr(rewriting, "encrypt_anew", self.rewrite)
+
+    def found(self, kind: str, *more: str) -> list[Any]:
+        if kind == "secrets":
+            return self.secrets
+        return self.servers if "--selector=component=kube-apiserver" in more else self.pods
+
+    def rewrite(self, _: Kubectl) -> None:
+        self.rewritten += 1
+
+    def keep(self, name: str, key: str) -> None:
+        data = {"token": base64.b64encode(token(key).encode()).decode()}
+        self.secrets.append({"metadata": {"namespace": "ci", "name": name}, "data": data})
+
+
+@pytest.fixture
+def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
+    return Cluster(monkeypatch)
+
+
+@pytest.mark.parametrize("number", [1, 2])
+def test_two_steps_are_further_apart_than_tokens_and_published_keys_live(
+    cluster: Cluster, number: int, capsys: pytest.CaptureFixture[str]
+) -> None:
+    ServiceKeys().prepare(ENGINE, step(number))
+    cluster.servers.append(pod("kube-apiserver-3", 9999, 59))
+    with pytest.raises(RefusedError, match=r"good until \d\d:\d\d:\d\d: run the same command again then\. NOW=1"):
+        ServiceKeys().prepare(ENGINE, step(number))
+    ServiceKeys(at_once=True).prepare(ENGINE, step(number))
+    assert "not waited for: tokens" in capsys.readouterr().err
+
+
+def test_a_rotation_begins_at_any_time(cluster: Cluster) -> None:
+    cluster.servers = [pod("kube-apiserver-1", 1, 1)]
+    ServiceKeys().prepare(ENGINE, step(0))
+
+
+def test_a_secret_with_an_old_token_keeps_its_key(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
+    cluster.keep("deployer", "old")
+    cluster.keep("renewed", "new")
+    cluster.secrets.append({"metadata": {"namespace": "ci", "name": "not-filled-yet"}})
+    ServiceKeys().prepare(ENGINE, step(1))
+    with pytest.raises(RefusedError, match=r"^ci/deployer: a Secret with a token of generation 1; delete it"):
+        ServiceKeys().prepare(ENGINE, step(2))
+    ServiceKeys(at_once=True).prepare(ENGINE, step(2))
+    assert "not waited for: ci/deployer" in capsys.readouterr().err
+
+
+def test_pods_that_may_have_read_an_old_token_are_named(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
+    cluster.pods = [
+        pod("of-before", 600, 600),
+        pod("whose-container-had-an-old-file", 600, 90),
+        pod("whose-container-read-a-new-one", 600, 30),
+        pod("without-a-token", 600, 600, token=False),
+        pod("made-since", 119, 119),
+    ]
+    ServiceKeys().prepare(ENGINE, step(2))
+    said = capsys.readouterr().err
+    assert "since before (2): shop/of-before, shop/whose-container-had-an-old-file\n" in said
+
+
+@pytest.mark.parametrize(("number", "rewritten"), [(0, 0), (1, 0), (2, 1), (3, 1)])
+def test_secrets_are_encrypted_anew_before_a_key_goes_and_after_a_restore(
+    cluster: Cluster, number: int, rewritten: int
+) -> None:
+    store: Any = MemoryCloud(ENGINE, {}, {})
+    known = Memory("u", store)
+    ServiceKeys().settle(ENGINE, known, step(number))
+    assert cluster.rewritten == rewritten
+    assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=0) if rewritten else None)
+    order = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapshot="s", sha256="0")  # noqa: S106
+    store.put(Keys("u").restore, order.encode())
+    assert read_encrypted(store, "u") is None
+    ServiceKeys().settle(ENGINE, known, step(number))
+    assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=2) if rewritten else None)
+
+
+def test_an_interrupted_rewriting_leaves_nobody_sure(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rewriting, "encrypt_anew", Mock(side_effect=KeyboardInterrupt))
+    store: Any = MemoryCloud(ENGINE, {}, {})
+    with pytest.raises(KeyboardInterrupt):
+        ServiceKeys().settle(ENGINE, Memory("u", store), step(2))
+    assert read_encrypted(store, "u") is None
+
+
+def test_an_up_goes_no_further_than_a_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    plane = {"controlPlane": "self-managed", "authorities": {"signing": 2, "trusted": [2]}}
+    resources = [{"type": "kube-ha:local:ControlPlane", "inputs": plane}]
+    engine: Any = SimpleNamespace(resources=lambda: resources)
+    said = {"cloud": "local", "scenario": "production", "authorities": '{"signing": 2, "trusted": [2]}'}
+    monkeypatch.setattr("kube_ha.cli.configuration.of", lambda *_: said)
+    authorities.check(engine)
+    said["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
+    with pytest.raises(RefusedError, match=r"^kube-ha:keys: got signing 2, .* \(make rotate-keys does a step\)"):
+        authorities.check(engine)
+    assert authorities.KEYS.of(plane) == AuthoritySettings()

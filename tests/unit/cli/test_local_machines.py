@@ -1,0 +1,87 @@
+"""What this host has of a stack, where Pulumi's state says something else."""
+
+from collections.abc import Iterator
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from kube_ha.cli import local_machines
+from kube_ha.cli.engine import EngineError
+from kube_ha.cli.refused import RefusedError
+from kube_ha.local.provider import state
+from kube_ha.local.provider.specs import Kind, parse
+from kube_ha.local.provider.state import Owner, Resource, State
+from kube_ha.node.etcd.membership import NO_QUORUM
+from tests.support.cli.engines import Up, resource
+
+OLD, NEW = "0" * 64, "1" * 64
+GROUP = {**resource("local:index:MachineGroup", "local-master-1"), "id": "group-1"}
+
+
+def readiness(seconds: int = 60) -> dict[str, Any]:
+    inputs = {
+        "network": "local",
+        "machines": ["master-1"],
+        "templates": {"local-master-1": NEW},
+        "timeoutSeconds": seconds,
+    }
+    return {**resource("local:index:Readiness", "local"), "id": "ready", "inputs": inputs}
+
+
+@pytest.fixture(autouse=True)
+def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(local_machines, "POLL_SECONDS", 0)
+
+
+def test_a_stack_whose_machines_are_gone_does_not_go_up_in_silence(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
+    local_machines.refuse_lost(Up())
+    with pytest.raises(RefusedError, match=r"this host has no local-master-1 any more.*make down STACK=prod-aws; then"):
+        local_machines.refuse_lost(Up(GROUP))
+    spec = parse(Kind.SECRET, {"name": "s", "network": "local", "value": "v", "readers": []})
+    there = Resource(id="group-1", kind=Kind.SECRET, owner=Owner.of(GROUP["urn"]), spec=spec)
+    state.save(State(resources={"group-1": there}), tmp_path / "state.json")
+    local_machines.refuse_lost(Up(GROUP))
+
+
+class Rolling:
+    """A local cloud in which master-1 is replaced while somebody looks."""
+
+    def __init__(self, *looks: tuple[str, bool]) -> None:
+        self.looks: Iterator[tuple[str, bool]] = iter(looks)
+
+    def machines(self, *, network: str) -> list[Any]:
+        template, ready = next(self.looks)
+        return [
+            SimpleNamespace(
+                machine="master-1", group="local-master-1", template=template, ready=ready, phase="addons", message=""
+            )
+        ]
+
+
+def test_an_up_after_an_interrupted_one_waits_for_machines_of_the_template() -> None:
+    rolling: Any = Rolling((OLD, True), (OLD, True), (NEW, False), (NEW, True))
+    local_machines.await_ready(Up(readiness()), rolling)
+    assert list(rolling.looks) == []
+
+
+def test_machines_that_do_not_get_ready_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    rolling: Any = Rolling(*[(NEW, False)] * 1000)
+    monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
+    with pytest.raises(EngineError, match="0 of 1 ready; master-1: addons; more: make machines STACK=prod-aws"):
+        local_machines.await_ready(Up(readiness()), rolling)
+
+
+def test_members_whose_disks_are_gone_are_not_waited_for_until_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(local_machines, "lacking", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
+    monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
+    with pytest.raises(EngineError, match="`make restore STACK=prod-aws` brings back a snapshot"):
+        local_machines.await_ready(Up(readiness(seconds=600)), Rolling())  # type: ignore[arg-type]
+
+
+def test_a_stack_of_a_cloud_has_none_here() -> None:
+    local_machines.await_ready(Up(resource("aws:ec2/vpc:Vpc", "network")))

@@ -1,0 +1,91 @@
+"""A cluster is whole only when nothing that it should have is missing."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.drills.cluster import WORN_RESTARTS, failed_checks, missing, scenario, worn
+from kube_ha.drills.fault import Machine
+from kube_ha.node.kubernetes import metrics_server
+
+WHOLE = {"master-1": None}
+READY = {"conditions": [{"type": "Ready", "status": "True"}]}
+NODE = {"metadata": {"name": "master-1"}, "status": READY}
+POD = {"metadata": {"name": "kube-apiserver-master-1"}, "status": READY | {"phase": "Running"}}
+
+
+def test_nothing_is_missing_in_a_whole_cluster() -> None:
+    assert missing(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
+
+
+def not_ready(thing: dict[str, Any], **status: object) -> dict[str, Any]:
+    return thing | {"status": {"conditions": [{"type": "Ready", "status": "False"}]} | status}
+
+
+WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount": 7}
+
+
+@pytest.mark.parametrize(
+    ("said", "members", "masters", "nodes", "pods"),
+    [
+        ("etcd member m: does not answer", {"m": "does not answer"}, {"master-1": None}, [NODE], [POD]),
+        ("503", WHOLE, {"master-1": "503"}, [NODE], [POD]),
+        ("node master-1 is not Ready", WHOLE, {"master-1": None}, [not_ready(NODE)], [POD]),
+        ("node master-2 is not Ready", WHOLE, {"master-1": None, "master-2": None}, [NODE], [POD]),
+        ("crash back-off", WHOLE, {"master-1": None}, [NODE], [not_ready(POD, containerStatuses=[WAITING])]),
+        ("not ready", WHOLE, {"master-1": None}, [NODE], [not_ready(POD, phase="Pending")]),
+    ],
+)
+def test_what_is_missing_is_said(
+    said: str, members: dict[str, Any], masters: dict[str, Any], nodes: list[Any], pods: list[Any]
+) -> None:
+    assert any(said in problem for problem in missing(members, masters, nodes, pods, {}))
+
+
+def test_what_belongs_to_a_worker_is_not_missed_in_the_control_plane() -> None:
+    proxy = not_ready({"metadata": {"name": "kube-proxy-x", "ownerReferences": [{"kind": "DaemonSet"}]}})
+    assert missing({}, {"master-1": None}, [NODE], [proxy | {"spec": {"nodeName": "worker-general-1"}}], {}) == []
+    on_master = proxy | {"spec": {"nodeName": "master-1"}}
+    assert missing({}, {"master-1": None}, [NODE], [on_master], {}) == ["pod kube-proxy-x is not ready"]
+
+
+def test_an_add_on_that_the_api_does_without_is_not_waited_for() -> None:
+    metadata = {"name": "top", "labels": {"k8s-app": metrics_server.NAME}}
+    assert missing({}, {"master-1": None}, [NODE], [not_ready({"metadata": metadata})], {}) == []
+
+
+def test_a_balancer_that_does_not_serve_or_could_not_take_the_address_is_missing() -> None:
+    found = missing(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
+    assert found == ["load balancer balancer-2 does not serve, or could not take the address"]
+
+
+def test_what_a_member_lacks_is_said_in_its_own_words() -> None:
+    answer = "[+]data_corruption ok\n[-]non_learner failed: member is learner\n[+]serializable_read ok\n"
+    assert failed_checks(answer) == "non_learner failed: member is learner"
+
+
+def machine(role: str, number: int) -> Machine:
+    return Machine(f"{role}-{number}", role, "zone-a", "10.0.0.1", member=True)
+
+
+@pytest.mark.parametrize(
+    ("roles", "expected"),
+    [
+        (["master"], "development"),
+        (["master"] * 3 + ["balancer"] * 2, "production"),
+        (["master"] * 3 + ["member"] * 5, "critical"),
+    ],
+)
+def test_the_machines_say_which_floors_hold(roles: list[str], expected: str) -> None:
+    assert scenario([machine(role, number) for number, role in enumerate(roles)]) == expected
+
+
+@pytest.mark.parametrize(
+    ("restarts", "tier", "expected"),
+    [(WORN_RESTARTS, "control-plane", ["m"]), (WORN_RESTARTS - 1, "control-plane", []), (9, "node", [])],
+    ids=["often", "seldom", "not of the control plane"],
+)
+def test_a_master_whose_containers_were_restarted_often_is_worn(restarts: int, tier: str, expected: list[str]) -> None:
+    statuses = {"containerStatuses": [{"restartCount": 0}, {"restartCount": restarts}]}
+    pod = {"metadata": {"labels": {"tier": tier}}, "spec": {"nodeName": "m"}, "status": statuses}
+    assert worn([pod]) == expected

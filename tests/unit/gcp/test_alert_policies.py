@@ -1,0 +1,46 @@
+"""Cloud Monitoring takes every alert: an aligner fits its metric, and a metric need not have been seen yet."""
+
+import re
+
+import pytest
+
+from kube_ha.offline.plugins.gcp.discovery import document
+from tests.support.gcp.stacks import NAMES, asked
+
+METRICS = {"gkebackup.googleapis.com/backup_completion_times": ("DELTA", "distribution")}
+"""Google's list of metrics ("Backup for GKE"): type → kind and values."""
+
+
+def taken_by(aligner: str) -> str:
+    """Google's own words for the metrics that an aligner is valid for."""
+    known = document("monitoring.v3")["schemas"]["Aggregation"]["properties"]["perSeriesAligner"]
+    described: str = dict(zip(known["enum"], known["enumDescriptions"], strict=True))[aligner]
+    (valid,) = re.findall(r"is valid for (.*?)\.", described)
+    return str(valid)
+
+
+@pytest.mark.parametrize("stack", NAMES)
+def test_an_aligner_is_valid_for_its_metric(stack: str) -> None:
+    conditions = [
+        condition["conditionThreshold"]
+        for kind, _, inputs in asked(stack)
+        if kind.endswith(":AlertPolicy")
+        for condition in inputs["conditions"]
+        if "conditionThreshold" in condition
+    ]
+    assert conditions
+    for condition in conditions:
+        (metric,) = re.findall(r'metric.type = "(.*?)"', condition["filter"])
+        kind, values = METRICS[metric]
+        for aggregation in condition["aggregations"]:
+            valid = taken_by(aggregation["perSeriesAligner"])
+            assert kind in valid, aggregation
+            assert values in valid, aggregation
+
+
+@pytest.mark.parametrize("stack", NAMES)
+def test_an_alert_is_taken_before_its_metric_is_there(stack: str) -> None:
+    for kind, name, inputs in asked(stack):
+        for condition in inputs["conditions"] if kind.endswith(":AlertPolicy") else ():
+            query = condition.get("conditionPrometheusQueryLanguage", {"disableMetricValidation": True})
+            assert query["disableMetricValidation"] is True, name

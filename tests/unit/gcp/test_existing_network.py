@@ -1,0 +1,102 @@
+"""GKE in a network that is there already, here of a host project (Shared VPC): nothing of it is made or changed, and it
+is looked at first.
+"""
+
+from typing import Any
+
+import pulumi
+import pytest
+from pulumi.runtime.mocks import MockCallArgs
+
+from tests.support.gcp.stacks import Gcp, register
+from tests.support.program.recorder import Registration, only
+from tests.support.program.stacks import settings_of
+
+HOST = "projects/network-1"
+VPC = f"{HOST}/global/networks/shared"
+SUBNETS = {"nodes": "gke", "controlPlane": "gke-api"}
+PODS = {"rangeName": "pods", "ipCidrRange": "172.21.0.0/16"}
+SERVICES = {"rangeName": "services", "ipCidrRange": "172.22.0.0/20"}
+
+
+def subnetwork(name: str, **changed: Any) -> dict[str, Any]:
+    """As both the provider and Compute Engine show it."""
+    return {
+        "name": name,
+        "network": f"https://www.googleapis.com/compute/v1/{VPC}",
+        "ipCidrRange": "172.20.0.0/24" if name == "gke" else "172.20.1.0/28",
+        "privateIpGoogleAccess": True,
+        "secondaryIpRanges": [PODS, SERVICES] if name == "gke" else [],
+        **changed,
+    }
+
+
+class Existing(Gcp):
+    """A Google Cloud with a network of somebody else; `changed` is what the nodes' subnetwork has different."""
+
+    def __init__(self, **changed: Any) -> None:
+        super().__init__()
+        self.there = {"gke": subnetwork("gke", **changed), "gke-api": subnetwork("gke-api")}
+
+    def call(self, args: MockCallArgs) -> Any:
+        if not args.token.endswith(":getSubnetwork"):
+            return super().call(args)
+        assert (args.args["project"], args.args["region"]) == ("network-1", "europe-west1")
+        return self.there[args.args["name"]]
+
+
+def made(cloud: Gcp, **said: Any) -> list[Registration]:
+    network = {"existing": {"vpc": VPC, "privateSubnets": SUBNETS, **said}}
+    return register("prod-gke", settings_of("prod-gke", network=network), cloud=cloud)
+
+
+def test_the_cluster_is_in_its_subnetworks_and_nothing_of_the_network_is_made() -> None:
+    found = made(Existing())
+    assert not [one for one in found if one.type.startswith("gcp:compute/")]
+    cluster = only(found, "Cluster").inputs
+    place = f"{HOST}/regions/europe-west1/subnetworks"
+    assert (cluster["network"], cluster["subnetwork"]) == (VPC, f"{place}/gke")
+    assert cluster["privateClusterConfig"]["privateEndpointSubnetwork"] == f"{place}/gke-api"
+
+
+def test_pods_and_services_have_the_ranges_that_the_stack_names() -> None:
+    ranges = [{**PODS, "rangeName": "shop-pods"}, {**SERVICES, "rangeName": "shop-services"}]
+    found = made(Existing(secondaryIpRanges=ranges), podRange="shop-pods", serviceRange="shop-services")
+    policy = only(found, "Cluster").inputs["ipAllocationPolicy"]
+    assert (policy["clusterSecondaryRangeName"], policy["servicesSecondaryRangeName"]) == ("shop-pods", "shop-services")
+
+
+def test_the_endpoint_is_among_the_nodes_where_it_has_no_subnetwork() -> None:
+    private = only(made(Existing(), privateSubnets={"nodes": "gke"}), "Cluster").inputs["privateClusterConfig"]
+    assert "privateEndpointSubnetwork" not in private
+
+
+def test_its_nodes_may_connect_to_the_api() -> None:
+    allowed = only(made(Existing()), "Cluster").inputs["masterAuthorizedNetworksConfig"]["cidrBlocks"]
+    assert [one["cidrBlock"] for one in allowed] == ["172.20.0.0/24"]
+
+
+@pytest.mark.parametrize(
+    ("changed", "says"),
+    [
+        ({"network": f"{HOST}/global/networks/other"}, rf"nodes: gke is in {HOST}/global/networks/other; name one of"),
+        ({"privateIpGoogleAccess": False}, r"nodes: gke has no Private Google Access"),
+        ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses; the stack takes up to 8"),
+        ({"secondaryIpRanges": [PODS]}, r"serviceRange: gke has no secondary range services; there are: pods"),
+        ({"secondaryIpRanges": []}, r"podRange: gke has no secondary range pods; there are: none"),
+        (
+            {"secondaryIpRanges": [{**PODS, "ipCidrRange": "172.21.0.0/22"}, SERVICES]},
+            r"podRange: pods is 172.21.0.0/22, which has room for the pods of 4 nodes; the stack has up to 6",
+        ),
+    ],
+)
+def test_a_subnetwork_that_does_not_fit_is_refused_before_anything_is_made(changed: dict[str, Any], says: str) -> None:
+    cloud = Existing(**changed)
+    with pytest.raises(pulumi.RunError, match=says):
+        made(cloud)
+    assert not [kind for kind, *_ in cloud.asked if kind.startswith("gcp:")]
+
+
+def test_one_range_is_not_enough_for_both() -> None:
+    with pytest.raises(pulumi.RunError, match=r"serviceRange: got pods, which is podRange too"):
+        made(Existing(), serviceRange="pods")

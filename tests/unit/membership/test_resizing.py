@@ -1,0 +1,133 @@
+"""A stack with fewer members: they leave one at a time, never at the cost of a quorum, and the record follows."""
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.node.agent.etcd.resizing import Resizing
+from kube_ha.node.agent.step import NotYetError
+from kube_ha.node.etcd.membership import Quorum, Voter
+from kube_ha.node.etcd.record import State
+from tests.support.membership.world import Etcd, World, Write
+from tests.unit.membership.test_world import formed
+
+members = st.builds(
+    lambda number, learner, healthy: Voter(number, f"https://10.0.0.{number}:2380", learner, healthy, f"m{number}"),
+    st.integers(1, 7), st.sampled_from([False, False, True]), st.sampled_from([True, True, False]),
+)  # fmt: skip
+
+
+@given(st.lists(members, min_size=1, max_size=7, unique_by=lambda one: one.member_id), st.integers(1, 7))
+@settings(max_examples=500, deadline=None)
+def test_only_those_that_the_stack_has_no_more_go_and_the_others_keep_a_quorum(
+    listed: list[Voter], stack_size: int
+) -> None:
+    stack = {f"m{number}": f"https://10.0.0.{number}:2380" for number in range(1, stack_size + 1)}
+    while (one := Quorum(tuple(listed)).next_removal(stack)) is not None:
+        assert one.name not in stack
+        listed = [other for other in listed if other != one]
+        voters = [other.healthy for other in listed if not other.learner]
+        assert one.learner or sum(voters) > len(voters) / 2
+    left = [other for other in listed if other.name not in stack]
+    # Whoever is left is needed: without any one of them there would be no quorum.
+    assert all(not Quorum(tuple(listed)).survives_removal(other.member_id) for other in left)
+
+
+def listed(world: World) -> set[str]:
+    """Names of the members that m0 knows."""
+    found = world.joining("m0").cluster.own_quorum(world.record())
+    assert found is not None
+    return {one.name for one in found.members if not one.learner}
+
+
+@pytest.mark.parametrize(("before", "after"), [(5, 3), (3, 1), (5, 1)])
+def test_members_leave_and_the_record_follows_and_later_they_are_new_ones(before: int, after: int) -> None:
+    world = formed(before)
+    was, names = world.record(), list(world.urls)
+    assert world.commit(1, world.group("m0", 1), Write((1,)))
+    world.resize(after)
+    for name in reversed(names):
+        Resizing().tick(world.joining(name))
+    assert listed(world) == set(names[:after]) == world.record().members.keys()
+    assert (world.record().cluster_id, world.record().state) == (was.cluster_id, State.FORMED)
+    for name in names[after:]:
+        assert world.settle(name) == "NotYetError", "its data is of nobody, and it has no place to come back to"
+        world.wipe(name)
+        assert world.settle(name) == "NotYetError"
+    world.resize(before)
+    assert [world.settle(name) for name in names[after:]] == ["JOIN"] * (before - after)
+    Resizing().tick(world.joining("m0"))
+    assert listed(world) == set(names) == world.record().members.keys()
+    assert world.commit(1, world.group("m0", 1), Write((2,)))
+
+
+def test_one_that_died_is_removed_by_those_that_stay() -> None:
+    world = formed(5)
+    world.resize(3)
+    world.kill("m4")
+    Resizing().tick(world.joining("m0"))
+    assert listed(world) == {"m0", "m1", "m2"}
+
+
+def test_nobody_leaves_whom_the_quorum_needs() -> None:
+    world = formed(5)
+    world.resize(3)
+    world.kill("m0")
+    world.kill("m1")
+    Resizing().tick(world.joining("m2"))
+    assert world.record().members.keys() == world.urls.keys()
+    assert world.commit(1, world.group("m2", 1), Write((1,)))
+
+
+def test_nobody_leaves_without_the_programs_last_word_nor_during_a_restore() -> None:
+    world = formed(3)
+    Resizing().tick(world.joining("m0"))
+    assert listed(world) == world.urls.keys(), "a program of an earlier version does not name the members"
+    world.resize(1)
+    world.store_down = True
+    with pytest.raises(CloudError):
+        Resizing().tick(world.joining("m0"))
+    world.store_down = False
+    world.order_restore(2, ())
+    Resizing().tick(world.joining("m0"))
+    assert listed(world) == world.urls.keys()
+
+
+def test_two_changes_are_never_made_at_once() -> None:
+    world = formed(3)
+    world.resize(1)
+    world.locks["m1"].acquire("replacement", 60)
+    with pytest.raises(NotYetError, match="m1 holds the cluster's lock"):
+        Resizing().tick(world.joining("m0"))
+    assert listed(world) == world.urls.keys()
+
+
+def test_a_blank_disk_never_forms_the_cluster_with_those_that_once_began_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    """m1 and m2 began it, and serve by the time that they leave; nobody had said yet that it is formed."""
+    world, remove = formed(3), Etcd.remove
+    assert world.record().state is State.FORMING
+
+    def removed(self: Etcd, member_id: int) -> None:
+        assert world.record().state is State.FORMED, "whoever removes them may die right afterwards"
+        remove(self, member_id)
+
+    monkeypatch.setattr(Etcd, "remove", removed)
+    world.resize(1)
+    Resizing().tick(world.joining("m0"))
+    world.kill("m0")
+    for name in ("m1", "m2"):
+        world.wipe(name)
+    world.resize(3)
+    assert [world.settle(name) for name in ("m1", "m2", "m1")] == ["NotYetError"] * 3
+
+
+def test_a_cluster_that_has_not_begun_waits_for_nobody_who_is_no_more() -> None:
+    world = World(5)
+    world.resize(5)
+    assert [world.settle(name) for name in ("m0", "m1", "m2")] == ["NotYetError"] * 3
+    world.resize(3)
+    assert [world.settle(name) for name in ("m4", "m0", "m1", "m2")] == ["NotYetError"] * 3 + ["FORM"]
+    assert [world.settle(name) for name in ("m0", "m1")] == ["FORM"] * 2
+    assert world.commit(1, world.group("m0", 1), Write((1,)))
+    assert world.record().members.keys() == {"m0", "m1", "m2"}

@@ -1,0 +1,81 @@
+"""What is scraped, and as whom."""
+
+import json
+from pathlib import Path
+
+import pytest
+import yaml
+
+from kube_ha.cli import __main__ as command_line
+from kube_ha.monitoring import alerts, dashboards, objects, scraping
+from kube_ha.node.kubernetes import monitoring
+from kube_ha.offline.plugins.gcp import discovery
+from tests.support.program.stacks import settings_of
+from tests.support.rendering.fixtures import MEMBERS, STACKS
+
+ALL = ("local-development", "local", "local-critical", "prod-aws", "prod-eks", "prod-gke")
+
+
+def test_the_account_reads_metrics_and_finds_targets_and_no_more() -> None:
+    (rights,) = (made for made in objects.identity() if made["kind"] == "ClusterRole")
+    assert {verb for rule in rights["rules"] for verb in rule["verbs"]} == {"get", "list", "watch"}
+    resources = {resource for rule in rights["rules"] for resource in rule.get("resources", ())}
+    assert resources == {"nodes/metrics", "nodes", "services", "pods", "endpointslices"}
+
+
+@pytest.mark.parametrize("stack", ALL)
+def test_every_job_that_a_query_names_is_scraped(stack: str) -> None:
+    topology = settings_of(stack).topology
+    jobs = {job.called or job.name for job in scraping.jobs(topology)}
+    pages = dashboards.dashboards(topology)
+    queries = [query for page in pages for panel in page.panels for query in panel.queries.values()]
+    queries += [alert.when for alert in alerts.alerts(topology)]
+    named = {name for query in queries for part in query.split('job="')[1:] for name in part.split('"')[0].split("|")}
+    assert named
+    assert named <= jobs
+
+
+def test_members_that_are_no_nodes_are_found_with_their_zone() -> None:
+    service, *slices = monitoring.manifests(STACKS["critical"])
+    assert service["spec"]["clusterIP"] == "None"
+    found = {
+        (slice_["metadata"]["labels"][monitoring.ZONE], one["hostname"], *one["addresses"])
+        for slice_ in slices
+        for one in slice_["endpoints"]
+    }
+    assert found == {(member.zone, member.name, member.address) for member in MEMBERS}
+
+
+def test_a_zone_that_has_lost_its_members_keeps_none_of_their_addresses() -> None:
+    machine = STACKS["critical"]
+    fewer = machine.etcd.model_copy(update={"members": machine.etcd.members[:1]})
+    slices = monitoring.manifests(machine.model_copy(update={"etcd": fewer}))[1:]
+    assert [len(slice_["endpoints"]) for slice_ in slices] == [1, 0, 0]
+
+
+def test_the_files_are_written_where_they_are_wanted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    folder = tmp_path / "of ours"
+    assert command_line.main(["monitoring", "prod-aws", str(folder)]) == 0
+    configuration = yaml.safe_load((folder / "prometheus.yaml").read_text())
+    assert [job["job_name"] for job in configuration["scrape_configs"]][-2:] == ["kube-ha-members", "kubelet-resources"]
+    kinds = [made["kind"] for made in yaml.safe_load_all((folder / "operator.yaml").read_text())]
+    assert kinds.count("ScrapeConfig") == len(configuration["scrape_configs"])
+    page = json.loads((folder / "grafana/etcd.json").read_text())
+    assert {"row", "timeseries"} == {panel["type"] for panel in page["panels"]}
+    (tmp_path / "file").touch()
+    assert command_line.main(["monitoring", "prod-aws", str(tmp_path / "file")]) == 1
+    assert f"FOLDER={tmp_path / 'file'}: " in capsys.readouterr().err
+
+
+def test_cloud_monitoring_accepts_the_dashboard_of_a_gke_stack(tmp_path: Path) -> None:
+    assert command_line.main(["monitoring", "prod-gke", str(tmp_path)]) == 0
+    page = json.loads((tmp_path / "cloud-monitoring.json").read_text())
+    assert list(discovery.check_body(discovery.Method("monitoring.v1", "projects.dashboards.create"), page)) == []
+    lines = [line for widget in page["gridLayout"]["widgets"] for line in widget["xyChart"]["dataSets"]]
+    assert lines
+    assert all("{${cluster}" in line["timeSeriesQuery"]["prometheusQuery"] for line in lines)
+
+
+def test_an_aks_stack_has_a_dashboard_for_azures_prometheus(tmp_path: Path) -> None:
+    assert command_line.main(["monitoring", "prod-aks", str(tmp_path)]) == 0
+    assert "controlplane-apiserver" in (tmp_path / "azure-monitor.json").read_text()

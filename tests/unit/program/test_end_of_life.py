@@ -1,0 +1,39 @@
+"""Settings and policy say the same of a version whose life is over."""
+
+from datetime import timedelta
+
+import pytest
+
+from kube_ha.control_plane.declaration import declaration
+from kube_ha.policy.properties import Properties
+from kube_ha.policy.resource import Resource
+from kube_ha.policy.rules.versions import kubernetes_gets_security_fixes
+from kube_ha.releases import RELEASES
+from kube_ha.settings import end_of_life
+from kube_ha.settings.stack import SettingsError, load
+from tests.unit.program.test_settings import stack
+
+OLDEST = RELEASES[-1]
+AWS = {"cloud": "aws", "region": "eu-west-1"}
+
+
+@pytest.mark.parametrize(
+    ("days", "said", "verdict"),
+    [
+        (-91, AWS, "silent"),
+        (0, AWS, "warned"),
+        (1, AWS, "refused"),
+        (1, {**AWS, "allowEndOfLife": "true"}, "warned"),
+        (1, {"cloud": "local"}, "warned"),
+    ],
+)
+def test_a_stack_is_warned_and_then_refused(days, said, verdict, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(end_of_life, "today", lambda: OLDEST.end_of_life + timedelta(days))
+    settings = load(stack(scenario="production", kubernetesVersion=OLDEST.kubernetes, **said))
+    plane = Resource(type="", name="", urn="", properties=Properties(declaration(settings, settings.topology)))
+    assert any(kubernetes_gets_security_fixes.check(plane, {})) is (verdict == "refused")
+    if verdict == "refused":
+        with pytest.raises(SettingsError, match=rf"after {OLDEST.end_of_life}: make upgrade.*allowEndOfLife"):
+            end_of_life.check(settings)
+    else:
+        assert bool(end_of_life.check(settings)) is (verdict == "warned")

@@ -1,0 +1,58 @@
+"""Which etcd machines get from an `up`, and what is refused."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.releases import ETCD, NEWEST_ETCD
+from kube_ha.settings import etcd_version as versions
+from kube_ha.settings.self_managed import EtcdSettings
+from kube_ha.settings.stack import Settings, load
+from tests.unit.program.test_settings import stack
+
+
+def settings(**said: Any) -> Settings:
+    return load(stack(**{"scenario": "production", **said}))
+
+
+@pytest.mark.parametrize("said", list(ETCD) + [float(one) for one in ETCD])
+def test_a_minor_version_is_taken_with_quotes_and_without(said: str | float) -> None:
+    assert settings(etcd={"version": said}).etcd.version == str(said)
+
+
+def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
+    unnamed = settings(etcd={"heartbeatMs": 50, "electionMs": 500})
+    assert versions.kept(unnamed, {}).etcd.version == NEWEST_ETCD
+    kept = versions.kept(unnamed, {"etcd.version": "3.6"}).etcd
+    assert (kept.version, kept.heartbeat_ms) == ("3.6", 50)
+    named = settings(etcd={"version": "3.7"})
+    assert versions.kept(named, {"etcd.version": "3.6"}).etcd.version == "3.7"
+
+
+def test_a_stack_of_an_older_program_keeps_what_that_gave() -> None:
+    later = settings().model_copy(update={"etcd": EtcdSettings.model_construct(set(), version="3.8")})
+    assert versions.kept(later, {}).etcd.version == "3.8"
+    assert versions.kept(later, {"cloud": "local"}).etcd.version == "3.7"
+
+
+def test_a_version_that_is_not_there_any_more_is_followed_by_the_newest() -> None:
+    assert versions.kept(settings(), {"etcd.version": "3.5"}).etcd.version == NEWEST_ETCD
+
+
+@pytest.mark.parametrize(
+    ("wanted", "before", "says"),
+    [
+        ("3.7", {"etcd.version": "3.6"}, None),
+        ("3.7", {}, None),
+        ("3.6", {"etcd.version": "3.7"}, None),
+        ("3.8", {"etcd.version": "3.6"}, "3.8, and the running stack has 3.6. It changes by one minor version at a"),
+        ("3.8", {"etcd.version": "3.6"}, "at a time: take 3.7 first"),
+        ("3.6", {"etcd.version": "3.8"}, "at a time: take 3.7 first"),
+        ("3.6", {}, "on machines of a version that cannot go back. Bring it up with 3.7 first, and with 3.6 when"),
+    ],
+)
+def test_etcd_goes_to_a_neighbour_on_machines_that_prepare_it(
+    wanted: str, before: dict[str, Any], says: str | None
+) -> None:
+    refused = versions.out_of_reach(wanted, before)
+    assert refused is None if says is None else says in str(refused)

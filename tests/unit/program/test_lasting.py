@@ -1,0 +1,167 @@
+"""What a running stack cannot become is refused, with the way there; everything else is a change like any other."""
+
+from typing import Any
+
+import pytest
+
+from kube_ha.settings import lasting
+from kube_ha.settings.stack import SettingsError, load
+from tests.support.program.stacks import NAMES, settings_of
+from tests.unit.program.test_settings import AWS, GCP, MANAGED, stack
+
+
+def said(**settings: Any) -> dict[str, Any]:
+    settings = {"scenario": "production", **settings}
+    loaded = load(stack(**settings))
+    return lasting.said(loaded, loaded.topology)
+
+
+RESTORE = "create another stack and restore a snapshot of this one into it"
+MOVE = "create another stack and deploy the workloads there"
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_stack_that_says_the_same_is_accepted(name: str) -> None:
+    settings = settings_of(name)
+    now = lasting.said(settings, settings.topology)
+    lasting.check(now, {})
+    lasting.check(now, now)
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "says"),
+    [
+        (
+            {},
+            {"network": {"serviceCidr": "10.97.0.0/16"}},
+            "kube-ha:network.serviceCidr: got 10.97.0.0/16, and the running stack has 10.96.0.0/16, which cannot"
+            f" change. For another: {MOVE}.",
+        ),
+        ({}, {"network": {"podCidr": "10.245.0.0/16"}}, f"has 10.244.0.0/16, which cannot change. For another: {MOVE}"),
+        ({}, {"network": {"cidr": "10.90.0.0/16"}}, f"has 10.77.0.0/16, which cannot change. For another: {RESTORE}"),
+        (
+            {},
+            {"loadBalancer": {"endpoint": "api.example.com"}},
+            "kube-ha:loadBalancer.endpoint: got api.example.com:6443, and the running stack has none, which cannot",
+        ),
+        ({}, {"networkPlugin": "none"}, "kube-ha:networkPlugin: got none, and the running stack has reference, which"),
+        (
+            {},
+            {"scenario": "development"},
+            "kube-ha:zones: got zone-a, and the running stack is in zone-b, zone-c too. A stack keeps its zones; for"
+            f" fewer: {RESTORE}",
+        ),
+        ({}, {"zones": ["zone-a", "zone-b", "zone-d"]}, "and the running stack is in zone-c too"),
+        (
+            {},
+            {"scenario": "critical"},
+            "kube-ha:scenario: got etcd on machines of its own, and the running stack has etcd on the masters, which",
+        ),
+        (
+            AWS,
+            {**AWS, "region": "eu-central-1"},
+            "kube-ha:region: got eu-central-1, and the running stack has eu-west-1",
+        ),
+        (
+            MANAGED,
+            AWS,
+            f"got self-managed, and the running stack has managed, which cannot change. For another: {MOVE}",
+        ),
+        (
+            {**GCP, "scenario": "development"},
+            GCP,
+            "kube-ha:scenario: got a regional cluster, and the running stack has a zonal cluster, which cannot change",
+        ),
+        (
+            {**MANAGED, "kubernetesVersion": "1.34"},
+            {**MANAGED, "kubernetesVersion": "1.36"},
+            "kube-ha:kubernetesVersion: got 1.36, and the running stack has 1.34. It goes up by one minor version at a"
+            " time: take 1.35 first.",
+        ),
+        (
+            {**MANAGED, "kubernetesVersion": "1.36"},
+            {**MANAGED, "kubernetesVersion": "1.35"},
+            "has 1.36. A managed control plane does not go back: stay with 1.36.",
+        ),
+    ],
+)
+def test_what_a_running_stack_cannot_become_is_refused_with_the_way(
+    before: dict[str, Any], now: dict[str, Any], says: str
+) -> None:
+    with pytest.raises(SettingsError) as refused:
+        lasting.check(said(**now), said(**before))
+    assert says in str(refused.value)
+
+
+@pytest.mark.parametrize(
+    ("before", "now"),
+    [
+        ({"scenario": "development"}, {}),
+        ({}, {"masters": 5}),
+        ({"masters": 5}, {}),
+        ({"scenario": "critical", "etcd": {"members": 7}}, {"scenario": "critical"}),
+        ({"scenario": "critical"}, {"scenario": "critical", "masters": 5}),
+        ({"scenario": "critical", "masters": 5}, {"scenario": "critical"}),
+        ({**MANAGED, "kubernetesVersion": "1.35"}, {**MANAGED, "kubernetesVersion": "1.36"}),
+        ({**MANAGED, "kubernetesVersion": "1.35"}, MANAGED),
+        (MANAGED, {**MANAGED, "kubernetesVersion": "1.36"}),
+        ({}, {"etcd": {"heartbeatMs": 50, "electionMs": 500}}),
+        ({}, {"etcd": {"version": "3.6"}}),
+        ({"etcd": {"version": "3.6"}}, {"etcd": {"version": "3.7"}}),
+    ],
+)
+def test_what_it_can_become_is_accepted(before: dict[str, Any], now: dict[str, Any]) -> None:
+    lasting.check(said(**now), said(**before))
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "says"),
+    [
+        (
+            {"masters": 5},
+            said(),
+            "kube-ha:masters: got 3, and the running stack has 5, whose machines are of a version",
+        ),
+        (
+            {"masters": 0, "etcd.members": 7},
+            said(scenario="critical"),
+            "kube-ha:etcd.members: got 5, and the running stack has 7, whose machines are of a version that takes no"
+            " member out of etcd. Bring it up with 7 first, and with 5 when they have all been replaced.",
+        ),
+    ],
+)
+def test_members_leave_only_machines_that_can_take_them_out(
+    before: dict[str, Any], now: dict[str, Any], says: str
+) -> None:
+    with pytest.raises(SettingsError) as refused:
+        lasting.check(now, before)
+    assert says in str(refused.value)
+    lasting.check(now, {**before, "members": []})
+
+
+def test_of_a_stack_that_an_older_program_made_little_is_known() -> None:
+    lasting.check(said(network={"serviceCidr": "10.97.0.0/16"}), {"zones": ["zone-a", "zone-b"]})
+    with pytest.raises(SettingsError, match=r"loadBalancer\.endpoint: got api\.example\.com:6443, and"):
+        lasting.check(said(loadBalancer={"endpoint": "api.example.com"}), {"zones": ["zone-a", "zone-b"]})
+    with pytest.raises(SettingsError, match="the running stack is in zone-d too"):
+        lasting.check(said(), {"zones": ["zone-a", "zone-d"]})
+
+
+def test_etcd_goes_back_on_machines_that_can_alone() -> None:
+    now = said(etcd={"version": "3.6"})
+    lasting.check(now, {})
+    older = {key: value for key, value in said().items() if key != "etcd.version"}
+    lasting.check(said(), older)
+    with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, and the running stack has 3\.7, on"):
+        lasting.check(now, older)
+
+
+def test_roles_for_pods_wait_for_api_servers_that_take_their_tokens() -> None:
+    now = said(**AWS, addOns={"podIdentity": True})
+    lasting.check(now, {})
+    lasting.check(now, said(**AWS))
+    lasting.check(said(**AWS), now)
+    older = {key: value for key, value in said(**AWS).items() if key != lasting.POD_IDENTITY}
+    lasting.check(said(**AWS), older)
+    with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: got true, and the running stack's control"):
+        lasting.check(now, older)

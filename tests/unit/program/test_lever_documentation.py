@@ -1,0 +1,51 @@
+"""docs/levers.md says what the tables of the code say."""
+
+from dataclasses import fields
+from datetime import timedelta
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from kube_ha.control_plane.clouds import Cloud
+from kube_ha.control_plane.lever_documentation import page, words
+from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.scenarios import Scenario, Tier
+
+ROOT = Path(__file__).resolve().parents[3]
+
+
+def test_the_page_is_up_to_date() -> None:
+    assert (ROOT / "docs" / "levers.md").read_text() == page(), "python -m kube_ha.control_plane.lever_documentation"
+
+
+@pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])
+def test_every_lever_of_every_scenario_has_its_worth_and_cost(cloud: Cloud) -> None:
+    levers = import_module(f"kube_ha.{cloud}.managed.levers")
+    assert set(levers.LEVERS) == set(PLANES[cloud]) == set(Scenario)
+    assert set(levers.WORTH) == {field.name for field in fields(levers.Levers)}
+    for lever in (*levers.WORTH.values(), *levers.ALWAYS.values()):
+        assert lever.worth
+        assert lever.cost
+
+
+@pytest.mark.parametrize("cloud", PLANES)
+def test_every_agreement_names_its_source(cloud: Cloud) -> None:
+    for plane in PLANES[cloud].values():
+        assert plane.agreement.source.startswith("https://")
+        assert plane.agreement.figure == "none" or plane.agreement.figure.endswith(" %")
+
+
+@pytest.mark.parametrize(
+    ("value", "read"),
+    [
+        (True, "yes"),
+        (0, "none"),
+        (None, "none"),
+        (("a", "b"), "a, b"),
+        (timedelta(hours=6), "6 h"),
+        ((Tier(timedelta(hours=1), timedelta(days=7)),), "every 1 h, keep 7 d"),
+    ],
+)
+def test_settings_are_written_as_people_read_them(value: object, read: str) -> None:
+    assert words(value) == read

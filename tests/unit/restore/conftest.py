@@ -1,0 +1,3 @@
+from tests.support.restore.fixtures import machines
+
+__all__ = ["machines"]

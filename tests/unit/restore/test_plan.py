@@ -1,0 +1,257 @@
+"""What `make restore` chooses, refuses and says, before anything is ordered."""
+
+import re
+from contextlib import nullcontext
+from datetime import UTC, datetime
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from kube_ha.cli import restore, restore_source
+from kube_ha.cli import restore_plan as plan
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.etcd_file import Entry
+from kube_ha.cli.object_store import Memory
+from kube_ha.cli.refused import RefusedError
+from kube_ha.node.agent.backup.snapshot_file import Contents
+from kube_ha.node.boot.size import KEY, Size
+from kube_ha.node.etcd.protobuf import field
+from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder, State
+from kube_ha.node.etcd.restore import Ended, Finished, Preparation, Progress, RestoreKeys, masters
+from kube_ha.node.etcd.snapshots import Metadata, Reason, Snapshot
+from kube_ha.node.kubernetes.stored import PROTOBUF
+from kube_ha.releases import ETCD
+from tests.support.agent.memory_cloud import MemoryCloud
+from tests.support.cli.engines import Up
+from tests.unit.restore.test_etcd_file import database
+
+NOW = 1_795_000_000.0
+SNAPSHOTS = tuple(Snapshot(int(NOW) - age, 1000 - age) for age in (300, 200, 100))
+NEWEST = SNAPSHOTS[-1]
+METADATA = Metadata(
+    uid="u", generation=1, time=NEWEST.time, revision=NEWEST.revision, keys=5, bytes=10, sha256="0", etcd="3.7.0",
+    kubernetes="v1.37.2", member="m", reason=Reason.SCHEDULE,
+)  # fmt: skip
+MEMBERS = {name: f"https://{name}:2380" for name in ("a", "b", "c")}
+ORDER = RestoreOrder(
+    generation=2,
+    token="t",  # noqa: S106
+    members=MEMBERS,
+    snapshot="s",
+    sha256="0",
+    masters=("a", "b", "c"),
+    time=NOW - 30,
+)
+KEYS = RestoreKeys("u", 2)
+
+
+def test_the_newest_is_restored_unless_another_is_named() -> None:
+    assert plan.chosen(SNAPSHOTS, None, None, NOW) == NEWEST
+    assert plan.chosen(SNAPSHOTS, SNAPSHOTS[0].name, None, NOW) == SNAPSHOTS[0]
+
+
+@given(st.integers(0, 400))
+def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
+
+    at = datetime.fromtimestamp(NOW - ago, UTC).isoformat()
+    fitting = [one for one in SNAPSHOTS if one.time <= NOW - ago]
+    if fitting:
+        assert plan.chosen(SNAPSHOTS, None, at, NOW) == fitting[-1]
+    else:
+        with pytest.raises(RefusedError, match="the oldest snapshot is younger"):
+            plan.chosen(SNAPSHOTS, None, at, NOW)
+
+
+@pytest.mark.parametrize(
+    ("name", "at", "words"),
+    [
+        ("20200101T000000Z-1", None, "no such snapshot; the newest are"),
+        (None, "2126-01-01T00:00:00Z", "in the future"),
+        (None, "yesterday", "expected a time with its zone"),
+        (None, "2026-11-22T19:15:00", "expected a time with its zone"),
+        (NEWEST.name, "2026-11-22T19:15:00Z", "give one"),
+    ],
+)
+def test_a_snapshot_that_cannot_be_chosen_is_refused(name: str | None, at: str | None, words: str) -> None:
+    with pytest.raises(RefusedError, match=words):
+        plan.chosen(SNAPSHOTS, name, at, NOW)
+
+
+def test_without_snapshots_there_is_nothing_to_restore() -> None:
+    with pytest.raises(RefusedError, match="no snapshot"):
+        plan.chosen((), None, None, NOW)
+
+
+def check(size: int = 10, now: float = NOW, **written: str) -> None:
+    plan.check(NEWEST, METADATA.model_copy(update=written), size=size, uids=("u",), etcd="3.7.3", now=now)
+
+
+def test_a_good_snapshot_is_accepted() -> None:
+    check()
+    check(etcd="3.6.5")
+    check(etcd="")
+
+
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"uid": "v"}, "is of cluster v, not of u"),
+        ({"etcd": "3.10.0"}, r"was written by etcd 3\.10\.0, this stack runs 3\.7\.3"),
+        ({"size": 9}, "10 bytes were written, the object store has 9"),
+        ({"now": NEWEST.time - 61}, "a clock jumped"),
+    ],
+)
+def test_a_snapshot_that_does_not_fit_is_refused(wrong: dict[str, Any], words: str) -> None:
+    with pytest.raises(RefusedError, match=words):
+        check(**wrong)
+
+
+@pytest.mark.parametrize(
+    ("told", "runs"), [(Size(masters=1, etcd="3.6"), "3.6"), (Size(masters=1), "3.7"), (None, "3.7")]
+)
+def test_the_etcd_that_the_stack_was_told_to_run_decides(
+    told: Size | None, runs: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    store = MemoryCloud(objects={KEY: (told.encode(), "e")} if told else {})
+    written = SimpleNamespace(etcd="3.8.0")
+    monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: written)
+    monkeypatch.setattr(restore_source, "summary", lambda _: None)
+    monkeypatch.setattr(restore_source, "binary", Path)
+    with pytest.raises(RefusedError, match=rf"was written by etcd 3\.8\.0, this stack runs {re.escape(ETCD[runs])}:"):
+        restore_source.brought(Memory("u", store), tmp_path)
+
+
+@given(st.integers(0, 10**6), st.integers(-100, 10**6))
+def test_the_loss_is_what_came_after_the_snapshot(revisions: int, seconds: int) -> None:
+    lost = plan.loss(METADATA.revision, METADATA.time, METADATA.revision + revisions, METADATA.time + seconds)
+    assert (lost.revisions, lost.seconds) == (revisions, max(seconds, 0))
+
+
+@given(st.integers(0, 1000), st.integers(0, 1000), st.integers(0, 1000), st.integers(0, 1000))
+def test_what_was_written_is_counted_over_restores(before: int, after: int, anew: int, again: int) -> None:
+    older, newer = 5, 5 + before
+    assert plan.lost_revisions(older, newer + after, None) == before + after
+    first = begun(newer, None)
+    assert plan.lost_revisions(newer, newer + after, first) == after, "ordered, and not carried out yet"
+    assert plan.lost_revisions(newer, first.begins_at + anew, first) == anew
+    assert plan.lost_revisions(older, first.begins_at + anew, first) == before + anew
+    assert plan.lost_revisions(first.begins_at + anew, first.begins_at + anew + again, first) == again
+    second = begun(first.begins_at + anew, first)
+    assert plan.lost_revisions(older, second.begins_at + again, second) == before + anew + again
+    back = begun(older, second)
+    assert plan.lost_revisions(newer, back.begins_at + again, back) == again, "what this history never had is not lost"
+
+
+def begun(revision: int, before: RestoreOrder | None) -> RestoreOrder:
+    """A restore of the snapshot with this revision."""
+    bump = plan.bump(revision, before)
+    return ORDER.model_copy(update={"begins_at": revision + bump, "bump": bump})
+
+
+def test_an_order_that_names_no_bump_raises_revisions_as_a_first_restore_does() -> None:
+    assert ORDER.bump == plan.bump(METADATA.revision, None)
+
+
+def test_an_unknown_revision_is_not_taken_for_no_loss() -> None:
+    assert "no member says" in str(plan.loss(METADATA.revision, METADATA.time, None, NOW))
+    assert str(plan.loss(METADATA.revision, METADATA.time, METADATA.revision, NOW)) == "nothing"
+
+
+def said(**objects: object) -> Progress:
+    encoded = {
+        KEYS.prefix + key.replace("__", "/"): getattr(one, "encode", lambda: b"{}")() for key, one in objects.items()
+    }
+    return Progress.read(ORDER, "u", encoded)
+
+
+def test_more_members_than_a_majority_are_counted_among_all() -> None:
+    prepared = {f"prepared__{name}": Preparation() for name in ORDER.members}
+    left = {f"left__{name}": Ended(revision=1) for name in ORDER.members}
+    assert said(**prepared, **left).stage().startswith("3 of 3 members have left the old history")
+
+
+@pytest.mark.parametrize(
+    ("address", "services", "refused"),
+    [
+        ("10.96.0.1", "10.96.0.0/16", False),
+        ("10.96.0.1", "10.96.0.0/12", False),
+        ("10.43.0.1", "10.96.0.0/16", True),
+        ("10.97.0.1", "10.96.0.0/12", True),
+        ("", "10.96.0.0/16", False),
+        ("10.43.0.1", None, False),
+    ],
+)
+def test_a_file_whose_services_are_in_another_range_is_refused(
+    address: str, services: str | None, refused: bool, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    service = PROTOBUF + field(2, field(1, field(1, b"kubernetes")) + field(2, field(3, address.encode())))
+    file = tmp_path / "db"
+    file.write_bytes(database([Entry(b"/registry/services/specs/default/kubernetes", service, deleted=False)]))
+    known = Memory("u", MemoryCloud())
+    monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
+    monkeypatch.setattr(restore_source, "binary", Path)
+    stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
+    engine = cast(Engine, Up(stash) if services else Up())
+    says = f"its Service kubernetes has {address}, and this stack's kube-ha:network.serviceCidr is {services}"
+    with pytest.raises(RefusedError, match=says) if refused else nullcontext():
+        restore.chosen(engine, known, restore.Wanted(source=file), tmp_path)
+
+
+def test_a_restore_while_another_runs_is_refused_and_says_how_far_that_is() -> None:
+    with pytest.raises(RefusedError, match=r"ordered 30 s ago and runs: 1 of 2 members have the snapshot.*SUPERSEDE=1"):
+        plan.refuse_while_another_runs(said(prepared__a=Preparation()), NOW)
+    plan.refuse_while_another_runs(None, NOW)
+    plan.refuse_while_another_runs(said(finished=Finished(member="a")), NOW)
+
+
+def test_a_restore_that_no_majority_can_carry_out_is_in_nobodys_way() -> None:
+    failed = said(prepared__a=Preparation(error="damaged"), prepared__b=Preparation(error="damaged"))
+    plan.refuse_while_another_runs(failed, NOW)
+
+
+def test_a_generation_is_never_given_twice() -> None:
+    record = Record(generation=4, token="t", members=MEMBERS, state=State.FORMED)  # noqa: S106
+    assert plan.next_generation(record, None, NOW) == 5
+    assert plan.next_generation(record, ORDER, NOW) == 5
+    assert plan.next_generation(record, ORDER.model_copy(update={"generation": 7, "withdrawn": "x"}), NOW) == 8
+    lost = record.model_copy(update={"generation": 1, "state": State.FORMING, "joined": {}})
+    assert plan.next_generation(lost, None, NOW) > NOW, "nobody knows what a machine has that is away"
+
+
+@given(st.lists(st.tuples(st.booleans(), st.integers(0, REVISIONS - 1)), min_size=1, max_size=8))
+def test_no_revision_is_ever_given_twice(restores: list[tuple[bool, int]]) -> None:
+    """Whether each restore takes the first snapshot or one of the end of the history before it, written to or not."""
+    first, order, end = 7, None, 500
+    for again, writes in restores:
+        revision = first if again else end
+        bump = plan.bump(revision, order)
+        assert revision + bump > end
+        order = ORDER.model_copy(update={"begins_at": revision + bump})
+        end = order.begins_at + writes
+
+
+def test_nothing_stops_before_a_majority_has_the_snapshot() -> None:
+    assert not said(prepared__a=Preparation()).is_prepared
+    assert said(prepared__a=Preparation(), prepared__c=Preparation()).is_prepared
+    assert not said(prepared__a=Preparation(), prepared__c=Preparation(error="x")).is_prepared
+
+
+@given(st.dictionaries(st.sampled_from(["a", "b", "c"]), st.sampled_from(["", "damaged"])))
+def test_an_order_is_never_void_once_it_goes_through(preparations: dict[str, str]) -> None:
+    progress = said(**{f"prepared__{name}": Preparation(error=error) for name, error in preparations.items()})
+    assert not (progress.is_prepared and progress.is_impossible)
+    if len(preparations) == 3:
+        assert progress.is_prepared or progress.is_impossible
+
+
+def test_the_old_history_ends_at_the_highest_revision_that_a_member_had() -> None:
+    assert said(left__a=Ended(revision=7), left__b=Ended(revision=9), left__c=Ended(revision=0)).ended_at == 9
+    assert said(left__a=Ended(revision=0)).ended_at is None
+
+
+def test_masters_are_known_by_what_they_said() -> None:
+    assert masters([{"machine": "b", "role": "master"}, {"machine": "m", "role": "member"}]) == ("b",)

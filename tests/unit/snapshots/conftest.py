@@ -1,0 +1,3 @@
+from tests.support.snapshots.fixtures import formed, world
+
+__all__ = ["formed", "world"]

@@ -1,0 +1,126 @@
+"""The table is complete, and says the same versions as the files that pin the sources."""
+
+import re
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, RELEASES, release
+from kube_ha.toolchain import checksums, desk, download, versions
+from kube_ha.toolchain.platforms import Platform
+from kube_ha.toolchain.release_tools import of_release
+from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, ImageFiles, Match, PythonPackage, Tool
+from kube_ha.toolchain.versions import TOOLS, tool
+
+REPOSITORY = Path(__file__).parents[3]
+OTHERS = [*RELEASES[1:], *(release(NEWEST.kubernetes, etcd) for etcd in ETCD if etcd != NEWEST_ETCD)]
+EVERY = [*TOOLS, *(tool for one in OTHERS for tool in of_release(one) if tool not in TOOLS)]
+EVERY_TOOL = pytest.mark.parametrize("each", EVERY, ids=lambda tool: f"{tool.name}-{tool.version}")
+NEEDED = {
+    *("pulumi", "kubectl", "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
+    *("kube-proxy", "etcd", "etcdctl", "etcdutl", "containerd", "ctr", "containerd-shim-runc-v2", "runc", "coredns"),
+    *("bridge", "loopback", "host-local", "portmap", "firewall", "ptp", "haproxy", "keepalived", "systemd-nspawn"),
+    *("mmdebstrap", "ip", "nft", "iptables", "mkfs.ext4", "nsenter", "losetup"),
+}
+
+
+def test_every_binary_that_a_machine_or_the_local_cloud_needs_is_in_the_table() -> None:
+    assert {binary for each in TOOLS for binary in each.binaries} >= NEEDED
+
+
+def test_no_two_tools_bring_the_same_binary() -> None:
+    binaries = [binary for each in TOOLS for binary in each.binaries]
+    assert len(binaries) == len(set(binaries))
+
+
+@EVERY_TOOL
+def test_every_tool_has_a_last_way_that_needs_no_official_download(each: Tool) -> None:
+    assert isinstance(each.ways[-1], GoModules | PythonPackage | DebianPackage)
+
+
+@EVERY_TOOL
+def test_the_official_download_is_tried_first(each: Tool) -> None:
+    downloads = [index for index, way in enumerate(each.ways) if isinstance(way, Download | ImageFiles)]
+    assert downloads in ([], [0])
+
+
+@EVERY_TOOL
+@pytest.mark.parametrize("architecture", ["amd64", "arm64"])
+@pytest.mark.parametrize("system", ["linux", "darwin"])
+def test_every_download_is_over_https_and_pinned_by_hash(each: Tool, system: str, architecture: str) -> None:
+    for way in each.ways:
+        # Desks are of two systems, machines of one.
+        if isinstance(way, Download) and (system == "linux" or each.name in {"go", *desk.OF_CLOUDS}):
+            url = download.expanded(way.url, replace(each, machines=Platform(system, architecture)))
+            assert url.startswith("https://")
+            assert url in checksums.PINNED, f"kube_ha/toolchain/checksums.py lacks {url}"
+
+
+@EVERY_TOOL
+def test_a_build_makes_every_binary_of_its_tool_from_a_module_pinned_at_the_tables_version(each: Tool) -> None:
+    for way in each.ways:
+        if isinstance(way, GoModules):
+            assert set(way.packages) == set(each.binaries)
+            folder = REPOSITORY / "kube_ha/offline/tools/go" / way.module
+            required = re.findall(r"^\s*(?:require )?(\S+) (v\S+)$", (folder / "go.mod").read_text(), re.MULTILINE)
+            # CoreDNS has a main package of our own, which imports the plugins.
+            packages = {"github.com/coredns/coredns/coremain"} if each.name == "coredns" else way.packages.values()
+            for package in packages:
+                versions = [version for module, version in required if f"{package}/".startswith(f"{module}/")]
+                assert versions == [f"v{each.version}"]
+            imported = (folder / ("coredns/main.go" if each.name == "coredns" else "tools.go")).read_text()
+            assert all(f'"{package}"' in imported for package in packages)
+            assert (folder / "go.sum").stat().st_size > 0
+
+
+@EVERY_TOOL
+def test_a_python_package_is_pinned_by_hash_and_brings_every_binary(each: Tool) -> None:
+    for way in each.ways:
+        if isinstance(way, PythonPackage):
+            assert re.fullmatch(r"[\w-]+==[\d.]+", way.requirement)
+            assert all(re.fullmatch(r"[0-9a-f]{64}", digest) for digest in way.sha256)
+            assert set(way.files) == set(each.binaries)
+
+
+@pytest.mark.parametrize("each", desk.tools("local"), ids=lambda tool: tool.name)
+def test_with_internet_a_local_stack_compiles_nothing(each: Tool) -> None:
+    assert isinstance(each.ways[0], Download | ImageFiles | DebianPackage)
+
+
+def test_only_workstation_tools_are_taken_from_path() -> None:
+    from_path = {each.name for each in TOOLS if each.match is not Match.NEVER and each.version != "any"}
+    assert from_path == {"go", "pulumi", "pulumi-language-yaml", "kubectl"}
+
+
+def test_cni_plugins_are_kept_off_path_where_they_would_hide_iproute2s_bridge() -> None:
+    assert tool("cni-plugins").links != "bin"
+    assert tool("cni-plugins").match is Match.NEVER
+
+
+def test_pulumi_and_its_python_sdk_have_one_version() -> None:
+    assert f"\npulumi=={tool('pulumi').version} " in (REPOSITORY / "requirements.lock").read_text()
+
+
+def test_an_unknown_tool_is_named_with_what_the_table_has() -> None:
+    with pytest.raises(KeyError, match=r"kubelt: no such tool; the table has .*kubelet"):
+        tool("kubelt")
+
+
+def test_another_version_of_kubernetes_brings_its_own_tools_and_never_the_desks() -> None:
+    newest = {each.name: each.version for each in TOOLS}
+    for other in RELEASES[1:]:
+        with versions.of(other.kubernetes):
+            changed = {each.name for each in versions.tools() if each.version != newest[each.name]}
+            assert {"kubelet", "kubeadm", "kube-apiserver", "kube-proxy", "coredns"} <= changed
+            assert all(tool(name).machines is not None for name in changed), "PATH is the desk's"
+        assert tool("kubelet").version == newest["kubelet"]
+
+
+def test_another_etcd_is_for_machines_alone_and_changes_no_other_tool() -> None:
+    desks = {each.name: each for each in versions.tools()}
+    for etcd in list(ETCD)[1:]:
+        with versions.of(NEWEST.kubernetes, etcd):
+            (own,) = (each for each in versions.tools() if each != desks[each.name])
+            assert (own.name, own.version) == ("etcd", ETCD[etcd])
+            assert own.machines is not None, "PATH is the desk's"
