@@ -84,9 +84,14 @@ def test_database_on_its_way_to_a_member_is_not_cut_short(context: Context, pair
 def test_connections_that_others_made_to_this_member_are_not_looked_at(pair: Pair) -> None:
     # Of a stream that this member writes nothing comes back. Its own port is what it listens on, and no peer's.
     (theirs,) = sock_diag.established(pair.port)
-    (ours,) = sock_diag.established(pair.reader.getsockname()[1])
+    # Other processes' connections may use the same source port, towards other servers.
+    (ours,) = (
+        found
+        for found in sock_diag.established(pair.reader.getsockname()[1])
+        if found.identity[:2] == struct.pack("!H", pair.port)
+    )
     assert ours.identity != theirs.identity
-    assert ours.identity[:2] == theirs.identity[2:4] == struct.pack("!H", pair.port)
+    assert ours.identity[:2] == theirs.identity[2:4]
 
 
 @needs_root

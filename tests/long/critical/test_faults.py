@@ -22,8 +22,8 @@ def test_service_resumes_without_a_zone(stack: Stack, tmp_path: Path) -> None:
 def test_leadership_leaves_a_member_whose_link_is_slow(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # A link is slow while it is full: by a probe that asks as seldom as drills do on a crowded host it is not.
+    # A link is slow only while it is full, so this probe runs at full pace.
     monkeypatch.setattr("kube_ha.drills.local.CROWDED_PACE", 1.0)
     before = stack.leader()
-    drill(stack, declared("slow-link"), tmp_path)
+    drill(stack, declared("slow-link"), tmp_path, pace=1)
     assert stack.leader() != before, "moves come to nothing there, so it has to be paused"

@@ -84,7 +84,8 @@ class FakeApi:
                 body = await reader.readexactly(int(fields.get("content-length", 0)))
                 if self.mode == "hang":
                     await reader.read()
-                if self.mode == "close":
+                # A connection that was in its TLS handshake when the server stopped is still open.
+                if self.mode in ("close", "refuse"):
                     break
                 status, answer = self._answer(method, path, json.loads(body) if body else {})
                 if self.mode == "unavailable":

@@ -14,10 +14,12 @@ from kube_ha.drills.local import LocalInjector
 from kube_ha.drills.thresholds import TARGETS
 from kube_ha.drills.verdict import MarkKind
 from tests.support.machines.stack import Stack
-from tests.support.machines.steady_writer import writing
+from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 
 RUNS: Final = int(os.environ.get("RUNS", "1"))
 """How often drills that give a figure are repeated."""
+PACE: Final = 5
+"""As `make drill PACE=5`. At full pace the probe alone can saturate two slow cores, and no machine boots beside it."""
 PROMISED: Final = ("endpoint/new/create", "endpoint/new/read", "endpoint/kept/write", "endpoint/kept/read")
 """Clients of the endpoint that wait for a second: with connections made anew, and with kept ones."""
 
@@ -30,7 +32,7 @@ class HealsAfterService(LocalInjector):
     def heal(self) -> None:
         try:
             if any(view.cuts for view in self.stack.machines().values()):
-                with writing(self.stack):
+                with writing(self.stack, pause=PAUSE_SECONDS):
                     pass
         finally:
             super().heal()
@@ -44,11 +46,14 @@ class LateSuccessors(HealsAfterService):
         self.cut(machine, "link")
 
 
-def drill(stack: Stack, fault: Fault, folder: Path, kind: type[HealsAfterService] = HealsAfterService) -> Run:
+def drill(
+    stack: Stack, fault: Fault, folder: Path, kind: type[HealsAfterService] = HealsAfterService, pace: int = PACE
+) -> Run:
     """Run a drill once. Assert that no acknowledged write is lost, and that the same cluster is complete again."""
     injector = kind(stack.name)
     injector.stack = stack
-    performer = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, random.Random(), lambda _: None)  # noqa: S311
+    chance = random.Random()  # noqa: S311
+    performer = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, chance, lambda _: None, pace)
     before = stack.member_ids(stack.leader())
     drilled = performer.run(fault, store.folder(folder, fault.name))
     told(fault, drilled)
@@ -75,7 +80,7 @@ def declared(name: str) -> Fault:
 
 
 def told(fault: Fault, drilled: Drilled) -> None:
-    """Print what clients felt, against the target."""
+    """Print what clients saw, against the target."""
     run, target = drilled.run, TARGETS[MarkKind.FAULT]
     print(
         f"{fault.name}: target {target.last_failure_max} s; the probe was {run.probe_late:.2f} s late at most;"
