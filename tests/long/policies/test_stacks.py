@@ -15,7 +15,7 @@ from tests.support.rehearsal.previewing import preview
 @pytest.mark.parametrize("stack", rehearsable())
 def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
     project = Project(tmp_path / "project", stack)
-    variables = environment.variables(project.home, project.state)
+    variables = {**environment.variables(project.home, project.state), "GOOGLE_PROJECT": "example-project"}
     result = preview(project, variables, "--json", "--policy-pack", str(project.program / "policy"))
     assert result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:]
     assert any(step["urn"].endswith(f":ControlPlane::{stack}") for step in json.loads(result.stdout)["steps"])
@@ -24,5 +24,5 @@ def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
 @pytest.mark.parametrize("stack", sorted(set(NAMES) - set(rehearsable())))
 def test_a_local_stack_passes(stack, clone):
     output = Stack(Declared(stack, scenario="", cidr=""), clone).make("preview").output
-    assert "Policies:" in output
+    assert "Policy Packs run:" in output
     assert "mandatory" not in output
