@@ -91,7 +91,7 @@ test-fast: test-unit
 
 test-machines:
 ifeq ($(ROOT),0)
-	@$(MAKE) --no-print-directory --jobs=1 test-e2e test-long GROUP='provider development applications aws failover production critical'
+	@$(MAKE) --no-print-directory --jobs=1 test-e2e test-long GROUP='provider development applications aws failover production critical membership recovery keys monitoring'
 else
 	@echo 'test-machines: skipped, it needs root'
 endif

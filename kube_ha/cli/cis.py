@@ -1,10 +1,11 @@
 """`make cis`: the CIS Kubernetes Benchmark, on what the machines of a stack run with."""
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from kube_ha.cli.cis_table import CHECKS, Check, Facts
+from kube_ha.cli.deletion import Resource, declared
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.object_store import Memory, memory
 from kube_ha.cli.refused import RefusedError
@@ -22,8 +23,13 @@ PAUSE_SECONDS: Final = 2.0
 
 def run(engine: Engine) -> int:
     """Judge the machines of a stack, and return the exit status."""
-    bucket, outputs = memory(engine), engine.outputs()
-    return show(bucket, {*outputs.get("masters", ()), *outputs.get("members", ())})
+    return show(memory(engine), machine_names(engine.resources()))
+
+
+def machine_names(resources: Sequence[Resource]) -> set[str]:
+    """Return the names of the control plane nodes and etcd members in a stack's state."""
+    declaration = declared(resources) or {}
+    return {machine["name"] for role in ("masters", "members") for machine in declaration.get(role, ())}
 
 
 def show(memory: Memory, expected: Collection[str] = ()) -> int:

@@ -15,8 +15,8 @@ from kube_ha.node.agent.machine import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
 from kube_ha.toolchain.image.catalogue import FOR_WORKERS
 from tests.support.aws.stacks import MADE, NAMES, built, documents, machine_documents, of, register, user_data
+from tests.support.cli.joining import ANSWERS, KUBECONFIG
 from tests.support.program.stacks import settings_of
-from tests.unit.cli.test_worker import ANSWERS, KUBECONFIG
 
 
 @pytest.mark.parametrize("stack", NAMES)

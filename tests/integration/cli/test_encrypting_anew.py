@@ -25,7 +25,7 @@ from kube_ha.toolchain import cache
 from tests.support import api_server
 from tests.support.agent.processes import eventually
 from tests.support.api_server import HOST
-from tests.unit.program.test_authorities import step
+from tests.support.program.ca_rotation import step
 
 pytestmark = pytest.mark.timeout(400)
 

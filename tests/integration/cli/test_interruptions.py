@@ -13,8 +13,8 @@ import pytest
 from kube_ha import waiting
 from kube_ha.cli import interrupted
 from kube_ha.cli.refused import RefusedError
-from tests.integration.toolchain.test_language_host import PULUMI, Project
 from tests.support.cli.engines import LOCAL, resource
+from tests.support.toolchain.language_host import PULUMI, Project
 
 
 def lock(backend: Path, stack: str, **content: object) -> None:

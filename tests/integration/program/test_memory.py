@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from kube_ha.settings import memory
-from tests.integration.toolchain.test_language_host import REPOSITORY, Project, engine
+from tests.support.toolchain.language_host import REPOSITORY, Project, engine
 
 pytestmark = engine
 

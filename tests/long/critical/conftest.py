@@ -6,7 +6,10 @@ import pytest
 
 from tests.support.machines import clone
 from tests.support.machines.fixtures import BringUp
+from tests.support.machines.production import stack
 from tests.support.machines.stack import Stack
+
+__all__ = ["stack"]
 
 
 @pytest.fixture(scope="package")
@@ -14,12 +17,3 @@ def running(bring_up: BringUp) -> Iterator[Stack]:
     """The stack."""
     with bring_up(clone.CRITICAL) as stack:
         yield stack
-
-
-@pytest.fixture
-def stack(running: Stack) -> Iterator[Stack]:
-    """The stack, whole before the test and after it."""
-    running.wait_whole()
-    yield running
-    running.injector.heal()
-    running.wait_whole()

@@ -10,7 +10,7 @@ import pytest
 
 from kube_ha.toolchain import environment
 from kube_ha.waiting import comes_true
-from tests.integration.toolchain.test_language_host import (
+from tests.support.toolchain.language_host import (
     PACK,
     PROGRAM,
     PROJECT,

@@ -57,7 +57,7 @@ class Processes:
         self.start(unit, wait=wait)
 
     def reload(self, unit: str) -> None:
-        raise NotImplementedError
+        raise AssertionError(f"the agent reloaded {unit}, but these machines run only etcd, which cannot reload")
 
     def stop(self, unit: str) -> None:
         if unit not in self._units:

@@ -19,7 +19,7 @@ from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE
 from kube_ha.settings.authorities import AuthoritySettings
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.fixtures import idle_member
-from tests.unit.program.test_authorities import step
+from tests.support.program.ca_rotation import step
 
 ONE, TWO, THREE = (base64.b64encode(bytes([number]) * 32).decode() for number in (1, 2, 3))
 ORDER = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapshot="s", sha256="0")  # noqa: S106

@@ -5,10 +5,10 @@ from typing import Any
 import pulumi
 import pytest
 
+from tests.support.aws.existing_network import SUBNETS, Existing
 from tests.support.aws.stacks import register
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import settings_of
-from tests.unit.aws.test_existing_network import SUBNETS, Existing
 
 
 def made(*, free: int = 200, **network: Any) -> list[Registration]:

@@ -15,6 +15,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.etcd.record import Keys
 from tests.support.agent.memory_cloud import MemoryCloud
+from tests.support.planes import built
 
 MASTER = json.loads((Path(__file__).parent / "master.json").read_text())
 """What a master of a local stack wrote of itself, without what no check looks at."""
@@ -91,6 +92,12 @@ def test_right_after_up_it_waits_until_every_machine_has_reported(memory, clock,
     assert cis.show(memory, {"one", "two"}) == 0
     assert clock.events == []
     assert "one, two: 89 pass" in capsys.readouterr().out
+
+
+def test_the_machines_to_wait_for_come_from_the_state():
+    state = [{"type": one.type, "inputs": one.inputs} for one in built("local-critical")]
+    assert cis.machine_names(state) == {*(f"master-{n}" for n in "123"), *(f"member-{n}" for n in "12345")}
+    assert cis.machine_names([]) == set()
 
 
 def test_machines_that_never_report_are_named(memory: Memory) -> None:

@@ -19,7 +19,7 @@ from kube_ha.node.agent.base.common_objects import read_encrypted
 from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
 from kube_ha.settings.authorities import AuthoritySettings
 from tests.support.agent.memory_cloud import MemoryCloud
-from tests.unit.program.test_authorities import step
+from tests.support.program.ca_rotation import step
 
 ENGINE: Any = None
 

@@ -3,7 +3,6 @@
 import json
 import re
 import shlex
-from base64 import b64encode
 from typing import Any
 
 import botocore.session
@@ -16,30 +15,8 @@ from kube_ha.cli.aws import workers
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL
-from tests.support.agent.authorities import generation
 from tests.support.cli.engines import resource
-
-KUBECONFIG = {
-    "clusters": [
-        {
-            "cluster": {
-                "server": "https://prod.elb.eu-west-1.amazonaws.com:6443",
-                "certificate-authority-data": b64encode(generation("kubernetes")[0].encode()).decode(),
-            }
-        }
-    ]
-}
-TOKEN = "abcdef.0123456789abcdef"  # noqa: S105 nobody's
-CLUSTER = {
-    "networking": {"podSubnet": "10.244.0.0/16", "serviceSubnet": "10.96.0.0/16"},
-    "controlPlaneEndpoint": "internal.elb.amazonaws.com:6443",
-}
-MASTERS = {"items": [{"metadata": {"labels": {ZONE_LABEL: "eu-west-1a", REGION_LABEL: "eu-west-1"}}}]}
-ANSWERS: dict[str, dict[str, Any]] = {
-    "nodes": MASTERS,
-    "configmap": {"data": {"ClusterConfiguration": json.dumps(CLUSTER)}},
-}
+from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
 
 
 class Engine:

@@ -13,17 +13,8 @@ from kube_ha.control_plane.pki import AUTHORITIES, Pki, PkiArgs
 from kube_ha.node.boot.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import Settings, SettingsError, load
-from tests.support.program.recorder import Outputs, build
-
-BEGINNING = AuthoritySettings()
-
-
-def step(number: int) -> AuthoritySettings:
-    """The settings after so many steps."""
-    settings = BEGINNING
-    for _ in range(number):
-        settings = settings.following
-    return settings
+from tests.support.program.ca_rotation import Named, step
+from tests.support.program.recorder import build
 
 
 def understand(one: AuthoritySettings, other: AuthoritySettings) -> bool:
@@ -87,15 +78,6 @@ def test_machines_are_replaced_by_a_step_and_balancers_are_not() -> None:
     settings = configured({"trusted": [1, 2]})
     said = {role: authorities(settings, Identity(role=role)).trusted for role in Role}
     assert said == {Role.MASTER: (1, 2), Role.MEMBER: (1, 2), Role.BALANCER: (1,)}
-
-
-class Named(Outputs):
-    """Certificates that say whose they are."""
-
-    def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
-        identity, outputs = super().new_resource(args)
-        made = {key: f"{args.name}\n" for key in outputs if key.endswith("Pem")}
-        return identity, {**outputs, **made, **args.inputs}
 
 
 def made(settings: AuthoritySettings) -> tuple[dict[str, Any], dict[str, Any]]:

@@ -13,8 +13,8 @@ from kube_ha.control_plane.pki import Pki, PkiArgs
 from kube_ha.node.boot.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import load
+from tests.support.program.ca_rotation import Named, step
 from tests.support.program.recorder import build
-from tests.unit.program.test_authorities import Named, step
 
 SERVICE, ENCRYPTION = "service-account", "encryption-at-rest"
 

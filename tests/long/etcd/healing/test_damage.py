@@ -5,9 +5,9 @@ import os
 import pytest
 
 from kube_ha.node.agent.etcd.etcdctl import AlarmKind
-from tests.integration.healing.test_damage import MARKER, _frequent_checks, alter, database, fill, mark, rebuilt, small
 from tests.support.agent.processes import eventually
 from tests.support.healing.case import case
+from tests.support.healing.damage import MARKER, _frequent_checks, alter, database, fill, mark, rebuilt, small
 from tests.support.healing.machines import Machines
 
 __all__ = ["_frequent_checks", "small"]

@@ -10,8 +10,8 @@ from kube_ha.cli.object_store import Memory
 from kube_ha.cli.undelete import Deleted, meant
 from kube_ha.node.agent.backup import deleted, undelete
 from kube_ha.node.etcd.snapshots import Request, RequestKind
-from tests.integration.snapshots.test_restore_drill import Live, live, stored
 from tests.support.snapshots import shop
+from tests.support.snapshots.live_cluster import Live, live, stored
 from tests.support.snapshots.uploading import uploading
 
 __all__ = ["live", "stored"]

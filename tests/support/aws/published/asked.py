@@ -13,8 +13,8 @@ from pulumi.runtime.rpc import _special_sig_key
 from kube_ha.offline.plugins.aws.kinds import KINDS
 from kube_ha.offline.plugins.messages import whole
 from kube_ha.settings.stack import Settings
+from tests.support.aws.existing_network import Existing
 from tests.support.aws.stacks import ACCOUNT, Aws, register
-from tests.unit.aws.test_existing_network import Existing
 
 EC2 = {
     "Eip": "eipalloc",

@@ -11,7 +11,7 @@ from typing import Any
 from kube_ha.offline.plugins.aws.kinds import KINDS
 from tests.support.aws.published.asked import Asked
 from tests.support.aws.published.violation import Violation
-from tests.unit.program.test_stack_name import TAKEN
+from tests.support.program.name_limits import TAKEN
 
 DESCRIPTION = re.compile(r"[a-zA-Z0-9 ._\-:/()#,@\[\]+=&;{}!$*]{0,255}")
 METADATA_KEY = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")

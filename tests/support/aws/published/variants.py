@@ -7,9 +7,9 @@ from typing import Any
 from kube_ha.control_plane.managed import CLIENT_RANGES, SECURITY_GROUP_RANGES
 from kube_ha.control_plane.tagging import MOST
 from kube_ha.settings.stack import Settings
+from tests.support.aws.existing_network import SUBNETS
 from tests.support.aws.stacks import NAMES
 from tests.support.program.stacks import settings_of, varied, workers
-from tests.unit.aws.test_existing_network import SUBNETS
 
 TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MOST)}
 """As many as are accepted; the schemas of EKS have room for one character less than its API."""

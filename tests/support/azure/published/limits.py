@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tests.support.azure.stacks import Asked
-from tests.unit.program.test_stack_name import GIVEN, TAKEN
+from tests.support.program.name_limits import GIVEN, TAKEN
 
 TAGS = 50
 TAG_KEY = re.compile(r"[^<>%&\\?/]+")

@@ -1,0 +1,144 @@
+"""A running etcd cluster with stored snapshots, for tests of restore drills and of `make undelete`."""
+
+import base64
+import json
+import secrets
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+from kube_ha.node.agent.backup import restore_drill, throwaway, undelete
+from kube_ha.node.agent.backup.restore_drill import drill
+from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
+from kube_ha.node.agent.backup.throwaway import HOST, Kit, api_command, free_ports, keys, kubeconfig, process, wait
+from kube_ha.node.agent.base.kubectl import Kubectl
+from kube_ha.node.agent.step import Context
+from kube_ha.node.etcd.etcd import client_url
+from kube_ha.node.etcd.snapshots import Proof, SnapshotKeys
+from kube_ha.node.kubernetes import encryption
+from kube_ha.node.kubernetes.certificates import authority
+from kube_ha.toolchain import cache
+from tests.support.agent.authorities import authority_secret
+from tests.support.agent.processes import eventually
+from tests.support.snapshots import shop
+from tests.support.snapshots.fixtures import SnapshotWorld
+
+KEYS = SnapshotKeys("u1")
+
+
+def made(folder: Path, world: SnapshotWorld) -> Kit:
+    """What a master has: its keys, its binaries."""
+    folder.mkdir()
+    key = ec.generate_private_key(ec.SECP256R1())
+    (folder / "sa.key").write_bytes(
+        key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    )
+    (folder / "sa.pub").write_bytes(
+        key.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
+    )
+    (folder / "encryption.json").write_text(
+        json.dumps(encryption.render({"key1": base64.b64encode(secrets.token_bytes(32)).decode()}))
+    )
+    return Kit(
+        etcd=cache.binary("etcd"), etcdutl=cache.binary("etcdutl"), api_server=cache.binary("kube-apiserver"),
+        kubectl=cache.binary("kubectl"), kubernetes_ca=authority(authority_secret("kubernetes"), "kubernetes-ca"),
+        etcd_ca=authority(world.secrets["etcd-client-ca"], "etcd-client-ca"),
+        service_account_public=folder / "sa.pub", service_account_key=folder / "sa.key",
+        encryption=folder / "encryption.json",
+    )  # fmt: skip
+
+
+@dataclass
+class Live:
+    """A cluster whose API server runs."""
+
+    world: SnapshotWorld
+    kit: Kit
+    kubectl: Kubectl
+    empty: str
+    filled: str
+    kept: dict[str, bytes]
+    """The objects of both snapshots."""
+
+    @property
+    def context(self) -> Context:
+        return self.world.context("member-1")
+
+    def proof(self, name: str) -> Proof:
+        found = SnapshotStore(self.context.cloud, "u1").proof(drill(self.context, name))
+        assert found is not None
+        return found
+
+    def damaged(self, name: str, change: Callable[[bytes], bytes]) -> str:
+        """A copy of a snapshot with its content changed."""
+        cloud, number = self.context.cloud, int(name.rpartition("-")[2])
+        copy = f"20200101T{secrets.randbelow(240000):06d}Z-{number}"
+        content = change(cloud.get(KEYS.database(name))[0])
+        cloud.put(KEYS.database(copy), content)
+        cloud.put(KEYS.metadata(copy), cloud.get(KEYS.metadata(name))[0])
+        return copy
+
+
+def flipped(content: bytes) -> bytes:
+    return content[:20000] + bytes([content[20000] ^ 1]) + content[20001:]
+
+
+def taken(world: SnapshotWorld, kept: dict[str, bytes]) -> str:
+    """A snapshot that is the only one in the store."""
+    world.clear()
+    world.round("member-1")
+    (one,) = SnapshotStore(store := world.store_of("member-1"), "u1").catalogue().snapshots
+    kept.update({key(one.name): store.get(key(one.name))[0] for key in (KEYS.database, KEYS.metadata)})
+    return one.name
+
+
+@pytest.fixture(scope="module")
+def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Live]:
+    """Two snapshots: one before the API server ever ran, one with a Secret; then the Secret's neighbour changes."""
+    formed.clear()
+    if shutil.disk_usage(formed.folder).free < 2 * 1024**3:
+        pytest.skip("needs 2 GiB of disk")
+    folder = tmp_path_factory.mktemp("live")
+    kit, kept = made(folder / "master", formed), {}
+    patch = pytest.MonkeyPatch()
+    patch.setattr("kube_ha.node.agent.backup.snapshots.FIRST_ROUNDS", -10)
+    for step in (restore_drill, undelete):
+        patch.setattr(step, "kit", lambda context: kit)
+    empty = taken(formed, kept)
+    keys(kit, folder)
+    (port,) = free_ports(1)
+    command = api_command(kit, folder, 0, port)
+    command = [part for part in command if not part.startswith(("--etcd-servers", "--authorization"))]
+    command += [f"--etcd-servers={client_url(formed.members[0].address)}", "--authorization-mode=AlwaysAllow"]
+    # In the foreground, unlike a throwaway one.
+    patch.setattr(throwaway, "EXPENDABLE", ())
+    try:
+        with process("API server", command, folder) as server:
+            (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, port)))
+            kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
+            wait(kubectl, {"API server": server}, folder)
+            for step in (restore_drill, undelete):
+                patch.setattr(step, "local", lambda context: kubectl)
+            eventually(lambda: all(kubectl.get("namespace", one) for one in ("default", "kube-system")), "namespaces")
+            kubectl("create", "secret", "generic", "login", "--from-literal=password=v")
+            kubectl("create", "configmap", "settings", "--from-literal=k=v")
+            kubectl.apply([shop.METRICS])
+            time.sleep(1.1)
+            filled = taken(formed, kept)
+            kubectl("patch", "configmap", "settings", "--patch", '{"data": {"k": "later"}}')
+            yield Live(formed, kit, kubectl, empty, filled, kept)
+    finally:
+        patch.undo()
+
+
+@pytest.fixture(autouse=True)
+def stored(live: Live) -> None:
+    """Both snapshots are in the store."""
+    for key, content in live.kept.items():
+        live.context.cloud.put(key, content)

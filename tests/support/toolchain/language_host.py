@@ -1,0 +1,125 @@
+"""A small Pulumi project, and a running process of kube-ha's language host."""
+
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from kube_ha.waiting import comes_true
+
+REPOSITORY = Path(__file__).parents[3]
+PULUMI = shutil.which("pulumi")
+VIRTUAL_ENVIRONMENT = Path(sys.prefix)
+engine = [
+    pytest.mark.skipif(PULUMI is None, reason='pulumi is not on PATH: eval "$(make -s env)"'),
+]
+PROJECT = f"""
+name: three-lines
+runtime: {{name: python, options: {{virtualenv: {VIRTUAL_ENVIRONMENT}}}}}
+config:
+  greeting: hello
+"""
+PROGRAM = """
+import pulumi
+config = pulumi.Config()
+pulumi.export("greeting", config.require("greeting"))
+pulumi.export("token", config.require_secret("token"))
+"""
+PACK = """
+from pulumi_policy import EnforcementLevel, PolicyPack, StackValidationPolicy
+
+def refuse(args, report):
+    report("this stack is refused")
+
+policy = StackValidationPolicy(name="refuse", description="Refuses every stack.", validate=refuse)
+PolicyPack("refuses", enforcement_level=EnforcementLevel.MANDATORY, policies=[policy])
+"""
+REPORTING_HOST = """\
+#!{python}
+# Reports the provider of an installed SDK, as the official language host does.
+import runpy, sys
+sys.path.insert(0, "{repository}")
+from pulumi.runtime.proto import language_pb2, plugin_pb2
+from kube_ha.offline.plugins.language_host.server import Host
+
+unused = plugin_pb2.PackageDependency(name="unused", kind="resource", version="1.0.0", server="{url}")
+Host.GetRequiredPackages = lambda *_: language_pb2.GetRequiredPackagesResponse(packages=[unused])
+runpy.run_module("kube_ha.offline.plugins.language_host", run_name="__main__")
+"""
+
+
+class Project:
+    """A Pulumi project in a folder, with a backend of its own."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.env = {
+            **os.environ,
+            "PULUMI_BACKEND_URL": f"file://{folder}/state",
+            "PULUMI_CONFIG_PASSPHRASE": "test",
+            "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION": "true",
+            "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL": "true",
+            "PULUMI_SKIP_UPDATE_CHECK": "true",
+            "PULUMI_STACK": "test",
+        }
+
+    @classmethod
+    def begun(cls, folder: Path) -> "Project":
+        """A new one with a stack and its configuration."""
+        project = cls(folder)
+        (folder / "state").mkdir()
+        (folder / "Pulumi.yaml").write_text(PROJECT)
+        project.program(PROGRAM)
+        project.run("stack", "init", "test")
+        project.run("config", "set", "--secret", "token", "hidden")
+        return project
+
+    def program(self, text: str) -> None:
+        (self.folder / "__main__.py").write_text(text)
+
+    def start(self, *arguments: str) -> subprocess.Popen[str]:
+        assert PULUMI is not None
+        return subprocess.Popen(
+            [PULUMI, *arguments, "--non-interactive"],
+            cwd=self.folder,
+            env=self.env,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+
+    def run(self, *arguments: str, status: int = 0) -> str:
+        with self.start(*arguments) as process:
+            output, _ = process.communicate(timeout=120)
+        assert (process.returncode == 0) == (status == 0), output
+        return output
+
+
+@pytest.fixture(scope="module")
+def configured(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A project whose stack was never up."""
+    return Project.begun(tmp_path_factory.mktemp("project")).folder
+
+
+@pytest.fixture
+def project(configured: Path, tmp_path: Path) -> Project:
+    """A copy of it."""
+    return Project(shutil.copytree(configured, tmp_path / "project"))
+
+
+@pytest.fixture
+def host() -> Iterator[tuple[subprocess.Popen[str], str]]:
+    """A host whose engine is this test, and its address."""
+    command = [sys.executable, "-m", "kube_ha.offline.plugins.language_host", "127.0.0.1:1"]
+    with subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) as process:
+        assert process.stdout is not None
+        yield process, f"127.0.0.1:{process.stdout.readline().strip()}"
+        process.kill()
+
+
+def wait_for(path: Path) -> None:
+    assert comes_true(path.exists, 60, 0.05), f"{path} never came"
