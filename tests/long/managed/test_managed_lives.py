@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.support.rehearsal.managed_life import MANAGED, TYPED, live, make_down
+from tests.support.rehearsal.managed_life import MANAGED, QUICKEST, live, make_down
 
 __all__ = ["make_down"]
 
 
-@pytest.mark.parametrize("stack", sorted(set(MANAGED) - {TYPED}))
+@pytest.mark.parametrize("stack", sorted(set(MANAGED) - {QUICKEST}))
 def test_a_managed_stack_is_created_changed_destroyed_and_created_again(stack, tmp_path, make_down):
     live(stack, tmp_path, make_down)

@@ -21,6 +21,8 @@ from tests.support.program.stacks import settings_of
 from tests.support.rehearsal.previewing import project
 
 MANAGED: Final = [stack for stack in rehearsable() if settings_of(stack).control_plane is Management.MANAGED]
+QUICKEST = "dev-gke"
+"""The stack of the integration tier."""
 TYPED: Final = "small-eks"
 """Ends by `make down`; the others by the engine alone."""
 

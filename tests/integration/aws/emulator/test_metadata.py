@@ -13,6 +13,7 @@ from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.clouds.ec2_metadata import Metadata
 from kube_ha.offline.plugins.aws.instance_data import Records
 from kube_ha.offline.plugins.aws.metadata import serving
+from tests.support.aws.agent.fixtures import METADATA_SECONDS
 from tests.support.aws.emulator.fixtures import HOOK_SECONDS, Region
 
 TRUST = '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": "*"}]}'
@@ -42,6 +43,7 @@ def service(region: Region, instance: str) -> Iterator[str]:
 def ask(service: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
     """The agent's own way to ask."""
     monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
+    monkeypatch.setenv("AWS_METADATA_SERVICE_TIMEOUT", str(METADATA_SECONDS))
     return Metadata()
 
 
@@ -75,6 +77,7 @@ def test_it_gets_its_roles_credentials(service: str, monkeypatch: pytest.MonkeyP
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_PROFILE"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", service)
+    monkeypatch.setenv("AWS_METADATA_SERVICE_TIMEOUT", str(METADATA_SECONDS))
     keys = boto3.Session().get_credentials()
     assert keys is not None
     assert keys.method == "iam-role"

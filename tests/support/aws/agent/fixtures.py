@@ -9,7 +9,7 @@ from typing import Any
 import boto3
 import pytest
 
-from kube_ha.node.agent.clouds import aws_network
+from kube_ha.node.agent.clouds import aws_network, ec2_metadata
 from kube_ha.node.agent.clouds.aws import Aws
 from kube_ha.offline.plugins.aws.instance_data import Records
 from kube_ha.offline.plugins.aws.metadata import serving
@@ -17,6 +17,7 @@ from tests.support.aws.agent import world as worlds
 from tests.support.aws.agent.world import World
 
 CREDENTIALS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE")
+METADATA_SECONDS = 60
 
 
 @dataclass
@@ -38,6 +39,9 @@ def world(emulated: str) -> World:
 def as_machine(patch: pytest.MonkeyPatch, metadata: str, endpoint: str, folder: Path) -> None:
     """The SDK asks this metadata service for the role's credentials and no one else."""
     patch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata)
+    # The real service answers from memory. This one asks the emulator several times for each request.
+    patch.setenv("AWS_METADATA_SERVICE_TIMEOUT", str(METADATA_SECONDS))
+    patch.setattr(ec2_metadata, "TIMEOUT", METADATA_SECONDS)
     patch.setenv("AWS_ENDPOINT_URL", endpoint)
     for name in ("AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE"):
         patch.setenv(name, str(folder / "none"))
