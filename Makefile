@@ -3,10 +3,11 @@
 PYTHON  ?= python3
 VENV    := .venv
 PY      := $(VENV)/bin/python
-# Stamps are named for what a lock contains: instant the second time, done again when it changes.
-stamp    = $(VENV)/.$(1)-$(shell cksum $(2) | cut -d ' ' -f 1)
-SYNCED  := $(call stamp,synced,requirements.lock)
-DEVELOP := $(call stamp,develop,requirements-dev.lock)
+# Stamps are named for the checksum of their inputs, so a step runs again only when these change.
+stamp    = $(VENV)/.$(1)-$(shell cat $(2) | cksum | cut -d ' ' -f 1)
+INPUTS  := requirements.lock $(wildcard kube_ha/old_names.py)
+SYNCED  := $(call stamp,synced,$(INPUTS))
+DEVELOP := $(call stamp,develop,$(INPUTS) requirements-dev.lock)
 # A module that says nothing when it is interrupted: those of others end in a traceback.
 SILENT  := $(PY) -c 'import runpy, signal, sys; signal.signal(signal.SIGINT, signal.SIG_DFL); del sys.argv[0]; runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)'
 WITH    := eval "$$($(PY) -m kube_ha.toolchain env)" &&
@@ -116,7 +117,8 @@ $(SYNCED):
 	@$(HAND_OVER) $(PYTHON) -I kube_ha/toolchain/python_environment.py $(VENV)
 	@$(HAND_OVER) $(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
 	@$(HAND_OVER) echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock
-	@$(PY) -c 'import os, site; open(site.getsitepackages()[0] + "/kube-ha-former.pth", "w").write(os.getcwd() + "/former\n")'
+	@$(HAND_OVER) site=$$($(PY) -c 'import site; print(site.getsitepackages()[0])') && cp kube_ha/old_names.py "$$site/kube_ha_old_names.py" && \
+		echo 'import kube_ha_old_names; kube_ha_old_names.include_first_release()' > "$$site/kube-ha-former.pth"
 	@$(HAND_OVER) rm -f $(VENV)/.synced-* $(VENV)/.develop-* && touch $@
 
 $(DEVELOP): | $(SYNCED)

@@ -10,7 +10,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from kube_ha import sudo
+from kube_ha import __version__, sudo
 from kube_ha.commands import COMMANDS, OFF, STACK, Command, WordsError, listing
 from kube_ha.places import project
 
@@ -25,6 +25,7 @@ USAGE: Final = """\
 kube-ha COMMAND [STACK] [NAME=value …]
 
   kube-ha new prod-aws     begin here: a folder for Pulumi with this stack
+  kube-ha --version        print the version
 
 """
 WRITTEN: Final = (".state", "stacks", "build", "monitoring")
@@ -37,6 +38,9 @@ INTERRUPTED: Final = 130
 
 def main() -> int:
     """Run a command in the place of this process; the exit status where it does not come to that."""
+    if sys.argv[1:] == ["--version"]:
+        print(f"kube-ha {__version__}")
+        return 0
     try:
         return dispatch()
     except WordsError as error:

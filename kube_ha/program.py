@@ -11,11 +11,12 @@ from typing import Any, Final
 import pulumi
 from pulumi.runtime import config as stack_configuration
 
-from kube_ha.control_plane import contract, getting
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components import base as contract
+from kube_ha.components.local.self_managed import addresses
+from kube_ha.components.registry import Cloud, Management
+from kube_ha.control_plane import getting
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
-from kube_ha.local.self_managed import addresses
 from kube_ha.node.boot.machine import Peer
 from kube_ha.places import typed
 from kube_ha.settings import end_of_life, etcd_version, kubernetes_version, lasting, memory, stack_name, state_secrets
@@ -105,7 +106,7 @@ def control_plane(
         guard(target)
 
     # A cloud's SDK is slow to import and large: only the one that the stack chose is.
-    cloud = import_module(f"kube_ha.{settings.cloud}.{settings.control_plane.module}.control_plane")
+    cloud = import_module(f"kube_ha.components.{settings.cloud}.{settings.control_plane.module}.control_plane")
     plane: contract.ControlPlane = cloud.ControlPlane(
         name,
         contract.ControlPlaneArgs(settings=settings, topology=topology, workers_version=workers_version),

@@ -2,7 +2,7 @@
 
 import pulumi
 
-from kube_ha.component import ControlPlane
+from kube_ha.components.control_plane import ControlPlane
 
 plane = ControlPlane(
     "company",

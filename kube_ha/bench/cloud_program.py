@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.aws.machine_types import ARCHITECTURES, IMAGE
 from kube_ha.bench import spread
 from kube_ha.bench.program import PROJECT, timed
+from kube_ha.components.aws.machine_types import ARCHITECTURES, IMAGE
 from kube_ha.offline.rehearsal import environment
 from kube_ha.offline.rehearsal.project import REPOSITORY, Project
 from kube_ha.offline.rehearsal.scenes import scene

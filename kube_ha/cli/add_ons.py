@@ -11,8 +11,8 @@ from kube_ha.cli.deletion import Resource, declared
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane import storage_class
-from kube_ha.control_plane.clouds import Cloud, Management
 from kube_ha.control_plane.spreading import manifests
 from kube_ha.control_plane.storage_class import GOOGLES, NAME
 from kube_ha.node.kubernetes.storage_class import DEFAULT

@@ -8,7 +8,7 @@ from kube_ha.cli import configuration
 from kube_ha.cli.deletion import declared
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.registry import Management
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 

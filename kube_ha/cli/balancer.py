@@ -9,10 +9,10 @@ from typing import Final
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.local.self_managed import addresses
+from kube_ha.components.registry import Cloud
 from kube_ha.load_balancers import citrix, envoy, f5, haproxy, nginx
 from kube_ha.load_balancers.front import Front
-from kube_ha.local.self_managed import addresses
 from kube_ha.node.boot.machine import Peer
 from kube_ha.settings.load_balancer import numeric
 from kube_ha.settings.stack import NAMESPACE, Settings

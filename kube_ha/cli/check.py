@@ -8,7 +8,7 @@ from kube_ha.cli import balancer, balancer_check, configuration, kubeconfig
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import console, say, step
 

@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 

@@ -5,7 +5,7 @@ from typing import Final
 
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 
 LEAVING: Final = (Cloud.AWS, Cloud.GCP)
 """Clouds whose folder here has `leftovers`."""

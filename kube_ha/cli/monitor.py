@@ -26,8 +26,8 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.monitoring import documents
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.way_in import administrator
-from kube_ha.control_plane.clouds import Cloud
-from kube_ha.local.self_managed import addresses
+from kube_ha.components.local.self_managed import addresses
+from kube_ha.components.registry import Cloud
 from kube_ha.monitoring import alerts, grafana, objects, scraping
 from kube_ha.monitoring.dashboards import dashboards
 from kube_ha.monitoring.scraping import Identity

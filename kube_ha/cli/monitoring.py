@@ -9,7 +9,7 @@ import yaml
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.monitoring import alerts, cloud_monitoring, grafana, objectives, objects, scraping
 from kube_ha.monitoring.dashboards import dashboards, of_cloud
 from kube_ha.toolchain.progress import say

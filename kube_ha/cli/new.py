@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.places import FILE, installed, shipped
+from kube_ha.places import FILE, PACKAGE, installed, shipped
 from kube_ha.toolchain.progress import complain, console, say
 
 PROGRAM: Final = '''\
@@ -26,7 +26,7 @@ SALT: Final = "encryptionsalt:"
 
 def main(arguments: Sequence[str], folder: Path) -> int:
     """Write what is missing; the exit status."""
-    stacks, pack = shipped("stacks"), shipped("policy")
+    stacks, pack = shipped("stacks"), PACKAGE / "policy"
     known = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
     if len(arguments) != 1 or arguments[0] not in known:
         complain(f"kube-ha new {' '.join(arguments)}: accepted: one of {', '.join(known)}")

@@ -9,7 +9,7 @@ from typing import Any, Final, Protocol
 
 from kube_ha.cli.deletion import declared
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError

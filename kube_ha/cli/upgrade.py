@@ -16,7 +16,7 @@ from kube_ha.cli.up import up
 from kube_ha.cli.upgrade_roll import choose, progress, roll, ways
 from kube_ha.cli.upgrade_state import Running, Told, involved, origin, running, unfinished
 from kube_ha.cli.way_in import administrator
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.releases import RELEASES
 from kube_ha.settings.kubernetes_version import UNCHECKED, VERSION, minor, out_of_reach

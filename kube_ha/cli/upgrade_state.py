@@ -9,7 +9,7 @@ from kube_ha.cli.deletion import declared, remembered
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.way_in import administrator
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.kubernetes_version import VERSION, WORKERS, kept

@@ -14,7 +14,7 @@ from kube_ha.cli import configuration, kubeconfig
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl, with_text
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 
 FORWARDED: Final = (Cloud.AWS,)
 """Clouds whose folder here has a `forwarding`."""

@@ -13,7 +13,7 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import run
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.way_in import administrator
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.registry import Management
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.agent.machine import host
 from kube_ha.node.boot import worker

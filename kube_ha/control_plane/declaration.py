@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.scenarios import SnapshotPlan
 from kube_ha.control_plane.topology import Master, Member, Topology

@@ -9,7 +9,7 @@ import pulumi
 from pulumi.runtime.mocks import MockMonitor
 from pulumi.runtime.settings import get_monitor
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 from kube_ha.toolchain import plugins, progress, substitutes
 from kube_ha.toolchain.artifacts import MissingArtifactsError

@@ -6,12 +6,12 @@ from dataclasses import fields, is_dataclass
 from datetime import timedelta
 from typing import Any, Final
 
-from kube_ha.aws.managed import levers as aws
-from kube_ha.azure.managed import levers as azure
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.aws.managed import levers as aws
+from kube_ha.components.azure.managed import levers as azure
+from kube_ha.components.gcp.managed import levers as gcp
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import PLANES, Lever
 from kube_ha.control_plane.scenarios import Scenario
-from kube_ha.gcp.managed import levers as gcp
 
 NAMES: Final = {Cloud.AWS: "EKS", Cloud.AZURE: "AKS", Cloud.GCP: "GKE"}
 

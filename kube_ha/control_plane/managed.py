@@ -1,6 +1,6 @@
 """A managed control plane in each scenario: the clouds' own tiers, and their SLAs. Pure.
 
-docs/levers.md is made of it and of the settings of each cloud (`kube_ha/<cloud>/managed/levers.py`).
+docs/levers.md is made of it and of the settings of each cloud (`components/<cloud>/managed/levers.py`).
 """
 
 import re
@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
 
 

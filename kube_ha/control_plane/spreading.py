@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 HOST_LABEL: Final = "kubernetes.io/hostname"
@@ -37,8 +37,8 @@ ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
     ),
     Cloud.GCP: (AddOn(name="konnectivity-agent", labels={"k8s-app": "konnectivity-agent"}),),
 }
-"""CoreDNS of EKS is not here: its configuration says it (`kube_ha/aws/managed/add_ons.py`); nor is kube-dns of GKE:
-over several zones its clusters resolve by Cloud DNS (`kube_ha/gcp/managed/levers.py`). Names, labels and budgets are
+"""CoreDNS of EKS is not here: its configuration says it (`components/aws/managed/add_ons.py`); nor is kube-dns of GKE:
+over several zones its clusters resolve by Cloud DNS (`components/gcp/managed/levers.py`). Names, labels and budgets are
 those that the clouds document; none publishes them in a form that can be checked offline."""
 
 

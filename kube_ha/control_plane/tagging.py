@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 
 OURS: Final = "kube-ha"
 """How the keys of our own tags begin: by them machines and policies find what belongs to a cluster."""

@@ -23,7 +23,7 @@ MAX_MEMBERS: Final = 7
 """etcd's own advice (its FAQ, "What is maximum cluster size?"): more members cost writes and add no safety."""
 
 MASTERS_PER_ZONE: Final = 200
-"""A zone of the local cloud has addresses for 234 of them, from .21 on (kube_ha/local/self_managed/addresses.py)."""
+"""A zone of the local cloud has addresses for 234 of them, from .21 on (components/local/self_managed/addresses.py)."""
 
 
 @dataclass(frozen=True)

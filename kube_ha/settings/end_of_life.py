@@ -3,7 +3,7 @@
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.releases import NEWEST, release
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 

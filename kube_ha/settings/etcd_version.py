@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.registry import Management
 from kube_ha.releases import ETCD
 from kube_ha.settings.kubernetes_version import minor
 from kube_ha.settings.stack import Settings

@@ -9,7 +9,7 @@ from typing import Final
 
 from pydantic.alias_generators import to_camel
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.settings.network import ExistingNetworkSettings, NetworkSettings
 
 NODES: Final = "nodes"

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from kube_ha import releases
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.settings.stack import Settings
 
 VERSION: Final = "kubernetesVersion"

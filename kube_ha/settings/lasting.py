@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings import etcd_version

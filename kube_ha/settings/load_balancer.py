@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Self
 
 from pydantic import AfterValidator, field_validator, model_validator
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.scenarios import SHAPES, Scenario
 from kube_ha.node.boot.machine import Proxy
 from kube_ha.node.health import API_PORT

@@ -13,8 +13,8 @@ from unicodedata import normalize
 from pydantic import Field, ValidationError, ValidationInfo, field_validator, model_validator
 from pydantic.alias_generators import to_camel
 
+from kube_ha.components.registry import OFFERS, REGIONS, Cloud, Management
 from kube_ha.control_plane import tagging
-from kube_ha.control_plane.clouds import OFFERS, REGIONS, Cloud, Management
 from kube_ha.control_plane.managed import (
     CLIENT_RANGES,
     NODE_TYPES,

@@ -7,7 +7,7 @@ it is said before anything is made.
 import re
 from typing import Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 
 LONGEST: Final = 24

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.settings import text_files
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 

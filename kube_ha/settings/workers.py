@@ -7,7 +7,7 @@ from typing import Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import NODE_TYPES
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.group import Group

@@ -6,13 +6,13 @@ from typing import Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.aws import needs
-from kube_ha.aws.sizes import ROOT_DEVICE, best, lacking, missing
 from kube_ha.cli.aws import eks, existing_network, free_plan, plugin, quotas
 from kube_ha.cli.aws.session import Aws, explained
 from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, room
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.aws import needs
+from kube_ha.components.aws.sizes import ROOT_DEVICE, best, lacking, missing
+from kube_ha.components.registry import Management
 from kube_ha.settings.lasting import POD_IDENTITY
 from kube_ha.settings.stack import NAMESPACE, Settings
 

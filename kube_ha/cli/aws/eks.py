@@ -7,12 +7,12 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.aws import prices
-from kube_ha.aws.managed.levers import LEVERS
-from kube_ha.aws.needs import Needs
 from kube_ha.cli.aws import quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, Kind, all_of, fact, note, problem
+from kube_ha.components.aws import prices
+from kube_ha.components.aws.managed.levers import LEVERS
+from kube_ha.components.aws.needs import Needs
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 WITHOUT_EKS: Final = frozenset({"use1-az3", "usw1-az2", "cac1-az3"})

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.aws import addresses
-from kube_ha.aws.policies import CLUSTER_TAG
 from kube_ha.cli.aws import quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, note, problem
+from kube_ha.components.aws import addresses
+from kube_ha.components.aws.policies import CLUSTER_TAG
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.stack import NAMESPACE, Settings
 

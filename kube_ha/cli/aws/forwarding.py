@@ -15,11 +15,11 @@ from typing import IO, Any, Final
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from kube_ha.aws.policies import CLUSTER_TAG, ROLE_TAG
 from kube_ha.cli.aws import plugin, session
 from kube_ha.cli.aws.session import Aws, explained
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
+from kube_ha.components.aws.policies import CLUSTER_TAG, ROLE_TAG
 from kube_ha.node.boot.machine import Role
 
 DOCUMENT: Final = "AWS-StartPortForwardingSessionToRemoteHost"

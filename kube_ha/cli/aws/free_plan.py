@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping
 
 from botocore.exceptions import BotoCoreError, ClientError
 
-from kube_ha.aws.sizes import LEAST_NODE_MIB
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, problem
+from kube_ha.components.aws.sizes import LEAST_NODE_MIB
 from kube_ha.settings.stack import NAMESPACE
 
 

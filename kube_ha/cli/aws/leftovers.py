@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from kube_ha.aws.policies import OWNED, kubernetes_tag
 from kube_ha.cli.aws.session import Aws, explained
 from kube_ha.cli.deletion import Resource
 from kube_ha.cli.refused import RefusedError
+from kube_ha.components.aws.policies import OWNED, kubernetes_tag
 from kube_ha.policy.clusters import EKS
 
 LOGS: Final = "aws:cloudwatch/logGroup:LogGroup"

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from ipaddress import IPv4Network
 
-from kube_ha.aws import addresses
 from kube_ha.cli.aws.session import Aws, explained
+from kube_ha.components.aws import addresses
 from kube_ha.settings.stack import Settings
 
 

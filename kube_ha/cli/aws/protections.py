@@ -8,7 +8,7 @@ from botocore.exceptions import ClientError
 from kube_ha.cli.aws.leftovers import check_balancers, remove_groups
 from kube_ha.cli.aws.session import Aws, explained
 from kube_ha.cli.deletion import Resource, name
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.registry import Management
 
 CONTROL_PLANE: Final = "kube-ha:aws:ControlPlane"
 GONE: Final = frozenset({"LoadBalancerNotFound", "ResourceNotFoundException"})

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.aws.needs import Needs
-from kube_ha.aws.policies import CLUSTER_TAG
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, note, problem
+from kube_ha.components.aws.needs import Needs
+from kube_ha.components.aws.policies import CLUSTER_TAG
 
 STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
 """How the types begin that AWS counts together: families A, C, D, H, I, M, R, T and Z."""

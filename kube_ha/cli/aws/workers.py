@@ -5,9 +5,9 @@ import shlex
 from collections.abc import Sequence
 from typing import Final
 
-from kube_ha.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
-from kube_ha.aws.sizes import ROOT_DEVICE, ROOT_GIB
 from kube_ha.cli.deletion import Resource
+from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
+from kube_ha.components.aws.sizes import ROOT_DEVICE, ROOT_GIB
 from kube_ha.node.boot.machine import Role
 
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"

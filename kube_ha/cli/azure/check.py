@@ -6,12 +6,12 @@ from typing import Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.azure import needs
-from kube_ha.azure.managed.levers import LEVERS
 from kube_ha.cli.azure import existing_network, offers
 from kube_ha.cli.azure.session import Azure, explained, refusal
 from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem
 from kube_ha.cli.refused import RefusedError
+from kube_ha.components.azure import needs
+from kube_ha.components.azure.managed.levers import LEVERS
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 GRANTING: Final = "Microsoft.Authorization/roleAssignments/write"

@@ -7,9 +7,18 @@ from typing import Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.azure.virtual_network import KEY, Outbound, Properties, flat, lacking, outbound, route_table, subnet
 from kube_ha.cli.azure.session import Azure
 from kube_ha.cli.finding import Finding, fact, problem
+from kube_ha.components.azure.virtual_network import (
+    KEY,
+    Outbound,
+    Properties,
+    flat,
+    lacking,
+    outbound,
+    route_table,
+    subnet,
+)
 from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.stack import Settings
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from kube_ha.azure.needs import CLUSTER_TAG, Needs, Pool
 from kube_ha.cli.azure.session import Azure
 from kube_ha.cli.finding import Finding, note, problem, room
+from kube_ha.components.azure.needs import CLUSTER_TAG, Needs, Pool
 from kube_ha.settings.stack import NAMESPACE
 
 COMPUTE: Final = "/providers/Microsoft.Compute"

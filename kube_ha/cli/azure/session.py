@@ -20,7 +20,7 @@ from kube_ha.cli import configuration
 from kube_ha.cli.azure import credentials
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 
 ENDPOINT: Final = "https://management.azure.com"
 

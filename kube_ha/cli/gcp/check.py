@@ -8,13 +8,13 @@ from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, roo
 from kube_ha.cli.gcp import existing_network, quotas
 from kube_ha.cli.gcp.session import AnswerError, Google
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp import needs
-from kube_ha.gcp.apis import APIS, BEFORE
-from kube_ha.gcp.managed.kubeconfig import HOW_TO_GET, PLUGIN
-from kube_ha.gcp.managed.levers import LEVERS
-from kube_ha.gcp.managed.pools import pools
-from kube_ha.gcp.needs import Needs
-from kube_ha.gcp.permissions import roles
+from kube_ha.components.gcp import needs
+from kube_ha.components.gcp.apis import APIS, BEFORE
+from kube_ha.components.gcp.managed.kubeconfig import HOW_TO_GET, PLUGIN
+from kube_ha.components.gcp.managed.levers import LEVERS
+from kube_ha.components.gcp.managed.pools import pools
+from kube_ha.components.gcp.needs import Needs
+from kube_ha.components.gcp.permissions import roles
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 CONSOLE: Final = "https://console.cloud.google.com"

@@ -5,7 +5,7 @@ from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
 from kube_ha.cli.gcp.session import AnswerError, Google
-from kube_ha.gcp.vpc_network import KEY, host, lacking, subnetworks
+from kube_ha.components.gcp.vpc_network import KEY, host, lacking, subnetworks
 from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from kube_ha.cli.deletion import Resource
 from kube_ha.cli.gcp.session import AnswerError, Google
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.marks import CLUSTER_LABEL
 from kube_ha.policy.clusters import GKE
 
 

@@ -7,8 +7,8 @@ from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
 from kube_ha.cli.gcp.session import Google
-from kube_ha.gcp.marks import description
-from kube_ha.gcp.needs import Machine, Needs
+from kube_ha.components.gcp.marks import description
+from kube_ha.components.gcp.needs import Machine, Needs
 
 EVERYWHERE: Final = "CPUS_ALL_REGIONS"
 SPOT: Final = "PREEMPTIBLE_CPUS"

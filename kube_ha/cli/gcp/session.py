@@ -23,7 +23,7 @@ from requests.exceptions import RequestException
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.marks import CLUSTER_LABEL
 
 SCOPES: Final = (
     "https://www.googleapis.com/auth/cloud-platform",

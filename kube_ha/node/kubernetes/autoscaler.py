@@ -1,7 +1,7 @@
 """Kubernetes' cluster-autoscaler on AWS: groups of workers with limits grow while pods wait, and shrink again.
 
 It runs on control plane nodes, in their network: it acts with the machine's role, which may change groups of workers
-alone. It finds them by their tags (`kube_ha/aws/self_managed/worker_group.py`).
+alone. It finds them by their tags (`components/aws/self_managed/worker_group.py`).
 """
 
 from typing import Final

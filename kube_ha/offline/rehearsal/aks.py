@@ -5,8 +5,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.azure.managed.levers import LEVERS
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.azure.managed.levers import LEVERS
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.offline.plugins.azure_native.package import package

@@ -13,7 +13,7 @@ from typing import Any, Final
 from kube_ha.cli import worker as workers
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane.topology import Topology
 from kube_ha.offline.images import ebs
 from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE, Aws

@@ -6,9 +6,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.aws.managed.cluster import LOGS
-from kube_ha.aws.managed.levers import LEVERS
 from kube_ha.cli.aws import leftovers
+from kube_ha.components.aws.managed.cluster import LOGS
+from kube_ha.components.aws.managed.levers import LEVERS
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE, Aws

@@ -5,10 +5,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.gcp.managed.pools import pools as pools_of
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.scenarios import Scenario
-from kube_ha.gcp.managed.pools import pools as pools_of
 from kube_ha.offline.plugins.gcp.package import KINDS
 from kube_ha.offline.rehearsal.project import Project
 from kube_ha.offline.rehearsal.published_scene import PublishedScene

@@ -6,7 +6,7 @@ from importlib import import_module
 from typing import Any, Final
 
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import Cloud, Management
+from kube_ha.components.registry import Cloud, Management
 from kube_ha.offline.rehearsal.project import Project
 from kube_ha.offline.rehearsal.scene import Scene
 from kube_ha.settings.stack import Settings

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE, Aws
 from kube_ha.offline.rehearsal import coverage

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 import pytest
 
-from kube_ha.aws import needs
-from kube_ha.aws.needs import Needs
+from kube_ha.components.aws import needs
+from kube_ha.components.aws.needs import Needs
 from tests.support.aws.stacks import NAMES, built, register
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import settings_of, workers

@@ -7,10 +7,10 @@ from typing import Any, cast
 
 import pytest
 
-from kube_ha.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.cli import worker
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
+from kube_ha.components.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.node.agent.machine import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
 from kube_ha.toolchain.image.catalogue import FOR_WORKERS

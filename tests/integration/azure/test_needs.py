@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.azure import needs, prices
-from kube_ha.azure.managed.levers import LEVERS
-from kube_ha.azure.regions import REGIONS
+from kube_ha.components.azure import needs, prices
+from kube_ha.components.azure.managed.levers import LEVERS
+from kube_ha.components.azure.regions import REGIONS
 from tests.support.azure.stacks import NAMES, ask, asked, inputs
 from tests.support.program.stacks import settings_of, workers
 

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from kube_ha.components.gcp import needs
+from kube_ha.components.gcp.needs import Machine
+from kube_ha.components.gcp.permissions import ROLES
 from kube_ha.control_plane.managed import CLIENT_RANGES
 from kube_ha.control_plane.tagging import MOST
-from kube_ha.gcp import needs
-from kube_ha.gcp.needs import Machine
-from kube_ha.gcp.permissions import ROLES
 from kube_ha.offline.plugins.gcp.package import KINDS
 from kube_ha.settings.stack import Settings
 from tests.support.gcp.stacks import NAMES, ask, named

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 import yaml
 
-from kube_ha.azure.managed import prometheus
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.azure.managed import prometheus
+from kube_ha.components.gcp.managed import alarms
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
-from kube_ha.gcp.managed import alarms
 from kube_ha.monitoring import alerts, dashboards, objectives
 from kube_ha.node.agent.health import cluster_health
 from tests.support.program.stacks import settings_of

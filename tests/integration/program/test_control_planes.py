@@ -5,14 +5,14 @@ import sys
 
 import pytest
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from tests.support.program.stacks import NAMES, settings_of
 
 SDKS = {Cloud.LOCAL: None, Cloud.AWS: "pulumi_aws", Cloud.AZURE: "pulumi_azure_native", Cloud.GCP: "pulumi_gcp"}
 
 PROGRAMS = {
     cloud: {
-        f"kube_ha.{cloud}.{found.control_plane.module}.control_plane"
+        f"kube_ha.components.{cloud}.{found.control_plane.module}.control_plane"
         for found in map(settings_of, NAMES)
         if found.cloud == cloud
     }
@@ -23,7 +23,7 @@ PROGRAMS = {
 
 @pytest.mark.parametrize("cloud", Cloud)
 def test_a_program_of_one_cloud_never_imports_anothers_sdk(cloud: Cloud) -> None:
-    script = f"import sys, kube_ha.control_plane.contract, {', '.join(PROGRAMS[cloud])}; print(*sys.modules)"
+    script = f"import sys, kube_ha.components.base, {', '.join(PROGRAMS[cloud])}; print(*sys.modules)"
     loaded = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, check=True, timeout=120
     ).stdout.split()

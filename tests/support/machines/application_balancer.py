@@ -15,7 +15,7 @@ from typing import Final
 
 import pytest
 
-from kube_ha.aws.self_managed.load_balancer import health_check
+from kube_ha.components.aws.self_managed.load_balancer import health_check
 from kube_ha.load_balancers.front import IDLE_SECONDS
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.agent.machine.proxy import ask

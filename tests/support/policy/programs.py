@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from kube_ha.policy.properties import UNKNOWN, Properties
-from kube_ha.policy.resource import Resource, Stack
+from kube_ha.policy.resources import Resource, Stack
 from kube_ha.policy.rule import ResourceRule, Rule, StackRule
 
 

@@ -11,7 +11,7 @@ from unittest import mock
 import pulumi
 import yaml
 
-from kube_ha.control_plane import contract as control_plane
+from kube_ha.components import base as control_plane
 from kube_ha.settings.stack import Settings, load
 from kube_ha.settings.stack_name import LONGEST
 
@@ -77,6 +77,6 @@ def program(stack: str, settings: Settings | None) -> Any:
     """Build the component alone with `settings`. Without settings, run the real entry point."""
     if settings is None:
         return entry_point(stack)
-    module = import_module(f"kube_ha.{settings.cloud}.{settings.control_plane.module}.control_plane")
+    module = import_module(f"kube_ha.components.{settings.cloud}.{settings.control_plane.module}.control_plane")
     plane = module.ControlPlane(stack, control_plane.ControlPlaneArgs(settings=settings, topology=settings.topology))
     return [getattr(plane, name) for name in control_plane.OUTPUTS]

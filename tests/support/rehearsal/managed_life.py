@@ -10,7 +10,7 @@ import pytest
 from kube_ha.cli import down
 from kube_ha.cli.engine import Engine as Typed
 from kube_ha.cli.engine import EngineError
-from kube_ha.control_plane.clouds import Management
+from kube_ha.components.registry import Management
 from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE
 from kube_ha.offline.rehearsal.eks import Eks
 from kube_ha.offline.rehearsal.engine import Engine

@@ -6,7 +6,7 @@ from tests.support.program.recorder import build
 
 
 def test_each_address_subscribes_to_the_stacks_topic() -> None:
-    from kube_ha.aws.alarms import topic
+    from kube_ha.components.aws.alarms import topic
 
     def program() -> list[pulumi.Output[str]]:
         return [topic("prod-aws", "key", ["a@example.com", "b@example.com"], pulumi.ResourceOptions()).arn]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kube_ha.aws.key import Key, KeyArgs
+from kube_ha.components.aws.key import Key, KeyArgs
 from tests.support.program.recorder import build
 
 

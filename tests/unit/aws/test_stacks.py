@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.aws import policies
+from kube_ha.components.aws import policies
 from kube_ha.node.agent.clouds import aws as agent
 from kube_ha.settings.self_managed import NetworkPlugin
 from tests.support.aws.stacks import HIGHLY_AVAILABLE, NAMES, built, documents, machine_documents, of, register
@@ -193,7 +193,7 @@ def test_a_health_check_ends_before_the_next_begins(stack: str) -> None:
 
 @pytest.mark.parametrize("stack", NAMES)
 def test_only_what_the_api_cannot_narrow_has_a_star_for_its_resource(stack: str) -> None:
-    from kube_ha.aws.policies import READ_ONLY, SESSION_MANAGER
+    from kube_ha.components.aws.policies import READ_ONLY, SESSION_MANAGER
 
     for policy in of(stack, "iam.RolePolicy").values():
         for statement in json.loads(policy.inputs["policy"])["Statement"]:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.aws.policies import VOLUME_TAG
+from kube_ha.components.aws.policies import VOLUME_TAG
 from tests.support.aws.stacks import of
 
 STACK = "small-aws"

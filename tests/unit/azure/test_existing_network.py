@@ -6,7 +6,7 @@ import pulumi
 import pytest
 from pulumi.runtime.mocks import MockCallArgs
 
-from kube_ha.azure.virtual_network import flat
+from kube_ha.components.azure.virtual_network import flat
 from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION
 from tests.support.azure.stacks import Azure, register
 from tests.support.program.recorder import Registration, inputs_of, only

@@ -10,10 +10,10 @@ import pulumi
 import pytest
 import yaml
 
-from kube_ha.azure.managed.control_plane import by_azure_cli
-from kube_ha.azure.managed.levers import LEVERS, BackupPlan
-from kube_ha.azure.network import API_SERVER_PREFIX, parts
-from kube_ha.azure.roles import Role
+from kube_ha.components.azure.managed.control_plane import by_azure_cli
+from kube_ha.components.azure.managed.levers import LEVERS, BackupPlan
+from kube_ha.components.azure.network import API_SERVER_PREFIX, parts
+from kube_ha.components.azure.roles import Role
 from kube_ha.offline.plugins.azure_native import lookups
 from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION, client
 from kube_ha.settings.stack import SettingsError

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.azure import roles
+from kube_ha.components.azure import roles
 from kube_ha.control_plane import managed_delays
 
 

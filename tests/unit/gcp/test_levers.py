@@ -7,10 +7,10 @@ import pulumi
 import pytest
 import yaml
 
-from kube_ha.gcp.managed.backups import FAR_REGIONS, cron
-from kube_ha.gcp.managed.levers import LEVERS
-from kube_ha.gcp.marks import CLUSTER_LABEL
-from kube_ha.gcp.regions import REGIONS
+from kube_ha.components.gcp.managed.backups import FAR_REGIONS, cron
+from kube_ha.components.gcp.managed.levers import LEVERS
+from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.regions import REGIONS
 from kube_ha.offline.plugins.gcp.clusters import NAME, PUBLIC_ENDPOINT
 from tests.support.gcp.stacks import NAMES, PROJECT, Gcp, asked, built, of, register
 from tests.support.program.recorder import Registration, build, inputs_of, only, plane, value

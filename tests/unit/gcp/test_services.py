@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from kube_ha.components.gcp import services
 from kube_ha.control_plane import managed_delays
-from kube_ha.gcp import services
 from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE
 from kube_ha.offline.plugins.random import kinds as random
 from tests.support.gcp.stacks import LONG_AGO

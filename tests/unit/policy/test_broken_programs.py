@@ -7,7 +7,7 @@ import pytest
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.policy.catalogue import RULES
 from kube_ha.policy.judgement import judge
-from kube_ha.policy.resource import Stack
+from kube_ha.policy.resources import Stack
 from tests.support.policy.broken import TABLE, Broken
 from tests.support.policy.good import GOOD
 from tests.support.policy.programs import as_stack, check

@@ -10,7 +10,7 @@ from kube_ha.policy.ancestry import Ancestry
 from kube_ha.policy.catalogue import RULES
 from kube_ha.policy.judgement import judge
 from kube_ha.policy.properties import UNKNOWN, Properties, UndecidedError
-from kube_ha.policy.resource import Resource
+from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import ALWAYS, NOT_IN_DEVELOPMENT, Level, ResourceRule, Rule, Severity
 
 

@@ -18,7 +18,7 @@ from kube_ha.node.health import LOAD_BALANCER
 from kube_ha.policy.catalogue import GROUPS, RULES, rules_of
 from kube_ha.policy.judgement import judge
 from kube_ha.policy.properties import UNKNOWN, Properties
-from kube_ha.policy.resource import CONTROL_PLANE, Resource, Stack
+from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rule import Rule, StackRule
 from kube_ha.policy.rules import quorum, spread
 from tests.support.policy.good import GOOD, declared

@@ -8,7 +8,7 @@ import pytest
 from kube_ha.policy.ancestry import Ancestry
 from kube_ha.policy.clusters import MANAGED as CLUSTERS
 from kube_ha.policy.properties import Properties
-from kube_ha.policy.resource import CONTROL_PLANE, Resource, Stack
+from kube_ha.policy.resources import CONTROL_PLANE, Resource, Stack
 from kube_ha.policy.rules.spread import machine_zones
 from tests.support.planes import MANAGED, built, register
 from tests.support.program.recorder import Registration

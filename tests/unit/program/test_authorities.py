@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kube_ha.components.pki import AUTHORITIES, Pki, PkiArgs
 from kube_ha.control_plane.machine_document import Identity, authorities
-from kube_ha.control_plane.pki import AUTHORITIES, Pki, PkiArgs
 from kube_ha.node.boot.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.settings.stack import Settings, SettingsError, load

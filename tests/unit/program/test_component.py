@@ -9,7 +9,7 @@ import pulumi
 import pytest
 from pulumi.provider.experimental.component import ComponentProvider
 
-from kube_ha.component import ControlPlane, text
+from kube_ha.components.control_plane import ControlPlane, text
 from tests.support.program.artifacts import pretend
 from tests.support.program.recorder import Outputs, Registration, build
 from tests.support.program.stacks import program, settings_of

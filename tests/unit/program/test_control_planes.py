@@ -4,8 +4,8 @@ from typing import get_args, get_origin
 
 import pytest
 
-from kube_ha.control_plane import contract as control_plane
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components import base as control_plane
+from kube_ha.components.registry import Cloud
 from tests.support.planes import IN_A_CLOUD, MANAGED, built, cloud_of
 from tests.support.program.recorder import plane
 from tests.support.program.stacks import NAMES, settings_of

@@ -7,10 +7,10 @@ from unittest import mock
 import pytest
 
 from kube_ha import program
-from kube_ha.aws.self_managed.control_plane import ControlPlane
 from kube_ha.cli import balancer, configuration
 from kube_ha.cli.engine import Engine
-from kube_ha.control_plane import contract
+from kube_ha.components import base as contract
+from kube_ha.components.aws.self_managed.control_plane import ControlPlane
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import cloud_artifacts
 from tests.support.aws.stacks import LIBRARIES, MADE, Aws

@@ -6,7 +6,7 @@ import pytest
 
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.policy.properties import Properties
-from kube_ha.policy.resource import Resource
+from kube_ha.policy.resources import Resource
 from kube_ha.policy.rules.versions import kubernetes_gets_security_fixes
 from kube_ha.releases import RELEASES
 from kube_ha.settings import end_of_life

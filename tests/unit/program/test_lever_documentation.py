@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.lever_documentation import page, words
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.scenarios import Scenario, Tier
@@ -21,7 +21,7 @@ def test_the_page_is_up_to_date() -> None:
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])
 def test_every_lever_of_every_scenario_has_its_worth_and_cost(cloud: Cloud) -> None:
-    levers = import_module(f"kube_ha.{cloud}.managed.levers")
+    levers = import_module(f"kube_ha.components.{cloud}.managed.levers")
     assert set(levers.LEVERS) == set(PLANES[cloud]) == set(Scenario)
     assert set(levers.WORTH) == {field.name for field in fields(levers.Levers)}
     for lever in (*levers.WORTH.values(), *levers.ALWAYS.values()):

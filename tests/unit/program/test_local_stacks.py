@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from kube_ha.local.self_managed import control_plane
+from kube_ha.components.local.self_managed import control_plane
 from kube_ha.releases import ETCD, NEWEST_ETCD, RELEASES
 from kube_ha.toolchain import debian_nginx, envoy
 from kube_ha.toolchain.artifacts import Artifact

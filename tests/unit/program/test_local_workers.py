@@ -6,7 +6,7 @@ from ipaddress import IPv4Address, IPv4Network
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.local.self_managed.addresses import FIRST_WORKER, workers
+from kube_ha.components.local.self_managed.addresses import FIRST_WORKER, workers
 from kube_ha.settings.workers import LOCAL_WORKERS, WorkerGroup
 
 CIDR = IPv4Network("10.77.0.0/16")

@@ -19,6 +19,7 @@ def imported(file: Path) -> set[str]:
 
 
 def test_nothing_but_the_toolchain_imports_it() -> None:
-    others = [file for file in ROOT.glob("kube_ha/**/*.py") if not file.relative_to(ROOT).as_posix().startswith(WITHIN)]
+    files = [file for folder in ("kube_ha", "components", "policy") for file in (ROOT / folder).rglob("*.py")]
+    others = [file for file in files if not file.relative_to(ROOT).as_posix().startswith(WITHIN)]
     assert len(others) > 300
     assert [file for file in others if any(name.startswith(OFFLINE) for name in imported(file))] == []

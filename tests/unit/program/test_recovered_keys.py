@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.control_plane import pki as module
+from kube_ha.components import pki as module
+from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.control_plane import recovery
-from kube_ha.control_plane.pki import Pki, PkiArgs
 from tests.support.program.recorder import build
 
 KEYS = {name: {field: f"{name} {field}" for field in fields} for name, fields in recovery.FIELDS.items()}

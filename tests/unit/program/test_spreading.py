@@ -8,11 +8,11 @@ import yaml
 
 from kube_ha.cli import add_ons
 from kube_ha.cli.refused import RefusedError
-from kube_ha.control_plane.clouds import OFFERS, Cloud, Management
+from kube_ha.components.registry import OFFERS, Cloud, Management
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.control_plane.spreading import ADD_ONS, manifests
 from kube_ha.policy.properties import Properties
-from kube_ha.policy.resource import Resource, Stack
+from kube_ha.policy.resources import Resource, Stack
 from tests.unit.policy.test_broken_programs import findings
 
 MANAGED = [cloud for cloud, offered in OFFERS.items() if Management.MANAGED in offered]

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 from kube_ha.settings.stack_name import check
 from tests.support.program.stacks import NAMES, settings_of

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
+from kube_ha.components.local.self_managed.machines import MEMORY_MB
 from kube_ha.local.host_check import facts, problems, report
 from kube_ha.local.host_check.facts import Facts
-from kube_ha.local.self_managed.machines import MEMORY_MB
 from tests.support.program.stacks import settings_of
 
 LOCAL = report.stack_file("local")

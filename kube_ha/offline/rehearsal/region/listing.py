@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
 from typing import Any
 
-from kube_ha.aws.policies import ROLE_TAG
+from kube_ha.components.aws.policies import ROLE_TAG
 from kube_ha.offline.plugins.aws.connection import Aws
 
 PRESENT = ("running", "pending")

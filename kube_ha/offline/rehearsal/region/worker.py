@@ -15,7 +15,7 @@ from kube_ha.offline.rehearsal.region.machine import Machine
 FILE: Final = "worker.yaml"
 COMMAND: Final = "# aws "
 PROGRAM: Final = """\
-from kube_ha.aws.self_managed import control_plane
+from kube_ha.components.aws.self_managed import control_plane
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.program import run
 

@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from kube_ha.control_plane.clouds import Cloud
+from kube_ha.components.registry import Cloud
 from kube_ha.local.provider.commands import CommandError
 from kube_ha.offline.rehearsal.region.machine import Machine
 from kube_ha.toolchain import cloud_artifacts, debian_packages

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from kube_ha.aws.policies import INSTANCES, SESSION_MANAGER, VOLUMES
+from kube_ha.components.aws.policies import INSTANCES, SESSION_MANAGER, VOLUMES
 from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.clouds.aws import Aws
 from tests.support.aws.agent.fixtures import Machine

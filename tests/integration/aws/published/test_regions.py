@@ -7,7 +7,7 @@ from typing import Any
 
 import botocore
 
-from kube_ha.aws.regions import REGIONS
+from kube_ha.components.aws.regions import REGIONS
 from tests.support.aws.published.counterparts import COUNTERPARTS
 from tests.support.aws.published.schemas import published_in, shipped
 

@@ -9,10 +9,10 @@ import pytest
 from botocore.exceptions import ClientError
 from botocore.stub import Stubber
 
-from kube_ha.aws.needs import needs
 from kube_ha.cli.aws import check, plugin, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
+from kube_ha.components.aws.needs import needs
 from kube_ha.node.kubernetes.certificates import authority
 from tests.support.agent.authorities import authority_secret
 from tests.support.aws.published.variants import CERTIFICATE

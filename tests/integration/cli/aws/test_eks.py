@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from kube_ha.aws import needs
 from kube_ha.cli.aws import check, eks, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, Kind
+from kube_ha.components.aws import needs
 from tests.support.cli.aws.fixtures import pretend
 from tests.support.cli.engines import said
 from tests.support.program.stacks import settings_of, workers

@@ -4,7 +4,7 @@ from typing import Any
 
 from botocore.exceptions import ParamValidationError
 
-from kube_ha.aws.regions import REGIONS
+from kube_ha.components.aws.regions import REGIONS
 from kube_ha.offline.plugins.aws.connection import LOOPBACK, Aws
 from kube_ha.offline.plugins.aws.kind import Request
 from kube_ha.offline.plugins.aws.kinds import KINDS

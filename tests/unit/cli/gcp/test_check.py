@@ -8,7 +8,7 @@ import pytest
 from kube_ha.cli.finding import Finding, Kind
 from kube_ha.cli.gcp import check
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp.permissions import ROLES
+from kube_ha.components.gcp.permissions import ROLES
 from tests.support.cli.engines import said
 from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
 from tests.support.program.stacks import settings_of, workers

@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.cli import configuration, upgrade
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.marks import CLUSTER_LABEL
 from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
 from tests.support.cli.upgraded import Managed
 

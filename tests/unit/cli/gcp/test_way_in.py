@@ -8,7 +8,7 @@ import pytest
 
 from kube_ha.cli import kubeconfig, way_in
 from kube_ha.cli.refused import RefusedError
-from kube_ha.gcp.managed.kubeconfig import PLUGIN, render
+from kube_ha.components.gcp.managed.kubeconfig import PLUGIN, render
 
 NAME = "gke-1a2b.europe-west1.gke.goog"
 TEXT = render("prod-gke", f"https://{NAME}", None)

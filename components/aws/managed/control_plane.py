@@ -1,0 +1,246 @@
+"""A control plane on AWS that EKS manages: network, key, cluster, nodes over zones, backups."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import pulumi
+from pulumi_aws import arczonalshift
+
+from kube_ha.components.aws import addresses, endpoints, machine_types, needs
+from kube_ha.components.aws.foundation import ControlPlaneOnAws
+from kube_ha.components.aws.managed import existing_network
+from kube_ha.components.aws.managed.add_ons import AddOns, AddOnsArgs
+from kube_ha.components.aws.managed.backups import ClusterBackups, ClusterBackupsArgs
+from kube_ha.components.aws.managed.cluster import Cluster, ClusterArgs, check_administrators
+from kube_ha.components.aws.managed.dns_failover import DnsFailover, DnsFailoverArgs
+from kube_ha.components.aws.managed.levers import LEVERS
+from kube_ha.components.aws.managed.monitoring import ClusterMonitoring, ClusterMonitoringArgs
+from kube_ha.components.aws.managed.node_group import NodeGroup, NodeGroupArgs
+from kube_ha.components.aws.managed.worker_pool import WorkerPool, WorkerPoolArgs, groups
+from kube_ha.components.aws.network import Network, NetworkArgs
+from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.control_plane import kubeconfig
+from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.node_pools import node_pools
+
+ENDING_PRACTICE: Final = "unschedulable"
+"""The alarm that ends a practice run at once. CloudFormation's schema of it takes a single one."""
+PREVENTING_PRACTICE: Final = "nodes"
+"""The alarm with which none begins."""
+
+
+class ControlPlane(ControlPlaneOnAws):
+    """Everything of a stack; done when its nodes are ready and its add-ons run."""
+
+    def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        super().__init__(name, args, opts)
+        self.plane = PLANES[self.settings.cloud][self.topology.scenario]
+        self.levers = LEVERS[self.topology.scenario]
+        self.machine_type, self.worker_types = self.checked()
+
+        self.make_network()
+        self.make_cluster()
+        self.make_workers()
+        self.store = self.backups_of_cluster()
+        self.observe()
+
+        # The endpoint and the kubeconfig resolve only once the cluster has nodes and resolves names.
+        made = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
+        self.endpoint = pulumi.Output.all(*made).apply(lambda known: str(known[0]))
+        known = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)
+        written = known.apply(lambda known: by_aws_cli(self.name, self.settings.region, *known))
+        self.kubeconfig = pulumi.Output.secret(written)
+        self.backups = self.store.vault_arn
+        self.issuer = self.cluster.issuer
+        self.complete()
+
+    def checked(self) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
+        """The types of the nodes and of each group of workers, when all that only AWS can judge is as it should be."""
+        self.pools = tuple(node_pools(self.settings))
+        named = self.settings.network.existing
+        with checking(self.name):
+            self.existing = named and existing_network.look(self.settings, named, self.asking)
+            check_administrators(self.settings.administrators)
+            types = needs.types(self.settings)[needs.NODES]
+            nodes = machine_types.of_nodes(types, self.topology.zones, self.asking)
+            return nodes, [machine_types.of_pool(pool, self.levers.node_types, self.asking) for pool in self.pools]
+
+    def make_network(self) -> None:
+        """The key, and the network whose flow logs are encrypted under it, unless there is one already."""
+        self.key = self.make_key()
+        self.way_out: Sequence[pulumi.Resource] = ()
+        """Without it nodes reach neither registry nor API. In an existing network its owner's."""
+        if self.existing:
+            self.place = self.existing
+            return
+        cidr = self.settings.network.cidr
+        network = Network(
+            self.name,
+            NetworkArgs(
+                region=self.settings.region,
+                cidr=str(cidr),
+                zones=addresses.plan(cidr, self.topology).zones,
+                frugal=not self.levers.private_endpoints,
+                has_members=False,
+                endpoints=endpoints.EKS if self.levers.private_endpoints else (),
+                key_arn=self.key.arn,
+            ),
+            opts=self.child,
+        )
+        self.way_out = [network]
+        self.place = existing_network.Place(vpc_id=network.vpc_id, cidr=str(cidr), subnets=network.private_subnets)
+
+    def make_cluster(self) -> None:
+        """Control plane, nodes and add-ons, in the order in which each finds what it needs."""
+        settings, subnets = self.settings, self.place.subnets
+        self.cluster = Cluster(
+            self.name,
+            ClusterArgs(
+                partition=self.partition,
+                vpc_id=self.place.vpc_id,
+                network_cidr=self.place.cidr,
+                subnets=subnets,
+                service_cidr=str(settings.network.service_cidr),
+                version=settings.managed_version,
+                tier=self.plane.tier,
+                levers=self.levers,
+                key_arn=self.key.arn,
+                public=settings.load_balancer.public,
+                client_cidrs=[str(cidr) for cidr in settings.load_balancer.cidrs],
+                administrators=settings.administrators,
+            ),
+            opts=self.child,
+        )
+        add_ons = AddOns(
+            self.name,
+            AddOnsArgs(
+                cluster_name=self.cluster.cluster_name,
+                version=settings.managed_version,
+                asking=self.asking,
+                partition=self.partition,
+                zones=len(self.topology.zones),
+                container_insights=self.levers.container_insights,
+            ),
+            opts=self.child,
+        )
+        before = [*self.way_out, *add_ons.before_nodes]
+        self.nodes = NodeGroup(
+            f"{self.name}-nodes",
+            NodeGroupArgs(
+                cluster=self.name,
+                cluster_name=self.cluster.cluster_name,
+                version=settings.managed_version,
+                partition=self.partition,
+                subnets=subnets,
+                per_zone=settings.nodes.per_zone,
+                machine_type=self.machine_type.name,
+                architecture=self.machine_type.architecture,
+                type_stays=self.settings.nodes.type is None,
+                key_arn=self.key.arn,
+                needs=before,
+            ),
+            opts=self.child,
+        )
+        self.before_workers = [*before, *self.nodes.attached]
+        self.ready = [self.nodes.made, *add_ons.after(self.nodes.made)]
+
+    def make_workers(self) -> None:
+        """A pool for each group."""
+        scaled = any(pool.scaled for pool in self.pools)
+        there = tuple(groups(self.name, self.asking)) if scaled else ()
+        for pool, types in zip(self.pools, self.worker_types, strict=True):
+            WorkerPool(
+                f"{self.name}-workers-{pool.group}",
+                WorkerPoolArgs(
+                    cluster=self.name,
+                    cluster_name=self.cluster.cluster_name,
+                    version=self.settings.managed_version,
+                    pool=pool,
+                    types=types,
+                    standing=there,
+                    subnets=self.place.subnets,
+                    role_arn=self.nodes.role_arn,
+                    key_arn=self.key.arn,
+                    tags=self.settings.tags,
+                    needs=self.before_workers,
+                ),
+                opts=self.child,
+            )
+
+    def backups_of_cluster(self) -> ClusterBackups:
+        return ClusterBackups(
+            self.name,
+            ClusterBackupsArgs(
+                partition=self.partition,
+                cluster_arn=self.cluster.arn,
+                key_arn=self.key.arn,
+                tiers=self.levers.backups,
+                locked=self.levers.backups_locked,
+                outlives_the_stack=not self.frugal,
+            ),
+            opts=self.child,
+        )
+
+    def observe(self) -> None:
+        """Alarms, and what moves by them."""
+        monitoring = ClusterMonitoring(
+            self.name,
+            ClusterMonitoringArgs(
+                region=self.settings.region,
+                scenario=self.topology.scenario,
+                cluster_name=self.cluster.cluster_name,
+                nodes=self.nodes.count + sum(pool.expected for pool in self.pools),
+                container_insights=self.levers.container_insights,
+                vault_name=self.store.vault_name,
+                first_backup_tier=self.levers.backups[0],
+                key_arn=self.key.arn,
+                emails=self.settings.monitoring.emails,
+            ),
+            opts=self.child,
+        )
+        if self.levers.zonal_shift:
+            self.practise_zonal_shifts(monitoring)
+        failover = self.settings.dns.failover
+        if failover:
+            DnsFailover(
+                self.name,
+                DnsFailoverArgs(region=self.settings.region, settings=failover, topic_arn=monitoring.topic_arn),
+                opts=self.child,
+            )
+
+    def practise_zonal_shifts(self, monitoring: ClusterMonitoring) -> None:
+        """AWS takes an impaired zone out of the cluster's traffic, and tries that once a week."""
+        alarms = monitoring.alarm_arns
+        arczonalshift.ZonalAutoshiftConfiguration(
+            self.name,
+            resource_arn=self.cluster.arn,
+            zonal_autoshift_status="ENABLED",
+            outcome_alarms=[
+                arczonalshift.ZonalAutoshiftConfigurationOutcomeAlarmArgs(
+                    type="CLOUDWATCH", alarm_identifier=alarms[ENDING_PRACTICE]
+                )
+            ],
+            blocking_alarms=[
+                arczonalshift.ZonalAutoshiftConfigurationBlockingAlarmArgs(
+                    type="CLOUDWATCH", alarm_identifier=alarms[PREVENTING_PRACTICE]
+                )
+            ],
+            opts=self.child,
+        )
+
+
+def by_aws_cli(cluster: str, region: str, endpoint: str, authority: str, said: Mapping[str, Any]) -> str:
+    """A kubeconfig whose user is whoever made the cluster: by the profile and the last role that the stack's file says,
+    else whom the AWS CLI finds."""
+    roles = [role["roleArn"] for role in said.get("assume_roles", ())][-1:]
+    token = {
+        "apiVersion": "client.authentication.k8s.io/v1",
+        "command": "aws",
+        "args": [
+            *("eks", "get-token", "--cluster-name", cluster, "--region", region, "--output", "json"),
+            *(word for role in roles for word in ("--role-arn", role)),
+        ],
+        "env": [{"name": "AWS_PROFILE", "value": said["profile"]}] if "profile" in said else None,
+        "interactiveMode": "IfAvailable",
+    }
+    return kubeconfig.render(cluster, endpoint, authority, {"exec": token})

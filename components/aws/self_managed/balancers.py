@@ -1,0 +1,75 @@
+"""All load balancers in front of a stack's masters."""
+
+from dataclasses import dataclass
+
+import pulumi
+
+from kube_ha.components.aws.existing_network import ExistingNetwork
+from kube_ha.components.aws.network import Network
+from kube_ha.components.aws.self_managed.application_load_balancer import (
+    ApplicationLoadBalancer,
+    ApplicationLoadBalancerArgs,
+)
+from kube_ha.components.aws.self_managed.load_balancer import LoadBalancer, LoadBalancerArgs
+from kube_ha.components.aws.self_managed.security_groups import SecurityGroups
+from kube_ha.settings.load_balancer import LoadBalancerSettings
+
+
+@dataclass(frozen=True)
+class Balancers:
+    """Those that the settings ask for."""
+
+    private: LoadBalancer | None
+    """Machines and pods always take this one."""
+    public: LoadBalancer | None
+    application: ApplicationLoadBalancer | None
+
+    @property
+    def target_groups(self) -> list[pulumi.Output[str]]:
+        """ARNs of the groups that every master is in."""
+        return [one.target_group_arn for one in (self.private, self.public, self.application) if one is not None]
+
+
+def balancers(
+    name: str,
+    settings: LoadBalancerSettings,
+    network: Network | ExistingNetwork,
+    groups: SecurityGroups,
+    opts: pulumi.ResourceOptions,
+) -> Balancers:
+    """Make them."""
+    asks_agents = settings.probe is not None
+
+    def subnets(*, public: bool) -> list[pulumi.Output[str]]:
+        return list((network.public_subnets if public else network.private_subnets).values())
+
+    def load_balancer(called: str, *, public: bool) -> LoadBalancer | None:
+        if groups.load_balancer is None:
+            return None
+        args = LoadBalancerArgs(
+            vpc_id=network.vpc_id,
+            subnets=subnets(public=public),
+            security_group=groups.load_balancer,
+            public=public,
+            asks_agents=asks_agents,
+            needs=network.groundwork,
+        )
+        return LoadBalancer(called, args, opts=opts)
+
+    application = None
+    if settings.certificate is not None and groups.application is not None:
+        args = ApplicationLoadBalancerArgs(
+            vpc_id=network.vpc_id,
+            subnets=subnets(public=settings.public),
+            security_group=groups.application,
+            public=settings.public,
+            asks_agents=asks_agents,
+            needs=network.groundwork,
+            certificate_arn=settings.certificate,
+        )
+        application = ApplicationLoadBalancer(f"{name}-tokens", args, opts=opts)
+    return Balancers(
+        private=load_balancer(name, public=False),
+        public=load_balancer(f"{name}-public", public=True) if settings.public else None,
+        application=application,
+    )

@@ -1,0 +1,378 @@
+"""A self-managed control plane on AWS: network, keys, bucket, machines over zones, one load balancer."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+import pulumi
+
+from kube_ha.components.aws import addresses, endpoints, existing_network, machine_types, policies
+from kube_ha.components.aws.foundation import ControlPlaneOnAws
+from kube_ha.components.aws.network import Network, NetworkArgs
+from kube_ha.components.aws.self_managed import user_data
+from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload
+from kube_ha.components.aws.self_managed.balancers import balancers
+from kube_ha.components.aws.self_managed.dns import Alias, Dns, DnsArgs
+from kube_ha.components.aws.self_managed.identity import Identity as MachineIdentity
+from kube_ha.components.aws.self_managed.identity import IdentityArgs
+from kube_ha.components.aws.self_managed.issuer import Issuer, IssuerArgs
+from kube_ha.components.aws.self_managed.machines import Durable, MachineGroup, MachineGroupArgs
+from kube_ha.components.aws.self_managed.monitoring import Monitoring, MonitoringArgs
+from kube_ha.components.aws.self_managed.secrets import Secrets, SecretsArgs
+from kube_ha.components.aws.self_managed.security_groups import SecurityGroups, SecurityGroupsArgs
+from kube_ha.components.aws.self_managed.worker_group import WorkerGroup, WorkerGroupArgs
+from kube_ha.components.aws.self_managed.workers import Workers, WorkersArgs
+from kube_ha.components.aws.sizes import WORKERS
+from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components.pki import Pki, PkiArgs
+from kube_ha.control_plane import getting, machine_document, machine_groups, probe, worker_groups
+from kube_ha.control_plane.machine_document import Cluster, Identity
+from kube_ha.node.agent.base.files import sha256_of
+from kube_ha.node.boot import size, worker
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.etcd.changes import ChangeKeys
+from kube_ha.node.etcd.snapshots import SnapshotKeys
+from kube_ha.node.health import API_PORT
+from kube_ha.node.kubernetes.kubelet import Host
+from kube_ha.settings.self_managed import NetworkPlugin
+from kube_ha.settings.workers import WorkerGroup as WorkerSettings
+from kube_ha.toolchain import cache
+
+WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
+"""The kind of machine EC2 starts."""
+
+
+class ControlPlane(ControlPlaneOnAws):
+    """Everything of a stack; done when the load balancer finds its masters ready."""
+
+    def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        super().__init__(name, args, opts)
+        self.types = self.machine_types()
+        version, architecture = self.settings.kubernetes_version, self.types[Role.MASTER].architecture
+        etcd = self.settings.etcd.version
+        with checking(self.name):
+            own = probe.artifacts(self.settings.load_balancer.probe)
+        allowed = getting.substitutes_allowed(self.settings)
+        provide = partial(user_data.provisions, etcd=etcd, architecture=architecture, substitutes=allowed)
+        provisions = provide(version)
+        unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
+        files = [file for file in provisions.files if file.name not in unused]
+        self.provisions = replace(provisions, files=[*files, *own])
+        of_workers = args.workers_version or version
+        self.for_workers = (self.provisions if of_workers == version else provide(of_workers)).for_workers
+        self.existing = self.look_at_existing()
+        self.members_at = self.addresses_of_members()
+
+        self.pki = Pki(name, PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys), opts=self.child)
+        self.make_stores()
+        self.make_network()
+        self.make_identities()
+        if self.settings.add_ons.pod_identity:
+            self.issuer = self.publish_issuer()
+        groups = [self.group(group) for group in machine_groups.groups(self.topology)]
+        workers = [self.worker_group(number, group) for number, group in enumerate(self.settings.workers)]
+        self.monitor(groups, workers)
+
+        # The endpoint and the kubeconfig resolve only once the API answers.
+        host = pulumi.Output.all(self.reached_at, *[group.group_name for group in groups]).apply(
+            lambda known: str(known[0])
+        )
+        self.endpoint = pulumi.Output.concat("https://", host)
+        self.kubeconfig = self.pki.kubeconfig(name, host)
+        self.backups = self.store.url
+        self.complete()
+
+    @property
+    def routes_pods(self) -> bool:
+        """Whether masters keep the routes to pods."""
+        return self.settings.network_plugin is NetworkPlugin.REFERENCE
+
+    @property
+    def roles(self) -> tuple[Role, ...]:
+        return (Role.MASTER, Role.MEMBER) if self.topology.external_etcd else (Role.MASTER,)
+
+    def machine_types(self) -> Mapping[Role, machine_types.MachineType]:
+        """Of each role."""
+        topology = self.topology
+        with checking(self.name):
+            return machine_types.of_roles(
+                self.settings.machines, topology.scenario, self.roles, topology.zones, self.asking
+            )
+
+    def look_at_existing(self) -> existing_network.Found | None:
+        """The network that is there already, where the stack names one."""
+        named = self.settings.network.existing
+        if named is None:
+            return None
+        with checking(self.name):
+            return existing_network.look(self.settings, named, self.asking)
+
+    def addresses_of_members(self) -> Mapping[str, str]:
+        """Member → the address reserved for it."""
+        if self.existing is not None:
+            return addresses.members(self.existing.reserved, self.topology)
+        return addresses.plan(self.settings.network.cidr, self.topology).members
+
+    def make_stores(self) -> None:
+        """The key, and what is encrypted under it: secrets and the bucket."""
+        self.key = self.make_key()
+        self.secrets = Secrets(
+            self.name,
+            SecretsArgs(
+                uid=self.pki.uid,
+                values=self.pki.secrets,
+                key_arn=self.key.arn,
+                external_etcd=self.topology.external_etcd,
+            ),
+            opts=self.child,
+        )
+        known = machine_document.size(self.settings, self.topology, self.members_at).write(cache.root() / "agent")
+        self.store = Backups(
+            self.name,
+            BackupsArgs(
+                uploads={
+                    **user_data.uploads(self.for_workers),
+                    **self.provisions.uploads,
+                    size.KEY: Upload(known, sha256_of(known)),
+                },
+                key_arn=self.key.arn,
+                snapshots=self.topology.snapshots,
+                changes_prefix=self.pki.uid.apply(lambda uid: ChangeKeys(uid).prefix),
+                outlives_the_stack=not self.frugal,
+            ),
+            opts=self.child,
+        )
+
+    def make_network(self) -> None:
+        """The network, who may talk to whom in it, the load balancer, and names."""
+        settings, topology = self.settings, self.topology
+        self.network = self.own_network() if self.existing is None else self.named_network(self.existing)
+        self.security_groups = SecurityGroups(
+            self.name,
+            SecurityGroupsArgs(
+                vpc_id=self.network.vpc_id,
+                machines_cidr=self.network.machines_cidr,
+                pod_cidr=str(settings.network.pod_cidr),
+                client_cidrs=[str(cidr) for cidr in settings.load_balancer.cidrs],
+                external_etcd=topology.external_etcd,
+                load_balancer=topology.load_balancer,
+                application=settings.load_balancer.certificate is not None,
+                asks_agents=settings.load_balancer.probe is not None,
+                endpoint=settings.load_balancer.endpoint,
+                services=settings.add_ons.load_balancers,
+            ),
+            opts=self.child,
+        )
+        self.balancers = balancers(self.name, settings.load_balancer, self.network, self.security_groups, self.child)
+        if self.balancers.application:
+            self.application = self.balancers.application.dns_name
+        # A team's own load balancer, or else the only master.
+        there = settings.load_balancer.endpoint or f"{self.members_at[topology.members[0].name]}:{API_PORT}"
+        api: Alias | str = there.partition(":")[0]
+        self.host = pulumi.Output.from_input(there)
+        if private := self.balancers.private:
+            api = Alias(dns_name=private.dns_name, zone_id=private.zone_id)
+            self.host = pulumi.Output.concat(private.dns_name, f":{API_PORT}")
+        self.dns = Dns(
+            self.name,
+            DnsArgs(
+                domain=f"{self.name}.kube-ha.internal",
+                vpc_id=self.network.vpc_id,
+                api=api,
+                members=self.members_at,
+            ),
+            opts=self.child,
+        )
+        public = self.balancers.public
+        self.reached_at = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
+        """By clients; machines and pods always take the private way."""
+
+    def own_network(self) -> Network:
+        cidr = self.settings.network.cidr
+        return Network(
+            self.name,
+            NetworkArgs(
+                region=self.settings.region,
+                cidr=str(cidr),
+                zones=addresses.plan(cidr, self.topology).zones,
+                frugal=self.frugal,
+                has_members=True,
+                endpoints=endpoints.SELF_MANAGED[self.topology.scenario],
+                key_arn=self.key.arn,
+            ),
+            opts=self.child,
+        )
+
+    def named_network(self, found: existing_network.Found) -> existing_network.ExistingNetwork:
+        return existing_network.ExistingNetwork(self.name, found, opts=self.child)
+
+    def make_identities(self) -> None:
+        region = self.settings.region
+        drained = policies.drained(self.partition, region, self.account, self.name)
+        self.workers = Workers(
+            self.name,
+            WorkersArgs(
+                uid=self.pki.uid,
+                region=region,
+                key_arn=self.key.arn,
+                bucket_arn=self.store.arn,
+                allowed=[drained] if self.settings.workers else [],
+            ),
+            opts=self.child,
+        )
+        self.identities = {role: self.identity(role) for role in self.roles}
+
+    def publish_issuer(self) -> pulumi.Output[dict[str, str]]:
+        """The issuer of the tokens with which pods assume roles, for the roles' trust policies."""
+        keys = self.pki.account_keys
+        made = Issuer(self.name, IssuerArgs(uid=self.pki.uid, region=self.settings.region, keys=keys), opts=self.child)
+        return pulumi.Output.all(url=made.url, providerArn=made.provider_arn)
+
+    def identity(self, role: Role) -> MachineIdentity:
+        about = policies.Machine(
+            partition=self.partition,
+            region=self.settings.region,
+            account=self.account,
+            cluster=self.name,
+            bucket_arn=self.store.arn,
+            key_arn=self.key.arn,
+            secret_arns=self.secrets.readable[role],
+            carries_members=role is Role.MEMBER or not self.topology.external_etcd,
+            runs_controllers=role is Role.MASTER,
+            makes_volumes=role is Role.MASTER and self.settings.add_ons.storage,
+            makes_balancers=role is Role.MASTER and self.settings.add_ons.load_balancers,
+            scales_workers=role is Role.MASTER and self.settings.add_ons.autoscaler,
+            worker_token_arn=self.workers.token_arn if role is Role.MASTER else None,
+            route_table_arns=self.network.route_tables if role is Role.MASTER and self.routes_pods else (),
+        )
+        return MachineIdentity(f"{self.name}-{role}", IdentityArgs(policy=policies.machine(about)), opts=self.child)
+
+    def group(self, group: machine_groups.Group) -> MachineGroup:
+        """A group of masters or members: of one in its zone where it is durable, else over all zones."""
+        role, durable = group.role, None
+        subnets = self.network.private_subnets
+        if group.durable:
+            (machine,) = group.machines
+            durable = Durable(machine=machine.name, zone=machine.zone)
+            subnets = {machine.zone: subnets[machine.zone]}
+        return MachineGroup(
+            f"{self.name}-{group.name}",
+            MachineGroupArgs(
+                cluster=self.name,
+                uid=self.pki.uid,
+                role=role,
+                count=len(group.machines),
+                subnets=list(subnets.values()),
+                machine_type=self.types[role].name,
+                machine_type_is_chosen=getattr(self.settings.machines, machine_types.ATTRIBUTE[role]) is not None,
+                image=self.settings.machines.image or machine_types.newest_image(self.types[role], self.asking),
+                image_is_chosen=self.settings.machines.image is not None,
+                user_data=self.user_data(group.identity(self.members_at)),
+                instance_profile_arn=self.identities[role].instance_profile_arn,
+                security_group=self.security_groups.of_role(role),
+                key_arn=self.key.arn,
+                # A machine that boots before its secrets and its way out are there would begin with refusals.
+                needs=[self.secrets, self.store, self.network, self.security_groups],
+                tags=self.settings.tags,
+                target_groups=self.balancers.target_groups if role is Role.MASTER else [],
+                durable=durable,
+            ),
+            opts=self.child,
+        )
+
+    def user_data(self, identity: Identity) -> pulumi.Output[str]:
+        """The cloud-init of a machine; known once the cluster's uid, its bucket and its endpoint are."""
+
+        def render(known: list[str]) -> str:
+            uid, bucket, host, reached_at = known
+            cluster = Cluster(
+                name=self.name,
+                uid=uid,
+                bucket=bucket,
+                endpoint=host,
+                certificate_names=(*dict.fromkeys(at.rsplit(":", 1)[0] for at in (host, reached_at)), self.dns.api),
+                member_addresses=self.members_at,
+                settings=self.settings,
+                topology=self.topology,
+            )
+            return self.provisions.user_data(cluster, identity)
+
+        return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.reached_at).apply(render)
+
+    def worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
+        """Workers as the settings have them, in the private subnets of their zones."""
+        name = f"{self.name}-workers-{group.name}"
+        zones = group.zones or self.topology.zones
+        master = self.types[Role.MASTER]
+        names = group.types or WORKERS[master.architecture][self.topology.scenario]
+        with checking(self.name):
+            types = machine_types.of_workers(
+                f"kube-ha:workers[{number}].types", names, master.architecture, zones, self.asking
+            )
+        group_name = pulumi.Output.concat(name, "-", self.pki.uid)
+        return WorkerGroup(
+            name,
+            WorkerGroupArgs(
+                cluster=self.name,
+                group_name=group_name,
+                settings=group,
+                types=types,
+                balanced=self.settings.add_ons.load_balancers,
+                subnets=[self.network.private_subnets[zone] for zone in zones],
+                image=self.settings.machines.image or machine_types.newest_image(master, self.asking),
+                image_is_chosen=self.settings.machines.image is not None,
+                user_data=self.user_data_of_workers(group, group_name),
+                instance_profile_arn=self.workers.instance_profile_arn,
+                security_group=self.security_groups.workers,
+                key_arn=self.key.arn,
+                needs=[self.store, self.network, self.security_groups],
+                tags=self.settings.tags,
+            ),
+            opts=self.child,
+        )
+
+    def user_data_of_workers(self, group: WorkerSettings, group_name: pulumi.Output[str]) -> pulumi.Output[str]:
+        """The cloud-init of a group's machines."""
+
+        def render(known: list[str]) -> str:
+            endpoint, authority, secret, bucket, name = known
+            return worker.render(
+                worker_groups.described(
+                    self.settings,
+                    group,
+                    endpoint=endpoint,
+                    authority=authority.encode(),
+                    host=WORKER,
+                    secret=secret,
+                    bucket=bucket,
+                    files=[machine_document.artifact(file) for file in self.for_workers],
+                    lifecycle_hook=name,
+                )
+            )
+
+        authority = self.pki.authorities["kubernetes-ca"].certificate
+        return pulumi.Output.all(self.host, authority, self.workers.secret, self.store.bucket, group_name).apply(render)
+
+    def monitor(self, groups: list[MachineGroup], workers: list[WorkerGroup]) -> None:
+        Monitoring(
+            self.name,
+            MonitoringArgs(
+                region=self.settings.region,
+                topology=self.topology,
+                groups=groups,
+                workers=workers,
+                load_balancer=self.balancers.private,
+                bucket=self.store.bucket,
+                snapshots_prefix=self.pki.uid.apply(snapshots_alone),
+                key_arn=self.key.arn,
+                emails=self.settings.monitoring.emails,
+            ),
+            opts=self.child,
+        )
+
+
+def snapshots_alone(uid: str) -> str:
+    """The prefix of snapshots in the bucket, whose names begin with their year: the locks beside them are written again
+    with every attempt, also with those that fail."""
+    return f"{SnapshotKeys(uid).prefix}2"

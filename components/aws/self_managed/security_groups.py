@@ -1,0 +1,243 @@
+"""Security groups on AWS, which name each other, and the table of the traffic that they allow.
+
+| from | to | port | for |
+|---|---|---|---|
+| clients' ranges, machines' network | load balancer | 6443 | the API |
+| load balancer | masters | 6443 | the API, and its check of /readyz |
+| clients' ranges, machines' network | Application Load Balancer | 443 | the API, with tokens |
+| Application Load Balancer | masters | 6443 | as the load balancer |
+| load balancers | masters | 9900 | their check, where the user has a probe |
+| masters | load balancer | 6443 | controllers and kubelets that go through the endpoint |
+| masters | a team's own load balancer | its port | the same, where the stack has none |
+| masters | masters, workers | all | the `kubernetes` Service, kubelets, webhooks, overlays |
+| workers | masters | UDP; TCP from 53, but for 2379 and 2380 | the same, DNS and metrics |
+| masters | the machines' network | 10250 | kubelets of workers |
+| pods | masters, and back | all | what is a pod's and what it talks to |
+| masters | members | 2379, 2381 | etcd, and the passthrough's check of it |
+| members | members | 2379 to 2381 | each other |
+| workers | members | 2381, 9900 | metrics |
+| masters, members | masters, members | 9900 | agents ask each other whether a machine may be replaced |
+| masters | everywhere | 443 | AWS, identity providers, registries |
+| members | everywhere | 443 | AWS, Debian's security updates |
+| the machines' network, pods | workers | all | kubelets, Services, other pods |
+| everywhere | workers | 30000 to 32767 | load balancers of Services, which keep their clients' addresses |
+| workers | everywhere | all | whatever runs on them |
+
+A pod reaches other pods with its own address, and machines with that of its node.
+Every group also takes and sends ICMP "fragmentation needed": without it connections with large packets hang.
+Stacked masters are members too. Nothing listens for SSH.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partialmethod
+from typing import Any, Final
+
+import pulumi
+from pulumi_aws import ec2, vpc
+
+from kube_ha.components.aws.entries import with_aliases
+from kube_ha.node.boot.machine import Role
+from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
+from kube_ha.node.health import AGENT_PORT, API_PORT
+from kube_ha.settings.load_balancer import numeric
+
+Ports = tuple[int, int] | None
+"""First and last; type and code for ICMP; None for all traffic."""
+Rule = vpc.SecurityGroupIngressRule | vpc.SecurityGroupEgressRule
+
+KUBELET: Final = (10250, 10250)
+API: Final = (API_PORT, API_PORT)
+ETCD_CLIENTS: Final = (CLIENT_PORT, CLIENT_PORT)
+ETCD_METRICS: Final = (METRICS_PORT, METRICS_PORT)
+ETCD: Final = (CLIENT_PORT, METRICS_PORT)
+"""With the peers' port between them."""
+STATUS: Final = (AGENT_PORT, AGENT_PORT)
+HTTPS: Final = (443, 443)
+NODE_PORTS: Final = (30000, 32767)
+"""Kubernetes' default range."""
+EVERY_PORT: Final = (0, 65535)
+BELOW_ETCD: Final = (53, CLIENT_PORT - 1)
+ABOVE_ETCD: Final = (METRICS_PORT, 65535)
+"""From DNS up, without the ports of its clients and peers."""
+ANYWHERE: Final = "0.0.0.0/0"
+
+
+@dataclass(frozen=True, kw_only=True)
+class SecurityGroupsArgs:
+    """The inputs of the groups."""
+
+    vpc_id: pulumi.Input[str]
+    machines_cidr: str
+    pod_cidr: str
+    client_cidrs: Sequence[str]
+    """Beside the machines' own network."""
+    external_etcd: bool
+    load_balancer: bool
+    application: bool = False
+    """Whether there is an Application Load Balancer too."""
+    asks_agents: bool = False
+    """Whether the load balancer asks the masters' agents."""
+    endpoint: str | None = None
+    """host:port of a load balancer that a team has itself."""
+    services: bool = False
+    """Whether Services have load balancers, each of which says from where it is reached. Workers have no public
+    address."""
+
+
+class SecurityGroups(pulumi.ComponentResource):
+    """One group per role, one for the load balancer, one for the workers that join (`make worker` names it)."""
+
+    masters: pulumi.Output[str]
+    members: pulumi.Output[str]
+    """The masters' where they carry the members."""
+    load_balancer: pulumi.Output[str] | None
+    application: pulumi.Output[str] | None
+    """The Application Load Balancer's."""
+    workers: pulumi.Output[str]
+
+    def __init__(self, name: str, args: SecurityGroupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        super().__init__("kube-ha:aws:SecurityGroups", name, None, opts)
+        self.name, self.args = name, args
+        masters = self.group("masters")
+        self.application = self.lead("application", masters, HTTPS).id if args.application else None
+        members = self.group("members") if args.external_etcd else masters
+        self.masters, self.members, self.load_balancer = masters.id, members.id, None
+        if args.load_balancer:
+            self.load_balancer = self.balance(masters)
+        else:
+            self.admit_clients("masters", masters, API)
+        if args.endpoint:
+            self.lead_to(args.endpoint, masters)
+        self.rules_of_masters(masters)
+        self.rules_of_etcd(masters, members)
+        workers = self.group("workers")
+        self.workers = workers.id
+        self.rules_of_workers(workers)
+        self.rules_of_nodes(masters, members, workers)
+        self.register_outputs({"masters": self.masters, "members": self.members})
+
+    def of_role(self, role: Role) -> pulumi.Output[str]:
+        """The group of a role's machines."""
+        return self.members if role is Role.MEMBER else self.masters
+
+    def balance(self, masters: ec2.SecurityGroup) -> pulumi.Output[str]:
+        balancer = self.lead("load-balancer", masters, API)
+        self.egress("masters-load-balancer", masters, API, group=balancer)
+        return balancer.id
+
+    def lead(self, role: str, masters: ec2.SecurityGroup, port: tuple[int, int]) -> ec2.SecurityGroup:
+        """The group of a load balancer that clients reach at `port`."""
+        balancer = self.group(role)
+        self.admit_clients(role, balancer, port)
+        self.allow(f"{role}-masters", balancer, masters, API)
+        if self.args.asks_agents:
+            self.allow(f"{role}-agents", balancer, masters, STATUS)
+        return balancer
+
+    def admit_clients(self, role: str, group: ec2.SecurityGroup, port: tuple[int, int]) -> None:
+        """The machines' network, and the ranges that the stack names."""
+        ranges = (self.args.machines_cidr, *self.args.client_cidrs)
+        for cidr, alias in with_aliases(f"{self.name}-{role}-clients", ranges):
+            self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
+
+    def lead_to(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
+        """Let masters reach it; AWS knows no names in rules, and masters reach port 443 everywhere."""
+        host, _, port = endpoint.partition(":")
+        ports = (int(port), int(port))
+        if ports != HTTPS:
+            self.egress("masters-endpoint", masters, ports, cidr=f"{host}/32" if numeric(host) else ANYWHERE)
+
+    def rules_of_masters(self, masters: ec2.SecurityGroup) -> None:
+        self.egress("masters-workers", masters, KUBELET, cidr=self.args.machines_cidr)
+        self.ingress("masters-pods", masters, None, cidr=self.args.pod_cidr)
+        self.egress("masters-pods", masters, None, cidr=self.args.pod_cidr)
+        self.egress("masters-https", masters, HTTPS, cidr=ANYWHERE)
+
+    def rules_of_etcd(self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup) -> None:
+        self.allow("etcd", members, members, ETCD)
+        if self.args.external_etcd:
+            self.allow("status-members", members, members, STATUS)
+            self.allow("status-masters-members", masters, members, STATUS)
+            self.allow("status-members-masters", members, masters, STATUS)
+            self.allow("masters-etcd", masters, members, ETCD_CLIENTS)
+            self.allow("masters-etcd-metrics", masters, members, ETCD_METRICS)
+            self.egress("members-https", members, HTTPS, cidr=ANYWHERE)
+
+    def rules_of_workers(self, workers: ec2.SecurityGroup) -> None:
+        self.ingress("workers-network", workers, None, cidr=self.args.machines_cidr)
+        self.ingress("workers-pods", workers, None, cidr=self.args.pod_cidr)
+        for protocol in ("tcp", "udp") if self.args.services else ():
+            self.ingress(f"workers-services-{protocol}", workers, NODE_PORTS, cidr=ANYWHERE, protocol=protocol)
+        self.egress("workers-all", workers, None, cidr=ANYWHERE)
+
+    def rules_of_nodes(
+        self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup, workers: ec2.SecurityGroup
+    ) -> None:
+        """Ranges, since pods and network plugins choose their own ports."""
+        self.allow("masters-all", masters, masters, None)
+        self.egress("masters-workers-all", masters, None, group=workers)
+        self.ingress("workers-masters-udp", masters, EVERY_PORT, group=workers, protocol="udp")
+        self.ingress("workers-masters-below-etcd", masters, BELOW_ETCD, group=workers)
+        self.ingress("workers-masters-above-etcd", masters, ABOVE_ETCD, group=workers)
+        if self.args.external_etcd:
+            self.ingress("members-workers-metrics", members, ETCD_METRICS, group=workers)
+            self.ingress("members-workers-status", members, STATUS, group=workers)
+
+    def group(self, role: str) -> ec2.SecurityGroup:
+        name = f"{self.name}-{role}"
+        group = ec2.SecurityGroup(
+            name,
+            vpc_id=self.args.vpc_id,
+            description=f"kube-ha: {role} of {self.name}",
+            tags={"Name": name},
+            opts=pulumi.ResourceOptions(parent=self),
+        )
+        fragmentation_needed = (3, 4)
+        self.ingress(f"{role}-icmp", group, fragmentation_needed, cidr=ANYWHERE, protocol="icmp")
+        self.egress(f"{role}-icmp", group, fragmentation_needed, cidr=ANYWHERE, protocol="icmp")
+        return group
+
+    def allow(self, name: str, source: ec2.SecurityGroup, target: ec2.SecurityGroup, ports: Ports) -> None:
+        """Both halves of a way: out of `source` and into `target`."""
+        self.egress(name, source, ports, group=target)
+        self.ingress(name, target, ports, group=source)
+
+    def rule(
+        self,
+        kind: type[Rule],
+        name: str,
+        owner: ec2.SecurityGroup,
+        ports: Ports,
+        *,
+        aliases: Sequence[pulumi.Alias] = (),
+        **peer: Any,
+    ) -> None:
+        first, last = ports or (None, None)
+        kind(
+            f"{self.name}-{name}",
+            security_group_id=owner.id,
+            from_port=first,
+            to_port=last,
+            description=name,
+            opts=pulumi.ResourceOptions(parent=self, aliases=list(aliases)),
+            **properties(ports, **peer),
+        )
+
+    ingress = partialmethod(rule, vpc.SecurityGroupIngressRule)
+    egress = partialmethod(rule, vpc.SecurityGroupEgressRule)
+
+
+def properties(
+    ports: Ports,
+    *,
+    group: ec2.SecurityGroup | None = None,
+    cidr: str | None = None,
+    protocol: str = "tcp",
+) -> dict[str, Any]:
+    """The properties of a rule that say who is at its other end; without ports it is for all traffic."""
+    return {
+        "ip_protocol": protocol if ports else "-1",
+        "referenced_security_group_id": group.id if group else None,
+        "cidr_ipv4": cidr,
+    }

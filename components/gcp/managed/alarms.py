@@ -1,0 +1,85 @@
+"""The queries of a GKE control plane's alarms. Pure."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from kube_ha.components.registry import Cloud
+from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.monitoring import objectives
+
+MINUTE: Final = 60
+
+CLUSTER: Final = "$cluster"
+
+SEVERITIES: Final = {"critical": "CRITICAL", "warning": "WARNING"}
+
+
+@dataclass(frozen=True, kw_only=True)
+class Alarm:
+    """When a query of Cloud Monitoring's Prometheus has an answer for long enough, somebody should look."""
+
+    name: str
+    query: str
+    """With `CLUSTER` where the cluster's name belongs, which nobody knows before it is made."""
+    seconds: int
+    severity: str
+    says: str
+
+
+def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scenario) -> Iterator[Alarm]:
+    """The alarms on a cluster.
+
+    Args:
+        location: a region or a zone.
+        nodes: how many it should have.
+        metrics: components of the control plane whose metrics are collected.
+        scenario: whose SLO holds.
+    """
+    ours = f'cluster="{CLUSTER}",location="{location}"'
+    buckets = f"{objectives.GKE_LATENCY}_bucket{{{ours},{objectives.ENDING}}}"
+    yield from burning(ours, objectives.of_managed(Cloud.GCP, scenario))
+    yield Alarm(
+        name="latency",
+        query=f"histogram_quantile(0.99, sum by (le) (rate({buckets}[5m]))) > 1",
+        seconds=10 * MINUTE,
+        severity="WARNING",
+        says="more than 1% of requests in 5m took over a second, for ten minutes",
+    )
+    yield Alarm(
+        name="silence",
+        query=f"absent(apiserver_request_total{{{ours}}})",
+        seconds=5 * MINUTE,
+        severity="CRITICAL",
+        says="the API tells nothing about itself: it is down, or nobody would notice if it were",
+    )
+    yield Alarm(
+        name="nodes",
+        query=f'count(kubernetes_io:node_cpu_allocatable_cores{{cluster_name="{CLUSTER}",location="{location}"}})'
+        f" < {nodes}",
+        seconds=15 * MINUTE,
+        severity="ERROR",
+        says=f"fewer than {nodes} nodes for longer than a repair takes: a zone without capacity, or a broken pool",
+    )
+    if "SCHEDULER" in metrics:
+        yield Alarm(
+            name="pending",
+            query=f'sum(scheduler_pending_pods{{{ours},queue="unschedulable"}}) > 0',
+            seconds=15 * MINUTE,
+            severity="WARNING",
+            says="pods wait for a node that is not there: the other zones have no room for those of a lost one",
+        )
+
+
+def burning(ours: str, objective: float) -> Iterator[Alarm]:
+    """The SLO's, as a Prometheus of the team's own has them."""
+    share = partial(objectives.share, ours=ours, latency=objectives.GKE_LATENCY)
+    for burn in objectives.BURNS:
+        yield Alarm(
+            name="errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
+            query=objectives.exceeded(burn, objective, share),
+            seconds=objectives.seconds(burn.lasting),
+            severity=SEVERITIES[burn.severity],
+            says=objectives.says(burn, objective),
+        )

@@ -1,0 +1,203 @@
+"""A managed control plane on Google Cloud: GKE with the settings that the scenario asks for."""
+
+from collections.abc import Sequence
+from ipaddress import IPv4Network
+from typing import Final
+
+import pulumi
+import pulumi_gcp as gcp
+
+from kube_ha.components import base as control_plane
+from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components.gcp import existing_network
+from kube_ha.components.gcp.existing_network import ExistingNetwork
+from kube_ha.components.gcp.identity import Identity, IdentityArgs, check_administrators
+from kube_ha.components.gcp.key import Key, KeyArgs
+from kube_ha.components.gcp.managed import kubeconfig
+from kube_ha.components.gcp.managed.backups import FAR_REGIONS, Backups, BackupsArgs, Store
+from kube_ha.components.gcp.managed.cluster import Cluster, ClusterArgs
+from kube_ha.components.gcp.managed.levers import LEVERS
+from kube_ha.components.gcp.managed.monitoring import Monitoring, MonitoringArgs
+from kube_ha.components.gcp.managed.node_pool import NodePool, NodePoolArgs
+from kube_ha.components.gcp.managed.pools import pools
+from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.network import Network, NetworkArgs
+from kube_ha.components.gcp.services import Services, ServicesArgs
+from kube_ha.components.registry import Cloud
+from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.scenarios import Scenario
+from kube_ha.settings import provider as provider_settings
+from kube_ha.settings.stack import Settings, SettingsError
+
+BACKUP: Final = "gkebackup"
+ENCRYPTERS: Final = ("container", "compute", BACKUP)
+"""APIs that encrypt under the stack's key: the cluster's secrets, disks, backups."""
+
+OURS: Final = frozenset({"project", "region", "default_labels"})
+"""The provider's arguments that a stack's file sets elsewhere than below `gcp:`."""
+
+
+class ControlPlane(control_plane.ControlPlane):
+    """Everything of a stack."""
+
+    def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        with checking(name):
+            self.project = project()
+            check_administrators(args.settings.administrators)
+        self.labels = {**args.settings.tags, CLUSTER_LABEL: name}
+        said = provider_settings.chosen("gcp", gcp.ProviderArgs, OURS)
+        provider = gcp.Provider(
+            name, project=self.project, region=args.settings.region, default_labels=self.labels, **said
+        )
+        ours = pulumi.ResourceOptions(providers={"gcp": provider})
+        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
+        self.levers = LEVERS[self.settings.scenario]
+        self.frugal = self.settings.scenario is Scenario.DEVELOPMENT
+        regional = PLANES[Cloud.GCP][self.settings.scenario].tier == "regional"
+        self.location = self.settings.region if regional else self.topology.zones[0]
+        self.node_locations = self.topology.zones if regional else self.topology.zones[1:]
+
+        existing = self.look_at_existing()
+        self.services = Services(name, ServicesArgs(project=self.project), opts=self.child)
+        self.after_services = pulumi.ResourceOptions(parent=self, depends_on=[self.services])
+        self.network = existing or self.make_network()
+        self.key = self.make_key(name, self.settings.region, ENCRYPTERS)
+        self.identity = Identity(
+            name,
+            IdentityArgs(project=self.project, administrators=self.settings.administrators),
+            opts=self.after_services,
+        )
+        self.cluster = self.make_cluster()
+        self.make_nodes()
+        plans = self.make_backups()
+        self.monitor()
+
+        self.endpoint = pulumi.Output.concat("https://", self.cluster.host)
+        rendered = pulumi.Output.all(self.endpoint, self.cluster.authority).apply(
+            lambda known: kubeconfig.render(name, *known)
+        )
+        self.kubeconfig = pulumi.Output.secret(rendered)
+        self.backups = pulumi.Output.all(*plans.plans.values()).apply(", ".join)
+        self.issuer = self.cluster.issuer
+        self.complete()
+
+    def look_at_existing(self) -> ExistingNetwork | None:
+        """The network that the stack names, looked at before anything is made; None where it makes its own."""
+        named = self.settings.network.existing
+        if named is None:
+            return None
+        with checking(self.name):
+            return existing_network.look(self.settings, named, pulumi.InvokeOptions(parent=self))
+
+    def make_network(self) -> Network:
+        network = self.settings.network
+        return Network(
+            self.name,
+            NetworkArgs(
+                region=self.settings.region,
+                cidr=network.cidr,
+                pod_cidr=str(network.pod_cidr),
+                service_cidr=str(network.service_cidr),
+                flow_logs=self.levers.flow_logs,
+            ),
+            opts=self.after_services,
+        )
+
+    def make_key(self, name: str, region: str, apis: Sequence[str]) -> Key:
+        users = {api: self.services.agent(api) for api in apis}
+        arguments = KeyArgs(region=region, users=users, outlives_the_stack=not self.frugal)
+        return Key(name, arguments, opts=self.after_services)
+
+    def make_cluster(self) -> Cluster:
+        return Cluster(
+            self.name,
+            ClusterArgs(
+                project=self.project,
+                location=self.location,
+                node_locations=self.node_locations,
+                version=self.settings.managed_version,
+                levers=self.levers,
+                network=self.network,
+                key_id=self.key.id,
+                node_account=self.identity.email,
+                public=self.settings.load_balancer.public,
+                clients=clients(self.settings, self.network.cidr),
+                labels=self.labels,
+            ),
+            opts=self.child,
+        )
+
+    def make_nodes(self) -> None:
+        for pool in pools(self.settings):
+            NodePool(
+                f"{self.name}-{pool.use}",
+                NodePoolArgs(
+                    project=self.project,
+                    cluster=self.cluster.name,
+                    location=self.location,
+                    pool=pool,
+                    key_id=self.key.id if self.levers.disks_under_own_key else None,
+                    node_account=self.identity.email,
+                    labels=self.labels,
+                ),
+                opts=self.child,
+            )
+
+    def make_backups(self) -> Backups:
+        """Plans in the cluster's region, and in another where the scenario outlives a region."""
+        near = Store(region=self.settings.region, key_id=self.key.id)
+        stores = {tier.name: near for tier in self.levers.backups}
+        if any(tier.far for tier in self.levers.backups):
+            region = FAR_REGIONS[self.settings.region]
+            far = Store(region=region, key_id=self.make_key(f"{self.name}-far", region, (BACKUP,)).id)
+            stores.update({tier.name: far for tier in self.levers.backups if tier.far})
+        return Backups(
+            self.name,
+            BackupsArgs(
+                project=self.project,
+                cluster_id=self.cluster.id,
+                tiers=self.levers.backups,
+                stores=stores,
+                outlives_the_stack=not self.frugal,
+            ),
+            opts=self.child,
+        )
+
+    def monitor(self) -> None:
+        Monitoring(
+            self.name,
+            MonitoringArgs(
+                project=self.project,
+                cluster=self.cluster.name,
+                location=self.location,
+                nodes=sum(pool.expected for pool in pools(self.settings)),
+                metrics=self.levers.control_plane_metrics,
+                scenario=self.topology.scenario,
+                notifier=self.services.agent("monitoring"),
+                labels=self.labels,
+                emails=self.settings.monitoring.emails,
+            ),
+            opts=self.after_services,
+        )
+
+
+def project() -> str:
+    """The project of a stack: its own setting, or the environment's, as every program for Google Cloud has it.
+
+    Raises:
+        SettingsError: nobody said.
+    """
+    said = gcp.config.project
+    if not said:
+        raise SettingsError(
+            "gcp:project: missing; it has no default. Set it with `pulumi config set gcp:project <id>`, or "
+            "GOOGLE_PROJECT in the environment."
+        )
+    return str(said)
+
+
+def clients(settings: Settings, network: IPv4Network) -> dict[str, str]:
+    """The ranges that may reach the API, by a name that says why: the nodes', and those that the stack names."""
+    named = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
+    ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(named, 1)}}
+    return {name: str(cidr) for name, cidr in ranges.items()}

@@ -1,0 +1,95 @@
+"""Nodes of a GKE cluster that are alike."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+import pulumi
+from pulumi_gcp import container
+
+from kube_ha.components.gcp.managed.pools import Pool
+
+SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
+"""Only its account's permissions limit a node."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class NodePoolArgs:
+    """The inputs of a pool."""
+
+    project: str
+    cluster: pulumi.Input[str]
+    location: str
+    """The cluster's."""
+    pool: Pool
+    key_id: pulumi.Input[str] | None
+    """Of the disks; Google's own where there is none."""
+    node_account: pulumi.Input[str]
+    labels: Mapping[str, str]
+
+
+class NodePool(pulumi.ComponentResource):
+    """A pool whose nodes are repaired and upgraded by GKE, a new one before an old one."""
+
+    def __init__(self, name: str, args: NodePoolArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        super().__init__("kube-ha:gcp:NodePool", name, None, opts)
+        container.NodePool(
+            name,
+            name=args.pool.name,
+            project=args.project,
+            cluster=args.cluster,
+            location=args.location,
+            node_locations=list(args.pool.zones),
+            **size(args.pool),
+            management=container.NodePoolManagementArgs(auto_repair=True, auto_upgrade=True),
+            upgrade_settings=container.NodePoolUpgradeSettingsArgs(strategy="SURGE", max_surge=1, max_unavailable=0),
+            node_drain_configs=[container.NodePoolNodeDrainConfigArgs(respect_pdb_during_node_pool_deletion=True)],
+            network_config=container.NodePoolNetworkConfigArgs(enable_private_nodes=True),
+            node_config=node(args),
+            opts=pulumi.ResourceOptions(
+                parent=self,
+                # With a name of our own the provider would else delete the old pool first.
+                delete_before_replace=False if args.pool.name else None,
+                ignore_changes=["initialNodeCount"] if args.pool.scaled else None,
+            ),
+        )
+        self.register_outputs({})
+
+
+def size(pool: Pool) -> dict[str, Any]:
+    """How many nodes; once there is a pool that GKE scales, that is GKE's to say."""
+    if not pool.scaled:
+        return {"node_count": pool.per_zone}
+    scaling = container.NodePoolAutoscalingArgs(
+        total_min_node_count=pool.fewest,
+        total_max_node_count=pool.most,
+        # Spot machines are taken where there are some.
+        location_policy="ANY" if pool.spot else "BALANCED",
+    )
+    return {"autoscaling": scaling, "initial_node_count": pool.first_per_zone}
+
+
+def node(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
+    """The configuration of each node of a pool."""
+    pool = args.pool
+    taints = [
+        container.NodePoolNodeConfigTaintArgs(key=taint.key, value=taint.value, effect=taint.shouted)
+        for taint in pool.taints
+    ]
+    return container.NodePoolNodeConfigArgs(
+        machine_type=pool.machine_type,
+        spot=pool.spot,
+        disk_type="pd-balanced",
+        disk_size_gb=pool.disk_gb,
+        boot_disk_kms_key=args.key_id,
+        service_account=args.node_account,
+        oauth_scopes=list(SCOPES),
+        workload_metadata_config=container.NodePoolNodeConfigWorkloadMetadataConfigArgs(mode="GKE_METADATA"),
+        shielded_instance_config=container.NodePoolNodeConfigShieldedInstanceConfigArgs(
+            enable_secure_boot=True, enable_integrity_monitoring=True
+        ),
+        metadata={"disable-legacy-endpoints": "true"},
+        labels=pool.labels or None,
+        taints=taints or None,
+        resource_labels=args.labels,
+    )

@@ -1,0 +1,87 @@
+"""The workers of a local stack: groups of machines, and the secret with the token by which they join."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
+
+import pulumi
+
+from kube_ha.components.local.self_managed.addresses import Worker
+from kube_ha.components.local.self_managed.machines import MachineGroup, MachineGroupArgs, Slot
+from kube_ha.control_plane import worker_groups
+from kube_ha.local.provider import resources as local
+from kube_ha.local.provider.specs import MASTER, WORKER
+from kube_ha.node.agent.machine import host
+from kube_ha.node.boot.worker import render
+from kube_ha.node.kubernetes import draining
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
+from kube_ha.settings.stack import Settings
+from kube_ha.settings.workers import WorkerGroup
+
+
+@dataclass(frozen=True, kw_only=True)
+class WorkersArgs:
+    """The inputs of the workers."""
+
+    network: pulumi.Input[str]
+    image: Path
+    settings: Settings
+    endpoint: str
+    """host:port of the API."""
+    authorities: pulumi.Input[str]
+    """Certificates of the Kubernetes CA that are trusted, PEM, the signing one first."""
+    machines: Mapping[str, Sequence[Worker]]
+    """Of each group, by its name."""
+    control_plane: Sequence[MachineGroup]
+    """Gets a new template first: the cloud replaces workers as soon as none of these is outdated."""
+
+
+class Workers(pulumi.ComponentResource):
+    """The secret has no content from here: the masters write it, and renew it before it expires."""
+
+    groups: Sequence[MachineGroup]
+
+    def __init__(self, name: str, args: WorkersArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        super().__init__("kube-ha:local:Workers", name, None, opts)
+        self.args = args
+        self.child = pulumi.ResourceOptions(parent=self)
+        self.token = local.Secret(
+            f"{name}-{SECRET}",
+            local.SecretArgs(name=SECRET, network=args.network, value="", readers=[MASTER, WORKER], writers=[MASTER]),
+            opts=self.child,
+        )
+        self.groups = [self.group(group) for group in args.settings.workers if args.machines[group.name]]
+        self.register_outputs({})
+
+    def group(self, group: WorkerGroup) -> MachineGroup:
+        """The machines of a group."""
+        args = self.args
+
+        def user_data(authorities: str) -> str:
+            cloud_init = render(
+                worker_groups.described(
+                    args.settings,
+                    group,
+                    endpoint=args.endpoint,
+                    authority=authorities.encode(),
+                    host=host.container(),
+                    secret=SECRET,
+                    drain_program=draining.program(),
+                )
+            )
+            # A worker learns whom to trust when it joins: each step of a rotation replaces it.
+            return f"{cloud_init}# trusts {sha256(authorities.encode()).hexdigest()}\n"
+
+        return MachineGroup(
+            f"worker-{group.name}",
+            MachineGroupArgs(
+                network=args.network,
+                role=WORKER,
+                image=args.image,
+                user_data=pulumi.Output.from_input(args.authorities).apply(user_data),
+                slots=[Slot(machine=one.name, zone=one.zone, address=one.address) for one in args.machines[group.name]],
+                needs=[self.token, *args.control_plane],
+            ),
+            opts=self.child,
+        )

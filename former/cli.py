@@ -1,6 +1,0 @@
-"""The first release's name of `python -m kube_ha.cli`."""
-
-from runpy import run_module
-
-if __name__ == "__main__":
-    run_module("kube_ha.cli", run_name="__main__", alter_sys=True)

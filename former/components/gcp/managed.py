@@ -1,5 +1,0 @@
-"""The first release's name of `kube_ha.gcp.managed.control_plane`."""
-
-from kube_ha.gcp.managed.control_plane import ControlPlane
-
-__all__ = ["ControlPlane"]

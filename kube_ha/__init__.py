@@ -1,0 +1,7 @@
+"""Highly available Kubernetes control planes with Pulumi. The components are in `kube_ha.components`."""
+
+from kube_ha import old_names
+
+__version__ = "0.3.0"
+
+old_names.install()
