@@ -71,10 +71,11 @@ test: lint ## linter, type checker and unit tests; needs no root and no tools
 test-unit: $(DEVELOP) ## the unit tests alone
 	@$(PYTEST) --numprocesses auto tests/unit
 
+# One worker runs a whole file, so that a fixture of a module is set up once and its tests run in order.
 test-integration: $(DEVELOP) ## the real engine, etcd and API servers, and emulated clouds
 	@$(INSTALL) $(if $(ROOT),,pulumi kubectl)
 	@$(if $(ROOT),$(INSTALL) $(TEST_TOOLS) && $(PY) -m kube_ha.toolchain ready local)
-	@$(WITH) $(PYTEST) --numprocesses auto --dist worksteal tests/integration
+	@$(WITH) $(PYTEST) --numprocesses auto --dist loadfile tests/integration
 
 test-e2e: $(DEVELOP) ## one production stack on machines, through five faults (root)
 	@$(PY) -m kube_ha.toolchain ready local
@@ -118,7 +119,7 @@ $(SYNCED):
 	@$(HAND_OVER) $(SILENT) pip install --quiet --disable-pip-version-check --require-hashes -r kube_ha/toolchain/uv.txt
 	@$(HAND_OVER) echo 'Python environment …' >&2 && $(SILENT) uv pip sync --quiet --require-hashes --python $(PY) requirements.lock
 	@$(HAND_OVER) site=$$($(PY) -c 'import site; print(site.getsitepackages()[0])') && cp kube_ha/old_names.py "$$site/kube_ha_old_names.py" && \
-		echo 'import kube_ha_old_names; kube_ha_old_names.include_first_release()' > "$$site/kube-ha-former.pth"
+		echo 'import kube_ha_old_names as old; old.install(old.RELEASE_0_1)' > "$$site/kube-ha-former.pth"
 	@$(HAND_OVER) rm -f $(VENV)/.synced-* $(VENV)/.develop-* && touch $@
 
 $(DEVELOP): | $(SYNCED)

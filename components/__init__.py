@@ -8,5 +8,5 @@ if __name__ == "components":
     # A program for 0.1.0 imports this folder from the top of a clone. It gets that release's names, and no others.
     from kube_ha import old_names
 
-    old_names.include_first_release()
+    old_names.install(old_names.RELEASE_0_1)
     __path__ = []

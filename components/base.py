@@ -1,64 +1,111 @@
-"""The contract of a stack's outputs, for every control plane, self-managed or managed, in every cloud."""
+"""The base of the component that creates a platform's resources, and the outputs that all platforms have."""
 
-from collections.abc import Iterator
+import asyncio
+import time
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any, Final, TypeVar
 
 import pulumi
 
+from kube_ha.components import protection
+from kube_ha.components.inputs import NetworkSource, wait
+from kube_ha.components.registry import CLOUDS
+from kube_ha.control_plane import getting
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
 
+T = TypeVar("T")
+
+NETWORK_SECONDS: Final = 60
+"""How long an update waits for the rest of a network that it creates itself."""
+
 
 @dataclass(frozen=True, kw_only=True)
 class ControlPlaneArgs:
-    """The inputs of a control plane, in every cloud."""
+    """The validated inputs of a control plane, in every cloud."""
 
     settings: Settings
     topology: Topology
     workers_version: str = ""
-    """Of Kubernetes on workers; empty where it is the control plane's."""
+    """Kubernetes version of the workers; empty if it is the control plane's."""
+    saved: Mapping[str, Any] = field(default_factory=dict)
+    """The values that the last complete update saved."""
+    account: str = ""
+    """The account that the running control plane is in; empty for a new one."""
+    network: NetworkSource = NetworkSource.LITERAL
+    parent: pulumi.Resource | None = None
+    """The public component around the control plane; None for a stack file."""
+
+
+class IncompleteNetworkError(SettingsError):
+    """A network lacks a part that the same update may still be creating."""
 
 
 @contextmanager
 def checking(stack: str) -> Iterator[None]:
-    """A setting that is refused ends the program, with a message that names the stack."""
+    """End the program with a message that names the stack if a setting is refused."""
     try:
         yield
     except SettingsError as error:
         raise pulumi.RunError(f"stack {stack}:\n{error}") from None
 
 
+def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
+    """Return the options of a provider that kube-ha creates. Up to 0.2.0 the provider had no parent."""
+    if args.parent is None:
+        return pulumi.ResourceOptions()
+    return pulumi.ResourceOptions(parent=args.parent, aliases=[pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)])
+
+
+def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> None:
+    """Raise `RunError` unless the provider's account is known, and is that of the running control plane."""
+    source = CLOUDS[args.settings.cloud].account
+    noun = source.noun if source else "account"
+    if not account and not getting.is_mocked():
+        raise pulumi.RunError(
+            f"stack {name}:\nthe provider's {noun} is not known yet, so nothing can be looked up in it. Create the"
+            " resources that the provider's settings come from first, with `pulumi up --target`."
+        )
+    if account and args.account and args.account.lower() != account.lower():
+        raise pulumi.RunError(
+            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}. A cluster"
+            f" cannot move, so kube-ha did not touch it. Use a provider or credentials for {args.account}. Before"
+            " 0.3.0, kube-ha ignored a provider in the component's options (docs/upgrades.md)."
+        )
+
+
 class ControlPlane(pulumi.ComponentResource):
-    """The base of `ControlPlane` in `kube_ha.<cloud>.self_managed` and in `managed`: the declaration of what
-    it will be, its outputs, and those of them that the topology knows.
+    """Registers a control plane's declaration, which the policy pack reads, and sets the topology's outputs.
+
+    A platform's subclass creates the resources, sets `endpoint`, `kubeconfig` and `backups`, and calls `complete()`.
     """
 
     endpoint: pulumi.Output[str]
-    """URL of the API."""
     kubeconfig: pulumi.Output[str]
-    """For the administrator; secret."""
     zones: pulumi.Output[list[str]]
     masters: pulumi.Output[list[str]]
     members: pulumi.Output[list[str]]
-    """etcd members; as masters, none where the cloud keeps them to itself."""
     survives: pulumi.Output[list[str]]
-    """The failures that the API survives, in words."""
     backups: pulumi.Output[str]
-    """The location of snapshots; for a managed control plane, of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
-    """Of service accounts' tokens, for the roles of pods: `url`, and what else the cloud needs; or empty."""
     application: pulumi.Output[str]
-    """DNS name of the Application Load Balancer, where a stack on AWS has one; else empty."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         settings, topology = args.settings, args.topology
+        if not settings.deletion_protection:
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(transformations=[protection.unprotect]))
         declared = declaration(settings, topology, args.workers_version)
         super().__init__(f"kube-ha:{settings.cloud}:ControlPlane", name, declared, opts)
-        self.name = name
+        self.name, self.args = name, args
         self.settings, self.topology = settings, topology
         self.child = pulumi.ResourceOptions(parent=self)
+        self.members_at: Mapping[str, str] = {}
+        """Machine → its fixed address; empty for a managed control plane."""
+        self.to_save: dict[str, Any] = {}
+        """Values that the next run gets as `args.saved`."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])
@@ -66,8 +113,32 @@ class ControlPlane(pulumi.ComponentResource):
         self.issuer = pulumi.Output.from_input({})
         self.application = pulumi.Output.from_input("")
 
+    def look_up_network(self, look: Callable[[], T], assume: Callable[[], T]) -> T:
+        """Return the result of checking an existing network, or `assume()` if only the update can check it."""
+        if self.args.network is NetworkSource.UNKNOWN:
+            pulumi.info("The network does not exist yet. The update checks it.", self)
+            return assume()
+        # The caller's `depends_on` is satisfied once this component is registered.
+        wait(self.urn.future())
+        from_program = self.args.network is NetworkSource.PROGRAM
+        deadline = time.monotonic() + NETWORK_SECONDS
+        with checking(self.name):
+            while True:
+                try:
+                    return look()
+                except SettingsError as error:
+                    if from_program and pulumi.runtime.is_dry_run():
+                        pulumi.warn(f"The update will fail unless it also fixes the network:\n{error}", self)
+                        return assume()
+                    if not (from_program and isinstance(error, IncompleteNetworkError)) or time.monotonic() > deadline:
+                        raise
+                wait(asyncio.sleep(1))
+
+    def attachments(self) -> Mapping[str, Any]:
+        """Return the outputs that the platform's public class has beside `OUTPUTS`."""
+        return {}
+
     def complete(self) -> None:
-        """The last thing a control plane does: endpoint, kubeconfig and backups are there too."""
         self.register_outputs({output: getattr(self, output) for output in OUTPUTS})
 
 
@@ -75,6 +146,6 @@ OUTPUTS = ("endpoint", "kubeconfig", "zones", "masters", "members", "survives", 
 
 
 def export(control_plane: ControlPlane) -> None:
-    """Make the contract the stack's outputs."""
+    """Make a control plane's outputs the stack's outputs."""
     for name in OUTPUTS:
         pulumi.export(name, getattr(control_plane, name))

@@ -1,67 +1,112 @@
-"""A control plane as one component of a Pulumi program of your own.
-
-In Python by import; `package/` gives it to programs in other languages.
-"""
+"""`ControlPlane`, which picks a platform by its arguments, and the base of all public components."""
 
 import json
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NotRequired, TypedDict
 
 import pulumi
 
-from kube_ha.components.base import OUTPUTS
-from kube_ha.program import control_plane
+from kube_ha import program
+from kube_ha.components import providers
+from kube_ha.components.base import OUTPUTS, checking
+from kube_ha.components.inputs import Resolver
+from kube_ha.components.registry import CLOUDS
+from kube_ha.settings import memory
 from kube_ha.settings.stack import NAMESPACE
+
+TYPE = "kube-ha:index:ControlPlane"
+
+
+class Component(pulumi.ComponentResource):
+    """A Kubernetes control plane in a user's own program."""
+
+    endpoint: pulumi.Output[str]
+    """URL of the Kubernetes API."""
+    kubeconfig: pulumi.Output[str]
+    """The administrator's kubeconfig, as a secret."""
+    zones: pulumi.Output[list[str]]
+    """Availability zones of the cluster."""
+    masters: pulumi.Output[list[str]]
+    """Names of the control plane nodes; empty for a managed control plane."""
+    members: pulumi.Output[list[str]]
+    """Names of the etcd members; empty for a managed control plane."""
+    survives: pulumi.Output[list[str]]
+    """The failures that the API survives, in words."""
+    backups: pulumi.Output[str]
+    """Location of the etcd snapshots, or of the cloud's backups."""
+    issuer: pulumi.Output[dict[str, str]]
+    """Issuer of service account tokens: `url`, and the cloud's other values for pod identity. May be empty."""
+    application: pulumi.Output[str]
+    """DNS name of the Application Load Balancer on AWS; empty if there is none."""
+
+    def _create(
+        self, type_: str, name: str, settings: Mapping[str, Any], opts: pulumi.ResourceOptions | None
+    ) -> dict[str, Any]:
+        """Register the component and its control plane. Return the outputs that only this platform has."""
+        opts = opts or pulumi.ResourceOptions()
+        state = memory.read(memory.own())
+        settings = with_region(settings, opts)
+        cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
+        previous = json.loads(memory.recall(name, state).get(memory.SETTINGS, "{}"))
+        with checking(name):
+            resolver = Resolver(cloud.placeholders if cloud else {}, str(settings.get("region")), previous)
+            inputs = resolver.resolve(settings)
+        ours = pulumi.ResourceOptions(
+            depends_on=list(inputs.dependencies),
+            transformations=[inputs.hide_placeholders] if inputs.placeholders else None,
+        )
+        super().__init__(type_, name, None, pulumi.ResourceOptions.merge(opts, ours))
+        plane = program.control_plane(
+            name,
+            {f"{NAMESPACE}:{key}": text(value) for key, value in inputs.settings.items()},
+            Path(pulumi.get_root_directory() or ".") / f"Pulumi.{pulumi.get_stack()}.yaml",
+            pulumi.ResourceOptions(parent=self),
+            guard=lambda target: program.guard_upgrade(target, name),
+            inputs=inputs,
+            state=state,
+        )
+        for output in OUTPUTS:
+            setattr(self, output, getattr(plane, output))
+        return {key: pulumi.Output.from_input(inputs.hide(value)) for key, value in plane.attachments().items()}
 
 
 class ControlPlaneArgs(TypedDict):
-    """The inputs of a control plane."""
+    """The inputs of a control plane, in the words of a stack file."""
 
     cloud: str
     """aws, azure, gcp or local."""
     scenario: str
     """development, production or critical."""
     region: NotRequired[str]
-    """Of the cloud, such as eu-west-1."""
+    """Cloud region, such as eu-west-1. Default: the provider's region."""
     settings: NotRequired[dict[str, Any]]
-    """Everything else that a stack's file may say below `kube-ha:`, as docs/settings.md names it."""
+    """Any other setting of a stack file, without `kube-ha:` (docs/settings.md). IDs, ARNs and tags may be Outputs."""
 
 
-class ControlPlane(pulumi.ComponentResource):
-    """A Kubernetes control plane that stays available."""
-
-    endpoint: pulumi.Output[str]
-    """URL of the API."""
-    kubeconfig: pulumi.Output[str]
-    """For the administrator; secret."""
-    zones: pulumi.Output[list[str]]
-    """Its zones."""
-    masters: pulumi.Output[list[str]]
-    """Control plane nodes."""
-    members: pulumi.Output[list[str]]
-    """etcd members."""
-    survives: pulumi.Output[list[str]]
-    """The failures that the API survives, in words."""
-    backups: pulumi.Output[str]
-    """The location of snapshots, or of the cloud's backups."""
-    issuer: pulumi.Output[dict[str, str]]
-    """Of service accounts' tokens, for the roles of pods: url, and what else the cloud needs."""
-    application: pulumi.Output[str]
-    """DNS name of the Application Load Balancer on AWS, where there is one."""
+class ControlPlane(Component):
+    """A highly available Kubernetes control plane on any platform. The classes for each cloud have more outputs."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("kube-ha:index:ControlPlane", name, None, opts)
-        said = {**args.get("settings", {}), **{key: value for key, value in args.items() if key != "settings"}}
-        config = {f"{NAMESPACE}:{key}": text(value) for key, value in said.items()}
-        file = Path(pulumi.get_root_directory() or ".") / f"Pulumi.{pulumi.get_stack()}.yaml"
-        plane = control_plane(name, config, file, pulumi.ResourceOptions(parent=self))
-        for output in OUTPUTS:
-            setattr(self, output, getattr(plane, output))
+        settings = args.get("settings", {})
+        if isinstance(settings, pulumi.Output):
+            raise pulumi.RunError(f"{name}: settings: pass a plain dict, with Outputs as its values")
+        self._create(TYPE, name, {**settings, **{key: value for key, value in args.items() if key != "settings"}}, opts)
         self.register_outputs({output: getattr(self, output) for output in OUTPUTS})
 
 
+def with_region(settings: Mapping[str, Any], opts: pulumi.ResourceOptions) -> Mapping[str, Any]:
+    """Return the settings, with the provider's region if they name none."""
+    cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
+    if cloud is None or settings.get("region") is not None:
+        return settings
+    if provider := providers.callers_provider(opts, cloud.provider):
+        return {**settings, "region": providers.config_of(provider).values.get(cloud.region_key)}
+    return {**settings, "region": pulumi.Config(cloud.provider).get(cloud.region_key)}
+
+
 def text(value: Any) -> str:
-    """A value as the engine holds those of a stack's file. Another language's whole numbers come as 3.0."""
+    """Return a value as the engine passes a stack file's. Other languages send whole numbers as 3.0."""
     if isinstance(value, float) and value.is_integer():
         return str(int(value))
-    return value if isinstance(value, str) else json.dumps(value)
+    return value if isinstance(value, str) else json.dumps(value, default=str)

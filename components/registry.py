@@ -1,12 +1,14 @@
-"""The clouds that a control plane may live in, their regions and zones. Pure: no SDK."""
+"""The platforms on which kube-ha builds control planes. To add one, see docs/development.md."""
 
 from collections.abc import Mapping
 from enum import StrEnum
 from typing import Final
 
-from kube_ha.components.aws.regions import REGIONS as AWS_REGIONS
-from kube_ha.components.azure.regions import REGIONS as AZURE_REGIONS
-from kube_ha.components.gcp.regions import REGIONS as GCP_REGIONS
+from kube_ha.components.aws import platforms as aws
+from kube_ha.components.azure import platforms as azure
+from kube_ha.components.gcp import platforms as gcp
+from kube_ha.components.local import platforms as local
+from kube_ha.components.platform_spec import CloudSpec, Platform
 
 
 class Cloud(StrEnum):
@@ -26,24 +28,20 @@ class Management(StrEnum):
 
     @property
     def module(self) -> str:
-        """The module of a cloud's package that builds it."""
+        """Name of the folder for this kind, below a cloud's folder."""
         return self.replace("-", "_")
 
 
-OFFERS: Final[Mapping[Cloud, tuple[Management, ...]]] = {
-    Cloud.LOCAL: (Management.SELF_MANAGED,),
-    Cloud.AWS: (Management.SELF_MANAGED, Management.MANAGED),
-    Cloud.AZURE: (Management.MANAGED,),
-    Cloud.GCP: (Management.MANAGED,),
+PLATFORMS: Final[Mapping[tuple[Cloud, Management], Platform]] = {
+    (Cloud.LOCAL, Management.SELF_MANAGED): local.SELF_MANAGED,
+    (Cloud.AWS, Management.SELF_MANAGED): aws.SELF_MANAGED,
+    (Cloud.AWS, Management.MANAGED): aws.EKS,
+    (Cloud.AZURE, Management.MANAGED): azure.AKS,
+    (Cloud.GCP, Management.MANAGED): gcp.GKE,
 }
+
+CLOUDS: Final[Mapping[Cloud, CloudSpec]] = {cloud: platform.cloud for (cloud, _), platform in PLATFORMS.items()}
+OFFERS: Final = {cloud: tuple(kind for kind in Management if (cloud, kind) in PLATFORMS) for cloud in Cloud}
 """The kinds of control plane in each cloud."""
-
-LOCAL_ZONES: Final = ("zone-a", "zone-b", "zone-c", "zone-d", "zone-e")
-
-REGIONS: Final[Mapping[Cloud, Mapping[str, tuple[str, ...]]]] = {
-    Cloud.LOCAL: {"local": LOCAL_ZONES},
-    Cloud.AWS: AWS_REGIONS,
-    Cloud.AZURE: AZURE_REGIONS,
-    Cloud.GCP: GCP_REGIONS,
-}
-"""Zones of each region, first choice first."""
+REGIONS: Final = {cloud: spec.regions for cloud, spec in CLOUDS.items()}
+LOCAL_ZONES: Final = local.ZONES

@@ -4,4 +4,4 @@ from kube_ha import old_names
 
 __version__ = "0.3.0"
 
-old_names.install()
+old_names.install(old_names.RELEASE_0_2)

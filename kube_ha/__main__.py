@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha import __version__, sudo
-from kube_ha.commands import COMMANDS, OFF, STACK, Command, WordsError, listing
+from kube_ha.commands import CLUSTER, COMMANDS, OFF, STACK, Command, WordsError, listing
 from kube_ha.places import project
 
 OF_MAKE: Final = "--make"
@@ -25,6 +25,7 @@ USAGE: Final = """\
 kube-ha COMMAND [STACK] [NAME=value …]
 
   kube-ha new prod-aws     begin here: a folder for Pulumi with this stack
+  CLUSTER=name             in your own program: the component, if the stack has several
   kube-ha --version        print the version
 
 """
@@ -55,7 +56,8 @@ def dispatch() -> int:
             print(listing("make"), end="")
             return 0
         case [program, name] if program == OF_MAKE:
-            command = COMMANDS[name]
+            # A clone has only stack files, and CLUSTER is a common name in a shell's environment.
+            command, given = COMMANDS[name], {key: value for key, value in given.items() if key != CLUSTER.name}
             refuse_ignored(command, given)
         case [] | ["help" | "-h" | "--help", *_]:
             print(USAGE + listing("kube-ha"), end="")
@@ -95,7 +97,7 @@ def refuse_ignored(command: Command, given: Mapping[str, str]) -> None:
 
     Names that resemble none of ours are for other programs, such as AWS_PROFILE.
     """
-    known = {name for one in COMMANDS.values() for name in one.variables()}
+    known = {name for one in COMMANDS.values() for name in one.variables()} - {CLUSTER.name}
     for name in set(given.get(TYPED, "").split()) - known:
         if meant := get_close_matches(name.upper(), known, n=1, cutoff=ALIKE):
             raise WordsError(f"{name}: no such variable; did you mean {meant[0]}? Nothing was changed")

@@ -4,7 +4,7 @@ Pure, and without a library: `make help` shows it before there is an environment
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 ON: Final = ("1", "yes", "true")
@@ -339,7 +339,18 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
     },
 }
 
-COMMANDS: Final = {name: command for group in GROUPS.values() for name, command in group.items()}
+FOR_COMPONENTS: Final = (
+    "kubeconfig", "connect", "worker", "add-ons", "monitoring", "cis", "upgrade", "snapshot", "snapshots", "prove",
+    "fetch-snapshot", "restore", "changes", "undelete", "recovery-keys",
+)  # fmt: skip
+"""The commands that also work on a component in a user's own program. There, CLUSTER chooses among several."""
+CLUSTER: Final = Option("CLUSTER", "--cluster")
+
+COMMANDS: Final = {
+    name: replace(command, words=(*command.words, CLUSTER)) if name in FOR_COMPONENTS else command
+    for group in GROUPS.values()
+    for name, command in group.items()
+}
 
 
 def listing(program: str) -> str:

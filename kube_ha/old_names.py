@@ -5,7 +5,7 @@ The file must therefore import nothing from kube_ha.
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
@@ -48,7 +48,7 @@ RELEASE_0_1: Final = {
     "rehearsal": "kube_ha.offline.rehearsal",
     "toolchain": "kube_ha.toolchain",
 }
-"""The same for the top-level names of 0.1.0. They work only in a clone, because users' projects have such names too."""
+"""The top-level names of 0.1.0. They work only in a clone, because users' projects have such names too."""
 
 
 class AliasLoader:
@@ -74,7 +74,7 @@ class AliasFinder:
     """Finds old names. It must come first, or Python would load a second copy of each module in a renamed package."""
 
     def __init__(self) -> None:
-        self.names = dict(RELEASE_0_2)
+        self.names: dict[str, str] = {}
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         new_name = self.new_name(name)
@@ -100,13 +100,8 @@ class AliasFinder:
 FINDER: Final = AliasFinder()
 
 
-def install() -> None:
-    """Make the names of 0.2.0 importable."""
+def install(names: Mapping[str, str]) -> None:
+    """Make a release's names importable."""
+    FINDER.names.update(names)
     if FINDER not in sys.meta_path:
         sys.meta_path.insert(0, FINDER)
-
-
-def include_first_release() -> None:
-    """Make the names of 0.1.0 importable too."""
-    install()
-    FINDER.names.update(RELEASE_0_1)

@@ -1,19 +1,19 @@
 """A stack's program: settings → topology → control plane → outputs."""
 
 import gc
+import json
 import os
 import sys
 from collections.abc import Callable, Mapping
-from importlib import import_module
 from pathlib import Path
 from typing import Any, Final
 
 import pulumi
 from pulumi.runtime import config as stack_configuration
 
-from kube_ha.components import base as contract
-from kube_ha.components.local.self_managed import addresses
-from kube_ha.components.registry import Cloud, Management
+from kube_ha.components import base, providers
+from kube_ha.components.inputs import NetworkSource, Resolved
+from kube_ha.components.registry import PLATFORMS, Management
 from kube_ha.control_plane import getting
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
@@ -41,27 +41,26 @@ def run() -> None:
     except pulumi.RunError as error:
         pulumi.log.error(str(error))
         sys.exit(ERROR_SHOWN)
-    contract.export(plane)
+    base.export(plane)
     if declarations := for_own_balancer(stack, plane):
         pulumi.export("balancer", declarations)
 
 
-def guard_upgrade(target: str) -> None:
+def guard_upgrade(target: str, component: str = "") -> None:
     """Check the cluster and take a snapshot, as `make upgrade` does. Raises `RunError`."""
     if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
-        # The commands are slow to import, and most runs have no use for them.
-        import_module("kube_ha.cli.upgrade_by_hand").guard(target)
+        from kube_ha.cli import upgrade_by_hand  # noqa: PLC0415 - slow to import, and most runs do not need it
+
+        upgrade_by_hand.guard(target, component)
 
 
-def for_own_balancer(stack: str, plane: Any) -> dict[str, str]:
+def for_own_balancer(stack: str, plane: base.ControlPlane) -> dict[str, str]:
     """The declarations for an F5 or a NetScaler, for the nodes of this `up`; nothing without its address."""
     settings: Settings = plane.settings
     endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.own_address
     if endpoint is None or address is None:
         return {}
-    # Only these two take an endpoint; on AWS each of their control plane nodes carries a member.
-    local = settings.cloud is Cloud.LOCAL
-    at = addresses.plan(settings.network.cidr, plane.topology).machines if local else plane.members_at
+    at = plane.members_at
     nodes = [Peer(name=one.name, zone=one.zone, address=at[one.name]) for one in plane.topology.masters]
     front = Front(stack=stack, address=address, port=int(endpoint.partition(":")[2]), nodes=nodes)
     return {"f5": f5.render(front), "citrix": citrix.render(front)}
@@ -73,12 +72,20 @@ def control_plane(
     file: Path,
     opts: pulumi.ResourceOptions | None = None,
     guard: Callable[[str], None] | None = None,
-) -> contract.ControlPlane:
-    """A control plane of these settings; `file` is the stack's, in which the engine keeps how secrets are encrypted.
-    `guard` is called with a new version of Kubernetes, before anything is registered.
+    *,
+    inputs: Resolved | None = None,
+    state: Mapping[str, Any] | None = None,
+) -> base.ControlPlane:
+    """Validate the settings, compare them with the last update's, and create the platform's control plane.
+
+    Args:
+        file: the stack's file, which says how the engine encrypts secrets.
+        guard: called with a new Kubernetes version, before the control plane is registered.
+        inputs: a public component's settings. Its `opts` have the component as their parent.
+        state: the stack's resources, if they were read already.
 
     Raises:
-        RunError: what they say cannot be, or the running control plane cannot become it.
+        RunError: the settings are invalid, or the running control plane cannot change to them.
     """
     try:
         settings = load(config)
@@ -86,7 +93,8 @@ def control_plane(
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
         getting.refuse_mock_providers(settings)
-        before = memory.recall(name)
+        state = memory.read(memory.own()) if state is None else state
+        before = memory.recall(name, state)
         target = kubernetes_version.asked_for(settings, before)
         settings = etcd_version.kept(kubernetes_version.kept(settings, before), before)
         topology = settings.topology
@@ -105,12 +113,19 @@ def control_plane(
     if guard and target:
         guard(target)
 
-    # A cloud's SDK is slow to import and large: only the one that the stack chose is.
-    cloud = import_module(f"kube_ha.components.{settings.cloud}.{settings.control_plane.module}.control_plane")
-    plane: contract.ControlPlane = cloud.ControlPlane(
-        name,
-        contract.ControlPlaneArgs(settings=settings, topology=topology, workers_version=workers_version),
-        opts,
+    platform = PLATFORMS[settings.cloud, settings.control_plane]
+    parent = opts.parent if inputs and opts else None
+    args = base.ControlPlaneArgs(
+        settings=settings,
+        topology=topology,
+        workers_version=workers_version,
+        saved=before,
+        account=providers.account_in(state, name, platform.cloud.account),
+        network=inputs.network if inputs else NetworkSource.LITERAL,
+        parent=parent,
     )
-    memory.keep(said, plane, name)
+    plane = platform.component()(name, args, opts)
+    if inputs:
+        said[memory.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
+    memory.keep({**said, **plane.to_save}, plane, name, parent=parent, protect=settings.deletion_protection)
     return plane

@@ -1,4 +1,4 @@
-"""What programs in other languages add: `pulumi package add <this folder>`."""
+"""The Pulumi package for other languages: `pulumi package add <this folder>`."""
 
 import sys
 from pathlib import Path
@@ -7,6 +7,7 @@ from pulumi.provider.experimental import component_provider_host
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from kube_ha.components.control_plane import ControlPlane
+from kube_ha import __version__
+from kube_ha.components.package import components
 
-component_provider_host(name="kube-ha", components=[ControlPlane])
+component_provider_host(name="kube-ha", components=components(), version=__version__)

@@ -10,6 +10,8 @@ from kube_ha.policy.properties import Properties, UndecidedError
 
 CONTROL_PLANE: Final = "kube-ha:*:ControlPlane"
 """Every control plane component of this project, whatever its cloud."""
+WRAPPER: Final = "kube-ha:index:ControlPlane"
+"""The public component around a control plane. Rules judge the control plane itself, as they do for a stack file."""
 
 VERSIONED: Final = re.compile(r"^(azure-native:[a-z]+)/v\d+[a-z0-9]*:")
 
@@ -21,6 +23,8 @@ def plain_type(token: str) -> str:
 
 def matches(token: str, patterns: Sequence[str]) -> bool:
     """Whether a type is one of these; `*` matches any part of it."""
+    if token == WRAPPER:
+        return False
     plain = plain_type(token)
     return any(fnmatchcase(plain, pattern) for pattern in patterns)
 

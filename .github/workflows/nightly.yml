@@ -41,6 +41,8 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # Some tests run an earlier release.
       - uses: ./.github/actions/test-as-root
         with:
           arguments: test-long GROUP=${{ matrix.group }}

@@ -9,6 +9,9 @@ from pulumi_aws import ec2
 
 from kube_ha.components.aws import addresses, policies
 from kube_ha.components.aws.network import reserve
+from kube_ha.components.base import IncompleteNetworkError
+from kube_ha.components.inputs import ASSUMED_RANGE
+from kube_ha.components.platform_spec import UNKNOWN
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
 
@@ -55,6 +58,15 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
     return Found(named=named, range=vpc, private=private)
 
 
+def assumed(settings: Settings, named: ExistingNetworkSettings) -> Found:
+    """Return a typical network, for a preview that cannot look at the real one."""
+    private = {
+        zone: Subnet(named.private_subnets[zone], block, f"rtb-{UNKNOWN}-{zone}", f"arn:aws:ec2:::{UNKNOWN}-{zone}")
+        for zone, block in zip(settings.chosen_zones, ASSUMED_RANGE.subnets(new_prefix=20), strict=False)
+    }
+    return Found(named=named, range=ASSUMED_RANGE, private=private)
+
+
 def range_of(
     named: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
 ) -> IPv4Network:
@@ -90,7 +102,12 @@ def subnet_of(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOpti
         SettingsError: it is not what the settings say, or too small for members.
     """
     setting, found = described(zone, named, opts)
-    table = ec2.get_route_table(subnet_id=found.id, opts=opts)
+    try:
+        table = ec2.get_route_table(subnet_id=found.id, opts=opts)
+    except Exception as error:  # The SDK has no narrower class.
+        raise IncompleteNetworkError(
+            f"{setting}: no route table found for {found.id}; associate one with it ({' '.join(str(error).split())})."
+        ) from None
     subnet = Subnet(found.id, IPv4Network(found.cidr_block), table.route_table_id, table.arn)
     try:
         addresses.reserved(subnet.range)

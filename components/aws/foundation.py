@@ -1,13 +1,14 @@
-"""The base of every control plane on AWS: its provider, its key, and its declared topology."""
+"""The base of every control plane on AWS: its provider, its account and its key."""
 
 from typing import Final
 
 import pulumi
 import pulumi_aws as aws
 
+from kube_ha.components import providers
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.key import Key, KeyArgs
-from kube_ha.components.base import ControlPlane, ControlPlaneArgs
+from kube_ha.components.base import ControlPlane, ControlPlaneArgs, check_account, provider_options
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 
@@ -16,26 +17,44 @@ OURS: Final = frozenset({"region", "default_tags"})
 
 
 class ControlPlaneOnAws(ControlPlane):
-    """The part of a control plane that does not depend on who runs it; every resource carries the cluster's tag."""
+    """Uses the caller's provider, or else creates one from the stack's configuration. Tags every resource."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        self.said = provider_settings.chosen("aws", aws.ProviderArgs, OURS)
-        """Which account the stack goes to, and as whom: `aws:profile`, `aws:assumeRoles` and the rest of its file."""
-        provider = aws.Provider(
-            name,
-            region=args.settings.region,
-            default_tags=aws.ProviderDefaultTagsArgs(tags={**args.settings.tags, policies.CLUSTER_TAG: name}),
-            **self.said,
-        )
-        ours = pulumi.ResourceOptions(providers={"aws": provider})
+        region, tags = args.settings.region, {**args.settings.tags, policies.CLUSTER_TAG: name}
+        provider = providers.callers_provider(opts, "aws")
+        provider_region = region
+        if provider is None:
+            self.said = provider_settings.chosen("aws", aws.ProviderArgs, OURS)
+            """The provider's other arguments, such as `profile` and `assume_roles`."""
+            default_tags = aws.ProviderDefaultTagsArgs(tags=tags)
+            provider = aws.Provider(
+                name, region=region, default_tags=default_tags, **self.said, opts=provider_options(args)
+            )
+            ours = pulumi.ResourceOptions(providers={"aws": provider})
+        else:
+            config = providers.config_of(provider)
+            self.said = config.arguments(aws.ProviderArgs, OURS)
+            provider_region = config.values.get("region", "")
+            ours = pulumi.ResourceOptions(transformations=[providers.default_tags(tags, "tags", takes_default_tags)])
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
         self.frugal = self.topology.scenario is Scenario.DEVELOPMENT
         self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
-        self.partition = aws.get_partition(opts=self.asking).partition
         self.account = aws.get_caller_identity(opts=self.asking).account_id
+        check_account(name, args, self.account)
+        self.partition = aws.get_partition(opts=self.asking).partition
+        provider_region = provider_region or self.region_of_profile()
+        if provider_region != region:
+            raise pulumi.RunError(
+                f"stack {name}:\nkube-ha:region: got {region}, but the provider in the component's options is for"
+                f" {provider_region}. Pass a provider for {region}."
+            )
+
+    def region_of_profile(self) -> str:
+        """Return the region of a provider that takes it from the AWS configuration files."""
+        return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.asking).value["region"])
 
     def make_key(self) -> Key:
-        """The key that encrypts everything."""
+        """Create the key that encrypts everything."""
         return Key(
             self.name,
             KeyArgs(
@@ -46,3 +65,7 @@ class ControlPlaneOnAws(ControlPlane):
             ),
             opts=self.child,
         )
+
+
+def takes_default_tags(args: pulumi.ResourceTransformationArgs) -> bool:
+    return hasattr(type(args.resource), "tags_all") and not args.props.get("override_provider")

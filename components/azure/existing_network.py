@@ -36,6 +36,14 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
     return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=leaves)
 
 
+def assumed(named: ExistingNetworkSettings) -> ExistingNetwork:
+    """Return a typical network, for a preview that cannot look at the real one."""
+    ids = {use: f"{named.vpc}/subnets/{name}" for use, name in named.private_subnets.items()}
+    return ExistingNetwork(
+        nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=Outbound.LOAD_BALANCER
+    )
+
+
 def ask(kind: str, identity: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
     """A resource by its ID, in the words of Azure's own API: `make check` reads the same from there.
 

@@ -2,13 +2,14 @@
 of our own.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
 from typing import Any
 
 import pulumi
 
 from kube_ha.components.gcp.vpc_network import KEY, lacking, subnetworks
+from kube_ha.components.inputs import ASSUMED_RANGE
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
@@ -38,13 +39,19 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
     found = {use: ask(use, name, opts) for use, name in names.items()}
     if lines := [f"{line}." for line in lacking(settings, named, found)]:
         raise SettingsError("\n".join(lines))
+    return replace(assumed(settings, named), cidr=IPv4Network(found[NODES]["ipCidrRange"]))
+
+
+def assumed(settings: Settings, named: ExistingNetworkSettings) -> ExistingNetwork:
+    """Return the network as far as its settings describe it, for a preview that cannot look at it."""
+    names = subnetworks(settings, named)
     return ExistingNetwork(
         network=named.vpc,
         subnetwork=names[NODES],
         endpoint_subnetwork=names.get(CONTROL_PLANE),
         pod_range=named.pod_range,
         service_range=named.service_range,
-        cidr=IPv4Network(found[NODES]["ipCidrRange"]),
+        cidr=ASSUMED_RANGE,
     )
 
 

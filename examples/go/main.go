@@ -7,17 +7,17 @@ import (
 
 func main() {
 	pulumi.Run(func(ctx *pulumi.Context) error {
-		plane, err := kubeha.NewControlPlane(ctx, "company", &kubeha.ControlPlaneArgs{
-			Cloud:    "aws",
-			Scenario: "production",
+		cluster, err := kubeha.NewAwsSelfManagedControlPlane(ctx, "shop", &kubeha.AwsSelfManagedControlPlaneArgs{
+			Scenario: kubeha.ScenarioProduction,
 			Region:   pulumi.StringRef("eu-west-1"),
-			Settings: map[string]any{"tags": map[string]any{"team": "platform"}},
+			Etcd:     &kubeha.EtcdSettingsArgs{ElectionMs: pulumi.IntRef(500)},
+			Workers:  []kubeha.WorkerGroupArgs{{Name: "general", Count: pulumi.IntRef(3)}},
 		})
 		if err != nil {
 			return err
 		}
-		ctx.Export("endpoint", plane.Endpoint)
-		ctx.Export("kubeconfig", plane.Kubeconfig)
+		ctx.Export("kubeconfig", cluster.Kubeconfig)
+		ctx.Export("workerRoleArn", cluster.WorkerRoleArn)
 		return nil
 	})
 }

@@ -1,5 +1,5 @@
 name: company
-description: A program of one's own with a control plane in it
+description: A control plane as a component of your own program
 runtime:
   name: python
   options:

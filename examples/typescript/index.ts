@@ -1,10 +1,10 @@
-import { ControlPlane } from "@pulumi/kube-ha";
+import { AwsSelfManagedControlPlane } from "@pulumi/kube-ha";
 
-const plane = new ControlPlane("company", {
-    cloud: "aws",
+const cluster = new AwsSelfManagedControlPlane("shop", {
     scenario: "production",
     region: "eu-west-1",
-    settings: { tags: { team: "platform" } },
+    etcd: { electionMs: 500 },
+    workers: [{ name: "general", count: 3 }],
 });
 
-export const { endpoint, kubeconfig } = plane;
+export const { kubeconfig, workerRoleArn } = cluster;

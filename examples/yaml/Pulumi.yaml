@@ -4,14 +4,14 @@ runtime: yaml
 packages:
   kube-ha: ../../package # written by: pulumi package add ../../package
 resources:
-  company:
-    type: kube-ha:ControlPlane
+  shop:
+    type: kube-ha:AwsSelfManagedControlPlane
     properties:
-      cloud: aws
       scenario: production
       region: eu-west-1
-      settings:
-        tags: { team: platform }
+      etcd: { electionMs: 500 }
+      workers:
+        - { name: general, count: 3 }
 outputs:
-  endpoint: ${company.endpoint}
-  kubeconfig: ${company.kubeconfig}
+  kubeconfig: ${shop.kubeconfig}
+  workerRoleArn: ${shop.workerRoleArn}

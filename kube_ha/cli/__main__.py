@@ -14,6 +14,7 @@ from kube_ha.cli import (
     balancer,
     changes,
     cis,
+    component_upgrade,
     fetch_snapshot,
     kubeconfig,
     moments,
@@ -24,10 +25,12 @@ from kube_ha.cli import (
     worker,
 )
 from kube_ha.cli.check import check
+from kube_ha.cli.component_engine import ComponentEngine, is_own_program
 from kube_ha.cli.connect import connect
 from kube_ha.cli.down import down
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.key_rotation import ServiceKeys
+from kube_ha.cli.kubectl import install_kubectl
 from kube_ha.cli.monitor import monitor
 from kube_ha.cli.object_store import memory
 from kube_ha.cli.refused import RefusedError
@@ -35,22 +38,46 @@ from kube_ha.cli.restore import Wanted, restore
 from kube_ha.cli.undelete import Deleted, undelete
 from kube_ha.cli.up import preview, up
 from kube_ha.cli.upgrade import upgrade
+from kube_ha.commands import FOR_COMPONENTS
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.settings.text_files import UnreadableError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.progress import complain, say
+from kube_ha.toolchain.way_error import WayError
+
+USE_KUBECTL: Final = ("add-ons", "restore", "undelete", "upgrade", "worker")
 
 
 def main(arguments: Sequence[str]) -> int:
     """Run one command; the exit status."""
     options = parser().parse_args(arguments)
     try:
-        engine = Engine(options.stack, environment.REPOSITORY)
-        return COMMANDS[options.command].run(engine, options)
-    except (EngineError, RefusedError, MissingToolError, CloudError, UnreadableError) as error:
+        if is_own_program(environment.REPOSITORY):
+            return run_for_component(options)
+        if getattr(options, "cluster", "") not in ("", options.stack):
+            raise RefusedError(
+                f"CLUSTER={options.cluster}: a stack file has one cluster, named like its stack; remove it"
+            )
+        return COMMANDS[options.command].run(Engine(options.stack, environment.REPOSITORY), options)
+    except (WayError, EngineError, RefusedError, MissingToolError, CloudError, UnreadableError) as error:
         complain(error)
         return 1
+
+
+def run_for_component(options: argparse.Namespace) -> int:
+    """Run a command on a control plane component in a user's own program."""
+    if options.command not in FOR_COMPONENTS:
+        raise RefusedError(
+            f"{options.command} works only on stack files, and {environment.REPOSITORY} is a program of your own. Use"
+            f" `pulumi preview`, `pulumi up` and `pulumi destroy`, or one of: {', '.join(FOR_COMPONENTS)}"
+        )
+    engine = ComponentEngine(options.stack, environment.REPOSITORY, options.cluster)
+    if options.command in USE_KUBECTL and engine.cluster:
+        install_kubectl()
+    if options.command == "upgrade":
+        return component_upgrade.run(engine, options.to)
+    return COMMANDS[options.command].run(engine, options)
 
 
 def parser() -> argparse.ArgumentParser:
@@ -59,7 +86,9 @@ def parser() -> argparse.ArgumentParser:
     commands = top.add_subparsers(dest="command", required=True, metavar="COMMAND")
     made = {name: commands.add_parser(name, help=each.what, description=each.what) for name, each in COMMANDS.items()}
     for command in made.values():
-        command.add_argument("stack", help="a file stacks/Pulumi.<stack>.yaml")
+        command.add_argument("stack", help="name of the Pulumi stack")
+    for name in FOR_COMPONENTS:
+        made[name].add_argument("--cluster", default="", help="the component's name, if the stack has several")
     for name in ("recovery-keys", "fetch-snapshot"):
         made[name].add_argument("file", type=place, help="where it goes; it must not be there yet")
     made["adopt-keys"].add_argument("file", type=place, help="what recovery-keys wrote")

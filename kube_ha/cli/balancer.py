@@ -3,13 +3,11 @@
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from importlib import import_module
 from typing import Final
 
-from kube_ha.cli import configuration
+from kube_ha.cli import cloud_commands, configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.components.local.self_managed import addresses
 from kube_ha.components.registry import Cloud
 from kube_ha.load_balancers import citrix, envoy, f5, haproxy, nginx
 from kube_ha.load_balancers.front import Front
@@ -72,10 +70,5 @@ def told(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
 def nodes(engine: Engine, settings: Settings) -> Sequence[Peer]:
     """The control plane nodes that the stack has once it is up."""
     topology = settings.topology
-    if settings.cloud is Cloud.LOCAL:
-        reserved = addresses.plan(settings.network.cidr, topology).machines
-    else:
-        # Its SDK is slow to import.
-        cloud = import_module(f"kube_ha.cli.{settings.cloud}.nodes")
-        reserved = cloud.reserved(settings, configuration.provider(engine, settings.cloud))
+    reserved = cloud_commands.of(settings.cloud).reserved_addresses(engine, settings)
     return [Peer(name=master.name, zone=master.zone, address=reserved[master.name]) for master in topology.masters]

@@ -2,9 +2,7 @@
 load balancer that is a team's own behaves, once the stack is up.
 """
 
-from importlib import import_module
-
-from kube_ha.cli import balancer, balancer_check, configuration, kubeconfig
+from kube_ha.cli import balancer, balancer_check, cloud_commands, configuration, kubeconfig
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
@@ -43,10 +41,9 @@ def refuse(engine: Engine) -> None:
 
 def account(engine: Engine, settings: Settings) -> list[Finding]:
     """The findings on a cloud's account, in the order in which they are printed."""
-    # Its SDK is slow to import.
-    cloud = import_module(f"kube_ha.cli.{settings.cloud}.check")
+    commands = cloud_commands.of(settings.cloud)
     with step(f"account of {engine.stack}"):
-        return list(cloud.findings(engine.stack, settings, configuration.provider(engine, settings.cloud)))
+        return commands.check_account(engine.stack, settings, configuration.provider(engine, settings.cloud))
 
 
 def behaviour(engine: Engine, settings: Settings) -> list[Finding]:

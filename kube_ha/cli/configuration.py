@@ -3,17 +3,17 @@
 import json
 from typing import Any
 
+from kube_ha.cli.component_engine import ComponentEngine
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.components.registry import Cloud
+from kube_ha.components.registry import CLOUDS, Cloud
 from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
-
-PROVIDERS = {Cloud.AZURE: "azure-native"}
-"""Clouds whose provider has another name."""
 
 
 def of(engine: Engine, namespace: str) -> dict[str, str]:
     """Keys without this namespace → values; what is not text is JSON. Secrets are in the clear."""
+    if isinstance(engine, ComponentEngine):
+        return engine.config(namespace)
     said = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}
     full = {key if ":" in key else f"{NAMESPACE}:{key}": value for key, value in said.items()}
     return {
@@ -25,7 +25,7 @@ def of(engine: Engine, namespace: str) -> dict[str, str]:
 
 def provider(engine: Engine, cloud: Cloud) -> dict[str, str]:
     """The same of what a cloud's provider is told of: which account, and as whom."""
-    return of(engine, PROVIDERS.get(cloud, cloud))
+    return of(engine, CLOUDS[cloud].provider)
 
 
 def text(engine: Engine, key: str, value: Any) -> str:

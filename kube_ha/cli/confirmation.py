@@ -1,4 +1,4 @@
-"""Asks for the stack's name before something that cannot be taken back."""
+"""Asks for the cluster's name before something that cannot be taken back."""
 
 import sys
 
@@ -6,7 +6,7 @@ from kube_ha.cli.refused import RefusedError
 
 
 def confirm(stack: str, what: str, without_terminal: str = "YES=1 answers") -> None:
-    """Ask for the stack's name, to do `what`.
+    """Ask for the cluster's name, to do `what`.
 
     Args:
         without_terminal: what to do where nobody can be asked.
@@ -17,7 +17,7 @@ def confirm(stack: str, what: str, without_terminal: str = "YES=1 answers") -> N
     if not sys.stdin.isatty():
         raise RefusedError(f"nothing was changed: confirming it takes a terminal; {without_terminal}")
     try:
-        answer = input(f"Type the stack's name to {what}: ")
+        answer = input(f"Type the cluster's name, {stack}, to {what}: ")
     except EOFError:
         answer = ""
     if answer != stack:

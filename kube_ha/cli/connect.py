@@ -14,11 +14,11 @@ def connect(engine: Engine) -> int:
     Raises:
         RefusedError: there is none; says what is missing.
     """
-    text, path = kubeconfig.of(engine), kubeconfig.kubeconfig_path(engine.stack)
+    text, path = kubeconfig.of(engine), kubeconfig.kubeconfig_path(engine.stack, engine.cluster)
     use = f"  export KUBECONFIG={path}\n  kubectl get nodes"
     if is_local(engine) or kubeconfig.answers(text):
         kubeconfig.write_private(path, text)
-        say(f"the API of {engine.stack} is reachable from here:\n{use}")
+        say(f"the API of {engine.cluster} is reachable from here:\n{use}")
         return 0
     if invoke(engine, text):
         return 0
@@ -26,8 +26,8 @@ def connect(engine: Engine) -> int:
     def tell(news: str) -> None:
         say(f"{engine.stack}: {news}")
 
-    way = Way(text, forwarding(engine, text), preferred_port(engine.stack), tell)
-    console.print(f"connecting to the API of {engine.stack} …")
+    way = Way(text, forwarding(engine, text), preferred_port(engine.cluster), tell)
+    console.print(f"connecting to the API of {engine.cluster} …")
     try:
         with way:
             kubeconfig.write_private(path, way.kubeconfig)

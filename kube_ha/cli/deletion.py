@@ -27,6 +27,12 @@ def declared(resources: Sequence[Resource]) -> dict[str, Any] | None:
     return next((one["inputs"] for one in resources if one["type"] in CONTROL_PLANES), None)
 
 
+def outputs_of(resources: Sequence[Resource], kind: str, cluster: str) -> dict[str, Any]:
+    """Return the outputs of a cluster's resource of a type, preferably of the one named like it; empty if none."""
+    found = sorted((one for one in resources if one["type"] == kind), key=lambda one: name(one) != cluster)
+    return dict(found[0]["outputs"]) if found else {}
+
+
 def remembered(resources: Sequence[Resource]) -> dict[str, Any]:
     """The stack's settings at the last `up` that ended (`settings/lasting.py`); nothing of an older program's."""
     return next((one["outputs"]["input"] for one in resources if one["type"] == STASH), {})

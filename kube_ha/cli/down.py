@@ -2,9 +2,8 @@
 
 import subprocess
 import sys
-from importlib import import_module
 
-from kube_ha.cli import configuration, deletion, interrupted, leftovers, provider_guards
+from kube_ha.cli import cloud_commands, configuration, deletion, interrupted, leftovers, provider_guards
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubeconfig import kubeconfig_path
@@ -55,13 +54,7 @@ def down(engine: Engine) -> int:
 
 def unlock(engine: Engine, resources: list[deletion.Resource]) -> list[str]:
     """Lift what the cloud itself protects; what stays there all the same, a line each."""
-    settings = configuration.settings(engine)
-    # Its SDK is slow to import.
-    session, protections = (
-        import_module(f"kube_ha.cli.{settings.cloud}.{name}") for name in ("session", "protections")
-    )
-    protections.lift(session.of(engine), resources)
-    return list(protections.kept(settings.region, resources))
+    return cloud_commands.of(configuration.settings(engine).cloud).unlock(engine, resources)
 
 
 def tell(stays: list[str]) -> None:

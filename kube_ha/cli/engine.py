@@ -32,6 +32,11 @@ class Engine:
         """The state as it was exported last; None where a command may have changed it since."""
 
     @cached_property
+    def cluster(self) -> str:
+        """The control plane's name. A stack file's control plane is named like its stack."""
+        return self.stack
+
+    @cached_property
     def pulumi(self) -> str:
         """The CLI; looked for when it is asked something, which not every command does."""
         return str(binary("pulumi"))

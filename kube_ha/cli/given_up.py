@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from importlib import import_module
 from typing import Final
 
 from kube_ha.cli import configuration
@@ -55,8 +54,8 @@ def unlock_balancers(engine: Engine) -> None:
     for one in found:
         console.print(f"load balancer {name(one)}: this stack has it no more, or another one in its place: deleted")
     if found:
-        # AWS's SDK is slow to import.
-        session, protections = (import_module(f"kube_ha.cli.aws.{module}") for module in ("session", "protections"))
+        from kube_ha.cli.aws import protections, session  # noqa: PLC0415 - the SDK is slow to import
+
         protections.lift(session.of(engine), found)
 
 

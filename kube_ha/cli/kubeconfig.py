@@ -85,9 +85,16 @@ def cluster(document: Any) -> dict[str, Any]:
     return found
 
 
-def kubeconfig_path(stack: str) -> Path:
-    """The path of a stack's kubeconfig."""
-    return environment.state() / f"kubeconfig-{stack}"
+def kubeconfig_path(stack: str, cluster: str = "") -> Path:
+    """Return the path of a cluster's kubeconfig. In a user's own project, create its folder and hide that from git."""
+    folder = environment.state()
+    if cluster in ("", stack) and folder.is_dir():
+        return folder / f"kubeconfig-{stack}"
+    folder.mkdir(mode=0o700, exist_ok=True)
+    if not (folder / ".gitignore").exists():
+        (folder / ".gitignore").write_text("*\n")
+    name = stack if cluster in ("", stack) else f"{stack}-{cluster}"
+    return folder / f"kubeconfig-{name.replace('/', '-')}"
 
 
 def write_private(path: Path, text: str) -> None:

@@ -3,13 +3,17 @@
 import json
 import subprocess
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
 from kube_ha.cli.refused import RefusedError
-from kube_ha.toolchain.cache import binary
+from kube_ha.toolchain import store, versions
+from kube_ha.toolchain.cache import MissingToolError, binary
+from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.substitutes import Substitutes
 
 
 @dataclass(frozen=True)
@@ -49,3 +53,12 @@ def run(name: str, *arguments: str, typed: str | None = None) -> str:
     if done.returncode != 0:
         raise RefusedError(f"{name}: {done.stderr.strip()}")
     return done.stdout
+
+
+def install_kubectl(*, substitutes: bool = False, waiting: Callable[[str], None] = say) -> None:
+    """Install kubectl for a user who never ran `make`. Raises `WayError`."""
+    with suppress(MissingToolError):
+        if binary("kubectl"):
+            return
+    with store.lock(waiting):
+        Installer(substitutes=Substitutes(allowed=substitutes)).install(versions.tool("kubectl"))

@@ -2,7 +2,7 @@
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from importlib.metadata import distribution
 from pathlib import Path
 from typing import Any, Final
@@ -20,6 +20,29 @@ from kube_ha.program import run
 run()
 '''
 IGNORED: Final = ".state/\n.venv/\n__pycache__/\n"
+TEMPLATES: Final = Path(__file__).with_name("templates")
+LOGINS: Final = {
+    "aws": """\
+      - uses: aws-actions/configure-aws-credentials@v5
+        with:
+          role-to-assume: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: @REGION@
+""",
+    "azure": """\
+      - uses: azure/login@v2
+        with:
+          client-id: ${{ vars.AZURE_CLIENT_ID }}
+          tenant-id: ${{ vars.AZURE_TENANT_ID }}
+          subscription-id: ${{ vars.AZURE_SUBSCRIPTION_ID }}
+""",
+    "gcp": """\
+      - uses: google-github-actions/auth@v3
+        with:
+          project_id: ${{ vars.GOOGLE_PROJECT }}
+          workload_identity_provider: ${{ vars.GOOGLE_WORKLOAD_IDENTITY_PROVIDER }}
+""",
+}
+"""The workflow's step that logs in to each cloud, by OpenID Connect."""
 SALT: Final = "encryptionsalt:"
 """Of another state."""
 
@@ -41,16 +64,24 @@ def main(arguments: Sequence[str], folder: Path) -> int:
         "requirements.txt": f"{requirement(stack)}\n",
         ".gitignore": IGNORED,
         f"stacks/{file}": "\n".join([*said, ""]),
+        "tests/test_stacks.py": (TEMPLATES / "test_stacks.py.txt").read_text(),
+        ".github/workflows/pull-request.yml": workflow(stack, yaml.safe_load("\n".join(said))["config"]),
         "policy/__main__.py": (pack / "__main__.py").read_text(),
         "policy/PulumiPolicy.yaml": (pack / "PulumiPolicy.yaml").read_text().replace("../.venv", str(".." / python)),
     }
     for name, content in contents.items():
         if not (folder / name).exists():
-            (folder / name).parent.mkdir(exist_ok=True)
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content)
             console.print(f"made {name}")
     say(f"Next: read stacks/{file}, then kube-ha check {stack} and kube-ha up {stack}")
     return 0
+
+
+def workflow(stack: str, config: Mapping[str, Any]) -> str:
+    """Return a GitHub workflow that runs the tests, and previews a stack with the policy pack."""
+    text = (TEMPLATES / "pull-request.yml.txt").read_text().replace("@LOGIN@", LOGINS.get(config["kube-ha:cloud"], ""))
+    return text.replace("@STACK@", stack).replace("@REGION@", config.get("kube-ha:region", ""))
 
 
 def environment(folder: Path) -> Path:

@@ -1,18 +1,18 @@
 """A stack's object store and the cluster that it is the memory of, as whoever owns the stack reaches them."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, Final, Protocol
+from typing import Final, Protocol
 
+from kube_ha.cli import cloud_commands
 from kube_ha.cli.deletion import declared
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.components.registry import Cloud, Management
-from kube_ha.local.provider import ownership
 from kube_ha.local.provider.bucket_client import BucketClient
-from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
+from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError, StoredObject
 
 _ERRORS: Final[dict[int, type[CloudError]]] = {403: AccessDeniedError, 404: NotFoundError, 412: ConflictError}
@@ -123,34 +123,9 @@ def memory(engine: Engine) -> Memory:
         )
     if not uids:
         raise EngineError(f"stack {engine.stack} is not up: make up STACK={engine.stack}")
-    for resource in resources:
-        if resource["type"] in STORES:
-            return Memory(uids[0], STORES[resource["type"]](engine, resource["outputs"]))
+    if plane and (store := cloud_commands.of(plane["cloud"]).store(engine)):
+        return Memory(uids[0], store)
     raise EngineError(f"stack {engine.stack}: its snapshots are in a cloud that this command line does not reach")
-
-
-def _local(engine: Engine, bucket: Mapping[str, Any]) -> Store:
-    client = Client()
-    try:
-        ownership.refuse(client.root, engine.stack, ownership.own(engine.env))
-    except ownership.StrangerError as error:
-        raise EngineError(str(error)) from None
-    return LocalStore(BucketClient(client, engine.stack, bucket["name"]))
-
-
-def _aws(engine: Engine, bucket: Mapping[str, Any]) -> Store:
-    # Slow to import, and nobody else's business.
-    from kube_ha.cli.aws import session  # noqa: PLC0415
-    from kube_ha.cli.aws.store import AwsStore  # noqa: PLC0415
-
-    return AwsStore(bucket["bucket"], session.of(engine))
-
-
-STORES: Final[Mapping[str, Callable[[Engine, Mapping[str, Any]], Store]]] = {
-    "local:index:Bucket": _local,
-    "aws:s3/bucket:Bucket": _aws,
-}
-"""Type of a stack's bucket in its state → the store, from the stack and the bucket's outputs."""
 
 
 @contextmanager

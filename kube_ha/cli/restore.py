@@ -77,7 +77,7 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
         console.print("dry run: nothing was changed")
         return 0
     if not wanted.yes:
-        confirm(engine.stack, "restore it")
+        confirm(engine.cluster, "restore it")
         begun = time.monotonic()
     if wanted.is_newest:
         # Writes made while the question was on the screen.

@@ -65,7 +65,7 @@ def undelete(engine: Engine, deleted: Deleted) -> int:
         console.print("AT=time takes another state (make changes); OVERWRITE=1 also sets back what was changed")
         return 0
     if not deleted.yes:
-        confirm(engine.stack, "bring these back")
+        confirm(engine.cluster, "bring these back")
     state = State(found.snapshot, found.revision)
     done = ask(known, deleted, state, "bringing it back", carry_out=True)
     for line in done.report:

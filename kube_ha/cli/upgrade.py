@@ -3,10 +3,8 @@
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from importlib import import_module
 
-from kube_ha.cli import check, configuration, snapshots, upgrade_checks
-from kube_ha.cli.azure import invoking
+from kube_ha.cli import check, cloud_commands, configuration, snapshots, upgrade_checks
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.kubectl import Kubectl
@@ -16,7 +14,6 @@ from kube_ha.cli.up import up
 from kube_ha.cli.upgrade_roll import choose, progress, roll, ways
 from kube_ha.cli.upgrade_state import Running, Told, involved, origin, running, unfinished
 from kube_ha.cli.way_in import administrator
-from kube_ha.components.registry import Cloud
 from kube_ha.node.etcd.snapshots import RequestKind
 from kube_ha.releases import RELEASES
 from kube_ha.settings.kubernetes_version import UNCHECKED, VERSION, minor, out_of_reach
@@ -160,9 +157,7 @@ def of_cloud(engine: Engine, to: str) -> int:
     judge_managed(engine, target)
     choose(engine, target)
     status = up(engine)
-    if configuration.settings(engine).cloud is Cloud.GCP:
-        # Its SDK is slow to import.
-        import_module("kube_ha.cli.gcp.node_pools").follow(engine, target)
+    cloud_commands.of(configuration.settings(engine).cloud).finish_upgrade(engine, target)
     return status
 
 
@@ -179,7 +174,7 @@ def judge_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
 @contextmanager
 def managed(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
     """kubectl for a managed cluster, and its minor version. Raises `RefusedError`."""
-    cloud = configuration.settings(engine).cloud
-    with (invoking.administrator if cloud is Cloud.AZURE else administrator)(engine) as kubectl:
+    remote = cloud_commands.of(configuration.settings(engine).cloud).remote_kubectl(engine)
+    with remote or administrator(engine) as kubectl:
         major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))
         yield kubectl, f"{major}.{number}"

@@ -14,16 +14,17 @@ from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from kube_ha import waiting
 from kube_ha.cli import upgrade
+from kube_ha.cli.component_engine import ComponentEngine
+from kube_ha.cli.deletion import CONTROL_PLANES
 from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.kubectl import install_kubectl
 from kube_ha.cli.refused import RefusedError
 from kube_ha.cli.upgrade_state import Told, refuse_too_early, unfinished
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.places import typed
 from kube_ha.settings import memory
 from kube_ha.settings.kubernetes_version import UNCHECKED
-from kube_ha.toolchain import desk, store, versions
-from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.substitutes import Substitutes
+from kube_ha.toolchain import desk
 from kube_ha.toolchain.way_error import WayError
 
 
@@ -51,14 +52,26 @@ class OwnStack(Engine):
         return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(found).items()}
 
 
-def guard(target: str) -> None:
+class OwnComponent(OwnStack, ComponentEngine):
+    """One component of the program that runs."""
+
+    def __init__(self, cluster: str) -> None:
+        ComponentEngine.__init__(self, pulumi.get_stack(), Path(pulumi.get_root_directory() or "."), cluster)
+
+    def outputs(self) -> dict[str, Any]:
+        plane = next(one for one in self.resources() if one["type"] in CONTROL_PLANES)
+        found = memory.read(memory.own())[plane["urn"]]["outputs"]
+        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(found).items()}
+
+
+def guard(target: str, component: str = "") -> None:
     """Before anything of an `up` or its preview is registered.
 
     Raises:
         RunError: something stands in the way of `target`, or no good snapshot can be had.
     """
     try:
-        prepare(OwnStack(), target, preview=pulumi.runtime.is_dry_run())
+        prepare(OwnComponent(component) if component else OwnStack(), target, preview=pulumi.runtime.is_dry_run())
     except upgrade.StaysError as error:
         raise pulumi.RunError(typed(str(error))) from None
     except (RefusedError, EngineError, CloudError) as error:
@@ -100,7 +113,4 @@ def checked(engine: Engine, told: Told, target: str) -> bool:
 
 
 def get_kubectl() -> None:
-    """A user who never typed `make` may have none. Raises `WayError`."""
-    substitutes = Substitutes(allowed=desk.allows_substitutes(pulumi.get_stack()))
-    with store.lock(pulumi.info):
-        Installer(substitutes=substitutes).install(versions.tool("kubectl"))
+    install_kubectl(substitutes=desk.allows_substitutes(pulumi.get_stack()), waiting=pulumi.info)

@@ -6,21 +6,14 @@ import time
 import zlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from importlib import import_module
 from types import TracebackType
 from typing import Final, Protocol, Self
 
-from kube_ha.cli import configuration, kubeconfig
+from kube_ha.cli import cloud_commands, configuration, kubeconfig
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl, with_text
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
-
-FORWARDED: Final = (Cloud.AWS,)
-"""Clouds whose folder here has a `forwarding`."""
-
-INVOKED: Final = (Cloud.AZURE,)
-"""Clouds whose folder here has an `invoking`: they run kubectl beside a private API, and forward no port to it."""
 
 FIRST_PORT: Final = 16443
 PORTS: Final = 1000
@@ -70,7 +63,7 @@ def opened(engine: Engine) -> Iterator[str]:
     if local or kubeconfig.answers(text):
         yield text
         return
-    with Way(text, forwarding(engine, text), preferred_port(engine.stack)) as way:
+    with Way(text, forwarding(engine, text), preferred_port(engine.cluster)) as way:
         yield way.kubeconfig
 
 
@@ -83,13 +76,11 @@ def administrator(engine: Engine) -> Iterator[Kubectl]:
 
 def forwarding(engine: Engine, text: str) -> Forwarding:
     """Of the stack's cloud. Raises `RefusedError`."""
-    cloud = configuration.settings(engine).cloud
-    host, port = kubeconfig.endpoint(text)
-    if cloud not in FORWARDED:
-        raise RefusedError(f"{host}:{port} does not answer this machine: go where its network is, by VPN or a bastion")
-    module = import_module(f"kube_ha.cli.{cloud}.forwarding")
-    found: Forwarding = module.of(engine, host, port)
-    return found
+    return commands(engine).forwarding(engine, *kubeconfig.endpoint(text))
+
+
+def commands(engine: Engine) -> cloud_commands.CloudCommands:
+    return cloud_commands.of(configuration.settings(engine).cloud)
 
 
 def invoke(engine: Engine, text: str) -> bool:
@@ -98,20 +89,13 @@ def invoke(engine: Engine, text: str) -> bool:
     Raises:
         RefusedError: it is, and does not work.
     """
-    cloud = configuration.settings(engine).cloud
-    if cloud not in INVOKED or kubeconfig.answers(text):
-        return False
-    import_module(f"kube_ha.cli.{cloud}.invoking").show(engine)
-    return True
+    return commands(engine).explain_remote_kubectl(engine, text)
 
 
 def seen(engine: Engine) -> str:
     """The cloud's own view of the control plane nodes, as the start of a sentence; empty if it has none."""
-    cloud = configuration.settings(engine).cloud
-    if cloud not in FORWARDED:
-        return ""
     try:
-        return str(import_module(f"kube_ha.cli.{cloud}.forwarding").seen(engine))
+        return commands(engine).describe_nodes(engine)
     except RefusedError:
         return ""
 

@@ -75,7 +75,7 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
     if local:
         return text
     profile = made(resources, PROFILE, "name")
-    start = workers.command(engine.stack, declared["region"], zone, profile, resources)
+    start = workers.command(engine.cluster, declared["region"], zone, profile, resources)
     return text.replace("\n", f"\n# instance profile: {profile}\n# {start}\n", 1)
 
 

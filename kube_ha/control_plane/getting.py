@@ -9,7 +9,7 @@ import pulumi
 from pulumi.runtime.mocks import MockMonitor
 from pulumi.runtime.settings import get_monitor
 
-from kube_ha.components.registry import Cloud
+from kube_ha.components.registry import CLOUDS, Cloud
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 from kube_ha.toolchain import plugins, progress, substitutes
 from kube_ha.toolchain.artifacts import MissingArtifactsError
@@ -31,10 +31,18 @@ def shown() -> Iterator[None]:
         raise pulumi.RunError(str(error)) from None
 
 
+def is_mocked() -> bool:
+    return isinstance(get_monitor(), MockMonitor)
+
+
+def needs_files() -> bool:
+    """Return whether this run creates machines. A preview and a unit test download nothing."""
+    return not pulumi.runtime.is_dry_run() and not is_mocked()
+
+
 def substitutes_allowed(settings: Settings) -> bool:
     """Return whether a stack may use source builds, home-made images and mock providers."""
-    provider = "azure-native" if settings.cloud is Cloud.AZURE else str(settings.cloud)
-    emulated = isinstance(get_monitor(), MockMonitor) or plugins.is_mock(pulumi_home(), provider)
+    emulated = is_mocked() or plugins.is_mock(pulumi_home(), CLOUDS[settings.cloud].provider)
     return settings.cloud is Cloud.LOCAL or settings.allow_substitutes or emulated
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from ipaddress import IPv4Network
 from typing import Final
 
-from kube_ha.components.registry import Cloud
+from kube_ha.components.registry import CLOUDS, Cloud
 from kube_ha.control_plane.scenarios import Scenario
 
 
@@ -95,9 +95,7 @@ NEWEST_MINOR: Final = 37
 """Kubernetes 1.x that was released last, as in `settings.KUBERNETES_VERSIONS`; clouds follow weeks later."""
 
 NODE_TYPES: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
-    Cloud.AWS: (re.compile(r"[a-z][a-z0-9-]*\.[a-z0-9-]+"), "m7i.large"),
-    Cloud.AZURE: (re.compile(r"Standard_[A-Z]\w+"), "Standard_D4ds_v5"),
-    Cloud.GCP: (re.compile(r"[a-z]\w*(-\w+)+"), "e2-standard-4"),
+    cloud: spec.machine_type for cloud, spec in CLOUDS.items() if spec.machine_type
 }
 """How each cloud names types of machines, and one of them."""
 

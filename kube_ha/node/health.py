@@ -8,6 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from kube_ha.node import platforms
+
 API_PORT: Final = 6443
 """The port of API servers, and of load balancers in front of them."""
 
@@ -77,8 +79,11 @@ with all members in `--etcd-servers` (measured)."""
 
 LOAD_BALANCER: Final[Mapping[str, Check]] = {
     "local": Check(interval_seconds=FRONT.inter / 1000, threshold=FRONT.fall),
-    # A network load balancer's smallest interval and threshold.
-    "aws": Check(interval_seconds=5, threshold=2),
+    **{
+        cloud: Check(interval_seconds=platform.health_check[0], threshold=platform.health_check[1])
+        for cloud, platform in platforms.PLATFORMS.items()
+        if platform.health_check
+    },
     # A standard load balancer's smallest interval.
     "azure": Check(interval_seconds=5, threshold=2),
     "gcp": Check(interval_seconds=2, threshold=2),

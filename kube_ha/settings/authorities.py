@@ -18,9 +18,9 @@ class AuthoritySettings(Group):
     """
 
     signing: int = Field(default=FIRST, ge=FIRST)
-    """The generation that signs leaf certificates; of the others, the one that signs tokens and encrypts Secrets."""
+    """The generation that signs and encrypts."""
     trusted: tuple[int, ...] = (FIRST,)
-    """The generations whose leaf certificates, or tokens and Secrets, are accepted."""
+    """The generations that are accepted: one, or two consecutive ones."""
 
     @model_validator(mode="after")
     def it_is_a_step_of_a_rotation(self) -> Self:

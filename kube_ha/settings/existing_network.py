@@ -9,24 +9,14 @@ from typing import Final
 
 from pydantic.alias_generators import to_camel
 
-from kube_ha.components.registry import Cloud, Management
+from kube_ha.components.registry import CLOUDS, Cloud, Management
 from kube_ha.settings.network import ExistingNetworkSettings, NetworkSettings
 
 NODES: Final = "nodes"
 CONTROL_PLANE: Final = "controlPlane"
 
 VPC: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
-    Cloud.AWS: (re.compile(r"vpc-\w+"), "vpc-0a1b2c3d"),
-    Cloud.AZURE: (
-        re.compile(
-            r"/subscriptions/[^/\s]+/(?i:resourceGroups)/[^/\s]+/(?i:providers/Microsoft\.Network/virtualNetworks)/[\w.-]+"
-        ),
-        "/subscriptions/<id>/resourceGroups/<group>/providers/Microsoft.Network/virtualNetworks/<name>",
-    ),
-    Cloud.GCP: (
-        re.compile(r"projects/[a-z0-9.:-]+/global/networks/[a-z0-9-]+"),
-        "projects/<project of the network>/global/networks/<name>",
-    ),
+    cloud: spec.network_id for cloud, spec in CLOUDS.items() if spec.network_id
 }
 """How each cloud writes the ID of a network, and an example."""
 
@@ -53,14 +43,15 @@ def refusals(
     given = network.existing
     if given is None:
         return
-    if cloud is Cloud.LOCAL:
-        yield "existing: only for aws, azure and gcp; remove it"
+    if cloud not in VPC:
+        *others, last = VPC
+        yield f"existing: only for {', '.join(others)} and {last}; remove it"
         return
     on_eks = (cloud, management) == (Cloud.AWS, Management.MANAGED)
     pattern, such_as = VPC[cloud]
     if not pattern.fullmatch(given.vpc):
         yield f"existing.vpc: got {given.vpc!r}; expected the ID of a network on {cloud}, such as {such_as}"
-    for name in ("public_subnets", *FOREIGN[cloud]) if on_eks else FOREIGN[cloud]:
+    for name in ("public_subnets", *FOREIGN[cloud]) if on_eks else FOREIGN.get(cloud, ()):
         if name in given.model_fields_set:
             yield f"existing.{to_camel(name)}: does not apply to {'EKS' if on_eks else f'cloud {cloud}'}; remove it"
     taken = ("cidr", "pod_cidr", "service_cidr") if cloud is Cloud.GCP else ("cidr",)

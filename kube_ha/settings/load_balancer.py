@@ -59,23 +59,22 @@ def of_acm(value: str) -> str:
 
 
 class LoadBalancerSettings(Group):
-    """The clients of a cloud's load balancer, or of a managed control plane's endpoint; or
-    where the load balancer is that a team has already.
-    """
+    """Access to the Kubernetes API."""
 
     endpoint: Annotated[str, AfterValidator(host_and_port)] | None = None
-    """host:port. Default: the stack makes a load balancer of its own."""
+    """Host and port of a load balancer that you run yourself. Default: kube-ha creates one."""
     address: IPv4Address | None = None
-    """The address of an endpoint that is a name, for an F5 or a NetScaler."""
+    """IPv4 address of an `endpoint` that is a name, for an F5 or a NetScaler."""
     kind: Proxy = Proxy.HAPROXY
-    """The program on the load balancers of a local stack."""
+    """Local clusters only: the proxy on the load balancer machines."""
     certificate: Annotated[str, AfterValidator(of_acm)] | None = None
-    """ARN. With it there is an Application Load Balancer too, for clients with tokens."""
+    """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
     probe: str | None = None
-    """Path of a script that has a say in whether a control plane node gets clients."""
+    """Path of a script that must pass before a control plane node gets traffic."""
     public: bool = False
+    """Make the API reachable from the internet, for `cidrs` only."""
     cidrs: tuple[IPv4Network, ...] = ()
-    """Ranges of clients beside the machines' own network."""
+    """Address ranges that may reach the API, beside the cluster's own network."""
 
     @field_validator("kind", mode="before")
     @classmethod

@@ -8,36 +8,38 @@ from kube_ha.settings.group import Group
 
 
 class NodeSettings(Group):
-    """The nodes for ordinary workloads."""
+    """A managed cluster's default nodes."""
 
     type: str | None = Field(default=None, min_length=1)
-    """Default: the cloud's smallest that system pods and a few workloads run well on."""
+    """Machine type. Default: the scenario's."""
     per_zone: int = Field(default=1, ge=1, le=100)
+    """Number of nodes in each zone, up to 100."""
 
 
 class WatchedTargets(Group):
-    """The targets of a load balancer as CloudWatch's dimensions name them: for what the internet cannot reach."""
+    """The targets of a private load balancer, as CloudWatch dimensions."""
 
     load_balancer: str = Field(pattern=r"^net/[\w-]+/[0-9a-f]{16}$")
+    """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""
     target_group: str = Field(pattern=r"^targetgroup/[\w-]+/[0-9a-f]{16}$")
+    """ARN suffix of the target group, such as targetgroup/shop/0123456789abcdef."""
 
 
 class FailoverSettings(Group):
-    """A name of the workloads that moves to another cluster when this one does not answer.
-
-    Two stacks say it, with the same zone and name: one the primary, one the secondary.
-    """
+    """A DNS name that moves to another cluster when this one fails. Both clusters set the same zone and name."""
 
     zone_id: str = Field(pattern=r"^[0-9A-Z]{1,32}$")
-    """Of Route 53."""
+    """ID of the Route 53 hosted zone."""
     name: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
+    """The DNS name that moves."""
     role: Literal["primary", "secondary"]
+    """This cluster's role."""
     target: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
-    """DNS name of the load balancer of this cluster's workloads."""
+    """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str | None = Field(default=None, pattern=r"^/\S*$")
-    """The path that Route 53's checkers request from the target over HTTPS, from the internet."""
+    """Path that Route 53 requests from a public target over HTTPS."""
     watched: WatchedTargets | None = None
-    """The targets that an alarm watches instead, if the target is private."""
+    """The targets that an alarm watches instead, if the load balancer is private."""
 
     @model_validator(mode="after")
     def health_is_seen_in_one_way(self) -> Self:
@@ -48,6 +50,7 @@ class FailoverSettings(Group):
 
 
 class DnsSettings(Group):
-    """Names in DNS."""
+    """DNS records."""
 
     failover: FailoverSettings | None = None
+    """A name that moves to another cluster when this one fails."""

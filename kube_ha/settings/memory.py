@@ -1,6 +1,7 @@
 """A stack's settings at its last `up`, kept in its own state: known to a preview, in every backend."""
 
 import time
+from collections.abc import Mapping
 from typing import Any, Final
 
 import pulumi
@@ -8,17 +9,20 @@ from pulumi.runtime import invoke
 
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
+SETTINGS: Final = "settings"
+"""Key of all of a component's settings, as JSON. Commands read them, since a component has no stack file."""
 HALF: Final = "failed to load checkpoint"
 PAUSES: Final = (0.1, 0.2, 0.4, 0.8, 1.6)
 """Seconds between two looks at a state that is being written."""
 
 
-def recall(name: str = "") -> dict[str, Any]:
-    """All that is known of a control plane, by default of the one that is named like its stack: of one that is not up
-    nothing, of an older program's its zones and how many machines.
+def recall(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, Any]:
+    """Return the saved settings of a control plane, by default of the one that is named like its stack.
+
+    A new control plane has none. For one from 0.1.0, the zones and machine counts come from the stack's outputs.
     """
     stack = pulumi.get_stack()
-    found = read(own())
+    found = read(own()) if state is None else state
     for urn, resource in found.items():
         if resource["type"] == STASH and urn.endswith(f"::{name or stack}"):
             return dict(resource["outputs"]["input"])
@@ -51,8 +55,18 @@ def read(stack: str) -> dict[str, Any]:
             time.sleep(pause)
 
 
-def keep(said: dict[str, Any], plane: pulumi.Resource, name: str = "") -> None:
-    """Remember it once all of the control plane is up: what failed half-way may still be changed."""
-    # A destroy begins with it. Protected, it is not gone from a cluster whose destroy is then refused.
-    opts = pulumi.ResourceOptions(depends_on=[plane], protect=True)
+def keep(
+    said: dict[str, Any],
+    plane: pulumi.Resource,
+    name: str = "",
+    *,
+    parent: pulumi.Resource | None = None,
+    protect: bool = True,
+) -> None:
+    """Save the settings once the whole control plane is up, so that all may change after a failed first update."""
+    # A destroy deletes the Stash first. The protection keeps it when the destroy is then refused.
+    opts = pulumi.ResourceOptions(depends_on=[plane], protect=protect or None)
+    if parent is not None:
+        # Up to 0.2.0 a component's Stash had no parent.
+        opts.parent, opts.aliases = parent, [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)]
     pulumi.Stash(name or pulumi.get_stack(), input=said, opts=opts)

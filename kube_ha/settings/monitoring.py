@@ -13,4 +13,4 @@ class MonitoringSettings(Group):
     """The recipients of alarms."""
 
     emails: tuple[Email, ...] = ()
-    """Beside whoever subscribes to the stack's topic."""
+    """Email addresses that receive the cluster's alarms."""

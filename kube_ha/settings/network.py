@@ -48,14 +48,16 @@ class ExistingNetworkSettings(Group):
 
 
 class NetworkSettings(Group):
-    """Address ranges; none may overlap another."""
+    """Address ranges. They must not overlap."""
 
     cidr: Range = IPv4Network("10.77.0.0/16")
-    """The machines' range."""
+    """Range of the machines, a /16. Not with an existing network."""
     existing: ExistingNetworkSettings | None = None
     """Default: the stack makes its own network."""
     pod_cidr: Range = IPv4Network("10.244.0.0/16")
+    """Range of the pods, a /8 to a /20. Each node gets a /24. Not for EKS."""
     service_cidr: Range = IPv4Network("10.96.0.0/16")
+    """Range of the Services, a /12 to a /24."""
 
     @field_validator("cidr")
     @classmethod

@@ -1,37 +1,53 @@
-"""A stack file's settings for a cloud's own provider: which account it goes to, and as whom.
+"""The settings of a cloud's provider, such as its account and credentials.
 
-The engine gives these settings to a provider that it makes itself; one that a program makes takes nothing from them.
+The engine applies a stack's configuration only to default providers. kube-ha creates its own, and so copies it.
 """
 
 import inspect
 import json
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
 from typing import Any, get_args
 
 import pulumi
 from pulumi.runtime import is_config_secret
 
 
+@dataclass(frozen=True)
+class ProviderConfig:
+    """A provider's settings by their camelCase names. The engine keeps values other than strings as JSON."""
+
+    values: Mapping[str, Any]
+    secrets: Collection[str] = ()
+
+    def arguments(self, arguments: type, ours: Collection[str]) -> dict[str, Any]:
+        """Return the settings as arguments of the SDK's `ProviderArgs` class, without `ours`. Secrets stay secret."""
+        parameters = inspect.signature(arguments).parameters
+        found = {}
+        for argument in sorted(parameters.keys() - set(ours)):
+            key = spelt(argument)
+            if (value := self.values.get(key)) is not None:
+                is_json = isinstance(value, str) and get_args(parameters[argument].annotation)[0] is not str
+                value = json.loads(value) if is_json else value
+                found[argument] = pulumi.Output.secret(value) if key in self.secrets else value
+        return found
+
+
 def chosen(namespace: str, arguments: type, ours: Collection[str]) -> dict[str, Any]:
-    """Arguments of a provider, as far as the stack's file gives them; secrets stay secret.
+    """Return a provider's arguments from the stack's configuration.
 
     Args:
         namespace: `aws` of `aws:profile`.
         arguments: the SDK's `ProviderArgs`.
-        ours: those that the program says itself.
+        ours: the arguments that kube-ha sets itself.
     """
-    said = pulumi.Config(namespace)
-    parameters = inspect.signature(arguments).parameters
-    found = {}
-    for argument in sorted(parameters.keys() - set(ours)):
-        key = spelt(argument)
-        if (text := said.get(key)) is not None:
-            given = text if get_args(parameters[argument].annotation)[0] is str else json.loads(text)
-            found[argument] = pulumi.Output.secret(given) if is_config_secret(f"{namespace}:{key}") else given
-    return found
+    config = pulumi.Config(namespace)
+    values = {key: config.get(key) for key in map(spelt, inspect.signature(arguments).parameters)}
+    secrets = {key for key in values if is_config_secret(f"{namespace}:{key}")}
+    return ProviderConfig(values, secrets).arguments(arguments, ours)
 
 
 def spelt(argument: str) -> str:
-    """An argument as a stack file has it: `assume_roles` is `assumeRoles`."""
+    """Return an argument's name in a stack file: `assume_roles` is `assumeRoles`."""
     first, *more = argument.split("_")
     return first + "".join(word.capitalize() for word in more)

@@ -13,15 +13,16 @@ class EtcdSettings(Group):
     """etcd's version, size and timing."""
 
     version: str = NEWEST_ETCD
-    """A minor one."""
+    """Minor version of etcd. A running cluster keeps its version unless this is set."""
     members: int | None = None
-    """Default: the scenario's."""
+    """Number of members: odd, up to 7. Default: the scenario's."""
     heartbeat_ms: int = Field(default=40, ge=10, le=1000)
+    """Heartbeat interval in milliseconds."""
     election_ms: int = Field(default=400, ge=100, le=50_000)
-    """40/400 more than halves the outage of a leader's loss where zones are under 2 ms apart (docs/timeouts.md);
-    etcd's own default is 100/1000."""
+    """Election timeout in milliseconds, at least five heartbeats. The default suits zones that are under 2 ms apart;
+    etcd's own is 1000 (docs/timeouts.md)."""
     changes: bool = True
-    """Whether every write is kept in the bucket within seconds, and not only snapshots."""
+    """Copy every write to the bucket within seconds, for restores to any point in time."""
 
     @field_validator("version", mode="before")
     @classmethod
@@ -43,43 +44,49 @@ class EtcdSettings(Group):
 
 
 class MachineSettings(Group):
-    """The machines of a cloud that has kinds of them."""
+    """Instance types and image of the machines."""
 
     master_type: str | None = Field(default=None, min_length=1)
+    """Instance type of the control plane nodes, with 4 GiB of memory or more. Default: the scenario's."""
     member_type: str | None = Field(default=None, min_length=1)
-    """Default: the smallest that the role runs well on."""
+    """Instance type of dedicated etcd machines, with 2 GiB or more. Default: the scenario's."""
     image: str | None = Field(default=None, min_length=1)
-    """Default: the cloud's newest Debian when a machine's template is first made; then it stays until named here."""
+    """ID of a Debian 12 image. Default: the newest image at the first update, which then stays."""
 
 
 class AddOnSettings(Group):
-    """The optional add-ons that the stack installs in the cluster."""
+    """Optional add-ons in the cluster."""
 
     metrics_server: bool = True
-    """For `kubectl top` and the autoscaling of pods."""
+    """Install metrics-server, for `kubectl top` and pod autoscaling."""
     storage: bool = True
-    """A default StorageClass, and what makes its volumes."""
+    """Install a default StorageClass and its provisioner."""
     pod_identity: bool = False
-    """Roles of AWS for service accounts. Off, as it takes a bucket that everybody may read."""
+    """On AWS: IAM roles for service accounts. Needs a publicly readable bucket."""
     load_balancers: bool = False
-    """AWS's for Services. Off, as control plane nodes may do more with it."""
+    """On AWS: load balancers for Services. Gives control plane nodes more permissions."""
     autoscaler: bool = False
-    """For groups of workers with limits. Off, as whoever has them may have installed one."""
+    """On AWS: install cluster-autoscaler, for worker groups with `min` and `max`."""
 
 
 class OidcSettings(Group):
-    """The identity provider of the cluster's users."""
+    """An OpenID Connect provider for the cluster's users."""
 
     issuer_url: str = Field(pattern=r"^https://\S+$")
+    """HTTPS URL of the issuer."""
     client_id: str
+    """Client ID that tokens must be issued for."""
     username_claim: str = "sub"
+    """Claim with the user name."""
     groups_claim: str | None = None
+    """Claim with the user's groups."""
 
 
 class AuthenticationSettings(Group):
-    """How users prove who they are, beside the stack's own kubeconfig."""
+    """How users authenticate, beside the administrator's kubeconfig."""
 
     oidc: OidcSettings | None = None
+    """OpenID Connect provider."""
 
 
 class NetworkPlugin(StrEnum):

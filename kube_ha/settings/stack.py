@@ -65,43 +65,72 @@ SELF_MANAGED_ONLY: Final = (
 MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
 
 
+def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
+    """Return a platform's name for messages, and the top-level settings that it does not have."""
+    if cloud is Cloud.LOCAL:
+        return "cloud local", ("machines", "monitoring", "tags", *MANAGED_ONLY)
+    if management is Management.MANAGED:
+        elsewhere = () if cloud is Cloud.AWS else ("dns",)
+        return f"a managed control plane of cloud {cloud}", (*SELF_MANAGED_ONLY, *elsewhere)
+    if cloud not in tagging.TAGGING:
+        return f"cloud {cloud}", ("tags", *MANAGED_ONLY)
+    return "a self-managed control plane", MANAGED_ONLY
+
+
 class Settings(Group):
     """A stack's settings with every default filled in."""
 
     cloud: Cloud
     scenario: Scenario
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
     control_plane: Management = Management.SELF_MANAGED
     region: str = "local"
+    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: tuple[str, ...] = Field(default=(), min_length=1)
-    """Default: the first of the region, as many as the scenario needs."""
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
-    """Of a managed control plane a minor one, such as 1.36; `managed_version` is it."""
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
     allow_end_of_life: bool = False
-    """Whether it may be one that gets no security fixes any more."""
+    """Allow a Kubernetes version that no longer gets security fixes."""
     allow_substitutes: bool = False
-    """Whether a cloud stack may use source builds and mock providers when the official hosts are unreachable."""
+    """Allow source builds and mock providers in a cloud when the official hosts are unreachable."""
+    deletion_protection: bool = True
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first."""
     masters: int | None = None
-    """Default: the scenario's."""
+    """Number of control plane nodes. Default: the scenario's."""
     etcd: EtcdSettings = EtcdSettings()
+    """Version, size and timing of etcd."""
     network: NetworkSettings = NetworkSettings()
+    """Address ranges of machines, pods and Services."""
     network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
+    """Pod network. With `none`, install a plugin such as Cilium yourself."""
     network_policies: bool = True
-    """Whether NetworkPolicies are enforced where the pod network is the stack's own."""
+    """Enforce NetworkPolicies in the built-in pod network."""
     add_ons: AddOnSettings = AddOnSettings()
+    """Optional add-ons in the cluster."""
     load_balancer: LoadBalancerSettings = LoadBalancerSettings()
+    """Access to the Kubernetes API."""
     machines: MachineSettings = MachineSettings()
+    """Instance types and image of the machines."""
     authentication: AuthenticationSettings = AuthenticationSettings()
+    """How users authenticate, beside the administrator's kubeconfig."""
     authorities: AuthoritySettings = AuthoritySettings()
+    """Generations of the CAs, for a rotation."""
     keys: AuthoritySettings = AuthoritySettings()
-    """Of service accounts' tokens, and of Secrets at rest."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
     nodes: NodeSettings = NodeSettings()
+    """The managed cluster's default nodes."""
     workers: tuple[WorkerGroup, ...] = ()
+    """Groups of worker machines."""
     administrators: tuple[str, ...] = ()
-    """A managed cluster's administrators, as the cloud names principals: ARNs of IAM, IDs of Entra groups, members of
-    Google's IAM. Beside whoever makes it."""
+    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
     dns: DnsSettings = DnsSettings()
+    """DNS failover between two clusters."""
     monitoring: MonitoringSettings = MonitoringSettings()
+    """Recipients of alarms."""
     tags: Mapping[str, str] = Field(default_factory=dict)
+    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
 
     @field_validator("control_plane")
     @classmethod
@@ -219,12 +248,7 @@ class Settings(Group):
     @property
     def foreign(self) -> tuple[str, tuple[str, ...]]:
         """The kind of stack, in words, and the settings that mean nothing to it."""
-        if self.cloud is Cloud.LOCAL:
-            return "cloud local", ("machines", "monitoring", "tags", *MANAGED_ONLY)
-        if self.control_plane is Management.MANAGED:
-            elsewhere = () if self.cloud is Cloud.AWS else ("dns",)
-            return f"a managed control plane of cloud {self.cloud}", (*SELF_MANAGED_ONLY, *elsewhere)
-        return "a self-managed control plane", MANAGED_ONLY
+        return not_applicable(self.cloud, self.control_plane)
 
     @model_validator(mode="after")
     def a_load_balancer_is_the_stacks_or_the_teams(self) -> Self:

@@ -32,23 +32,26 @@ ALLOWED: Final = ("node.kubernetes.io", "kubelet.kubernetes.io")
 
 
 class WorkerGroup(Group):
-    """Machines that are alike."""
+    """A group of identical worker machines."""
 
     name: str = Field(pattern=NAME)
+    """Name of the group: up to 12 lower-case letters and digits."""
     types: tuple[str, ...] = ()
-    """Of the cloud, the preferred one first. Default: the smallest that a few applications run well on."""
+    """Machine types, the preferred one first. Only AWS accepts several. Default: the scenario's."""
     count: int | None = Field(default=None, ge=0, le=LARGEST)
-    """Default: one in each of its zones."""
+    """Number of machines. Default: one in each of the group's zones."""
     min: int | None = Field(default=None, ge=0, le=LARGEST)
+    """Smallest size, for an autoscaler. Set it with `max`, instead of `count`."""
     max: int | None = Field(default=None, ge=1, le=LARGEST)
-    """Instead of `count`: between them an autoscaler decides."""
+    """Largest size, for an autoscaler."""
     zones: tuple[str, ...] = ()
-    """Default: those of the stack."""
+    """Zones of the group. Default: all of the cluster's zones."""
     spot: bool = False
-    """Cheaper machines that the cloud may take back at any time."""
+    """Use cheaper machines that the cloud may take back at any time."""
     labels: Mapping[str, str] = Field(default_factory=dict)
+    """Labels of the group's nodes."""
     taints: tuple[str, ...] = ()
-    """As kubectl takes them: `dedicated=batch:NoSchedule`."""
+    """Taints of the group's nodes, such as dedicated=batch:NoSchedule."""
 
     @field_validator("types", "zones")
     @classmethod
@@ -116,6 +119,13 @@ def refusal(group: WorkerGroup, others: Sequence[WorkerGroup], cloud: Cloud, zon
         return f"zones: the stack has no {', '.join(strange)}; accepted: {', '.join(zones)}"
     if cloud is Cloud.LOCAL:
         return local_refusal(group, others, zones)
+    return types_refusal(group, cloud)
+
+
+def types_refusal(group: WorkerGroup, cloud: Cloud) -> str | None:
+    """Return why a cloud does not accept a group's machine types, or None."""
+    if cloud not in NODE_TYPES:
+        return f"types: does not apply to cloud {cloud}; remove it" if group.types else None
     valid, such_as = NODE_TYPES[cloud]
     if wrong := [name for name in group.types if not valid.fullmatch(name)]:
         return f"types: got {wrong[0]!r}; expected a type of cloud {cloud}, such as {such_as}"

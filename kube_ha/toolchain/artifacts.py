@@ -16,6 +16,11 @@ AGENT_LIBRARIES: Final = "agent-libraries"
 """Name of the archive of the agent's Python dependencies."""
 
 
+NOT_DOWNLOADED: Final = Path("not downloaded")
+"""The source of an artifact that is only planned."""
+UNKNOWN_SHA256: Final = "0" * 64
+
+
 class MissingArtifactsError(Exception):
     """The artifacts have not been built, or what was built is gone or of another version of this program."""
 
@@ -67,6 +72,19 @@ class Artifacts:
             names = ", ".join(artifact.name for artifact in self.artifacts)
             raise KeyError(f"{name}: no such artifact; there are {names}")
         return found
+
+
+def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = False) -> Artifact:
+    """Return an artifact for a preview, which does not download it."""
+    return Artifact(
+        name=name,
+        version="",
+        source=NOT_DOWNLOADED,
+        sha256=UNKNOWN_SHA256,
+        path=path,
+        executable=executable,
+        roles=roles,
+    )
 
 
 def file() -> Path:

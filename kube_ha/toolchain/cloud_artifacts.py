@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.offline.images import cloud_controller
+from kube_ha.offline.images.plain_images import name_of
 from kube_ha.releases import NEWEST
 from kube_ha.toolchain import (
     artifacts,
@@ -38,22 +39,50 @@ FORMAT: Final = 2
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
-def provide(cloud: str, architecture: str, *, substitutes: bool = False) -> tuple[Artifact, ...]:
+def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
     """Return the files that machines of an architecture need, and download the missing ones.
 
     Official files are the same on every workstation. With `substitutes`, unreachable files are built here.
+    With `download=False`, the result is `planned()` unless the cache has all files.
 
     Raises:
         WayError: a download failed, or its host is unreachable and substitutes are not allowed.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
     found = described(cloud, architecture, installer)
+    if found is None and not download:
+        return planned(cloud)
     if found is None:
         with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
             # The lock's last holder may have got it all.
             found = described(cloud, architecture, installer) or get(cloud, architecture, installer)
     installer.substitutes.announce()
     return found
+
+
+def planned(cloud: str) -> tuple[Artifact, ...]:
+    """Return the files that `get` returns, in its order, without sources and checksums."""
+    pulled = [one for one in cloud_images.of_release(versions.chosen.get()) if cloud_images.CONTROLLERS not in one]
+    images = [*(one for one in pulled if one not in cloud_images.NEVER_BUILT), *cloud_images.NEVER_BUILT]
+
+    def image(name: str) -> Artifact:
+        return artifacts.planned(f"image-{name}", f"{catalogue.IMAGES}/{name}.tar", catalogue.MASTER)
+
+    return (
+        *(
+            artifacts.planned(name, f"{catalogue.BINARIES}/{name}", roles, executable=True)
+            for tool, roles in catalogue.ROLES.items()
+            for name in versions.tool(tool).binaries
+        ),
+        *(
+            artifacts.planned(f"cni-{name}", f"{catalogue.CNI_PLUGINS}/{name}", catalogue.MASTER, executable=True)
+            for name in versions.tool("cni-plugins").binaries
+        ),
+        *(image(name_of(reference)) for reference in images),
+        artifacts.planned(debian_packages.NAME, debian_packages.PATH, debian_packages.ROLES),
+        image(cloud_controller.TOOLS[cloud]),
+        artifacts.planned(f"agent-libraries-{cloud}", catalogue.LIBRARIES, cloud_libraries.ROLES),
+    )
 
 
 def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:

@@ -103,11 +103,17 @@ def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iter
 
 
 def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
-    zones = subnet_zones(cluster, "vpcConfig", stack)
+    zones = subnet_zones(cluster, "vpcConfig", stack) or declared_zones(cluster, stack)
     if not zones:  # they come from outside of this program
         raise UndecidedError("vpcConfig.subnetIds")
     if len(zones) < needed:
         yield f"subnets in {len(zones)} zone(s) ({', '.join(sorted(zones))}); add subnets until there are {needed}."
+
+
+def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
+    """Return the zones of the control plane around a cluster. It checks the zone of each existing subnet itself."""
+    planes = (plane for plane in stack.of(CONTROL_PLANE) if cluster in stack.inside(plane, EKS))
+    return {zone for plane in planes for zone in plane.component.texts("zones")}
 
 
 def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:

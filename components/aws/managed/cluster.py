@@ -83,7 +83,8 @@ class Cluster(pulumi.ComponentResource):
             kms_key_id=args.key_arn,
             opts=self.child,
         )
-        made = self.cluster(taken.arn, self.clients(), [*attached, encrypts, logs])
+        self.endpoint_security_group = self.clients()
+        self.resource = made = self.cluster(taken.arn, self.endpoint_security_group, [*attached, encrypts, logs])
         self.cluster_name, self.arn, self.endpoint = made.name, made.arn, made.endpoint
         self.authority = made.certificate_authority.apply(lambda authority: str(authority.data))
         url = made.identities[0].oidcs[0].issuer

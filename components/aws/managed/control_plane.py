@@ -1,6 +1,7 @@
 """A control plane on AWS that EKS manages: network, key, cluster, nodes over zones, backups."""
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 import pulumi
@@ -54,12 +55,29 @@ class ControlPlane(ControlPlaneOnAws):
         self.issuer = self.cluster.issuer
         self.complete()
 
+    def attachments(self) -> Mapping[str, Any]:
+        return {
+            "cluster_name": self.cluster.cluster_name,
+            "cluster_arn": self.cluster.arn,
+            "vpc_id": self.place.vpc_id,
+            "private_subnet_ids": dict(self.place.subnets),
+            "control_plane_security_group_id": self.cluster.endpoint_security_group,
+            "worker_security_group_id": self.cluster.resource.vpc_config.cluster_security_group_id,
+            "worker_role_arn": self.nodes.role_arn,
+            "worker_role_name": self.nodes.role_name,
+            "kms_key_arn": self.key.arn,
+            "alarm_topic_arn": self.topic_arn,
+        }
+
     def checked(self) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
         """The types of the nodes and of each group of workers, when all that only AWS can judge is as it should be."""
         self.pools = tuple(node_pools(self.settings))
         named = self.settings.network.existing
+        self.existing = named and self.look_up_network(
+            partial(existing_network.look, self.settings, named, self.asking),
+            partial(existing_network.assumed, self.settings, named),
+        )
         with checking(self.name):
-            self.existing = named and existing_network.look(self.settings, named, self.asking)
             check_administrators(self.settings.administrators)
             types = needs.types(self.settings)[needs.NODES]
             nodes = machine_types.of_nodes(types, self.topology.zones, self.asking)
@@ -198,6 +216,7 @@ class ControlPlane(ControlPlaneOnAws):
             ),
             opts=self.child,
         )
+        self.topic_arn = monitoring.topic_arn
         if self.levers.zonal_shift:
             self.practise_zonal_shifts(monitoring)
         failover = self.settings.dns.failover

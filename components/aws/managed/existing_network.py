@@ -7,6 +7,7 @@ from typing import Final
 import pulumi
 
 from kube_ha.components.aws import existing_network
+from kube_ha.components.inputs import ASSUMED_RANGE
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
 
@@ -41,3 +42,9 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
             raise SettingsError(f"{setting}: {free}; EKS takes {FREE_ADDRESSES}, each node and each pod one more.")
         subnets[zone] = pulumi.Output.from_input(found.id)
     return Place(vpc_id=named.vpc, cidr=str(vpc), subnets=subnets)
+
+
+def assumed(settings: Settings, named: ExistingNetworkSettings) -> Place:
+    """Return a typical network, for a preview that cannot look at the real one."""
+    subnets = {zone: pulumi.Output.from_input(named.private_subnets[zone]) for zone in settings.used_zones}
+    return Place(vpc_id=named.vpc, cidr=str(ASSUMED_RANGE), subnets=subnets)

@@ -61,7 +61,7 @@ class NodeGroup(pulumi.ComponentResource):
         self.count = args.per_zone * len(args.subnets)
         child = pulumi.ResourceOptions(parent=self)
         taken, attached = role(name, policies.assumed_by("ec2.amazonaws.com"), POLICIES, args.partition, child)
-        self.role_arn, self.attached = taken.arn, attached
+        self.role_arn, self.role_name, self.attached = taken.arn, taken.name, attached
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
         template = launch_template(name, tags, args.key_arn, pulumi.ResourceOptions(parent=self))
         self.made = eks.NodeGroup(

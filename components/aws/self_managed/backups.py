@@ -10,7 +10,9 @@ import pulumi
 from pulumi_aws import s3
 
 from kube_ha.components.aws import policies
+from kube_ha.components.inputs import unknown
 from kube_ha.control_plane.scenarios import SnapshotPlan
+from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 UNTAGGED: Final = s3.BucketObjectv2OverrideProviderArgs(
     default_tags=s3.BucketObjectv2OverrideProviderDefaultTagsArgs(tags={})
@@ -68,16 +70,20 @@ class Backups(pulumi.ComponentResource):
         self.privacy()
         self.lifecycle(versioned)
         for key, upload in args.uploads.items():
+            # A preview may lack the file. Its key and its checksum then show whether the object changes.
+            missing = upload.source == NOT_DOWNLOADED
             s3.BucketObjectv2(
                 f"{name}-{key}",
                 bucket=self.bucket,
                 key=key,
-                source=pulumi.FileAsset(str(upload.source)),
+                source=unknown() if missing else pulumi.FileAsset(str(upload.source)),
                 source_hash=upload.sha256,
                 # An object takes ten tags, and so has none of the stack's: its bucket does.
                 override_provider=UNTAGGED,
                 # Not the bucket's child, which would be protected with it: the next agent takes the place of this one.
-                opts=pulumi.ResourceOptions(parent=self, depends_on=[versioned]),
+                opts=pulumi.ResourceOptions(
+                    parent=self, depends_on=[versioned], ignore_changes=["source"] if missing else None
+                ),
             )
         self.register_outputs({"bucket": self.bucket, "url": self.url})
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import pulumi
 
@@ -25,9 +25,9 @@ from kube_ha.components.aws.self_managed.worker_group import WorkerGroup, Worker
 from kube_ha.components.aws.self_managed.workers import Workers, WorkersArgs
 from kube_ha.components.aws.sizes import WORKERS
 from kube_ha.components.base import ControlPlaneArgs, checking
-from kube_ha.components.pki import Pki, PkiArgs
-from kube_ha.control_plane import getting, machine_document, machine_groups, probe, worker_groups
-from kube_ha.control_plane.machine_document import Cluster, Identity
+from kube_ha.components.self_managed import SelfManaged
+from kube_ha.control_plane import getting, machine_document, machine_groups, worker_groups
+from kube_ha.control_plane.machine_document import Identity
 from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import size, worker
 from kube_ha.node.boot.machine import Role
@@ -37,34 +37,22 @@ from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
-from kube_ha.toolchain import cache
 
 WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
 """The kind of machine EC2 starts."""
 
 
-class ControlPlane(ControlPlaneOnAws):
+class ControlPlane(ControlPlaneOnAws, SelfManaged):
     """Everything of a stack; done when the load balancer finds its masters ready."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
         self.types = self.machine_types()
-        version, architecture = self.settings.kubernetes_version, self.types[Role.MASTER].architecture
-        etcd = self.settings.etcd.version
-        with checking(self.name):
-            own = probe.artifacts(self.settings.load_balancer.probe)
-        allowed = getting.substitutes_allowed(self.settings)
-        provide = partial(user_data.provisions, etcd=etcd, architecture=architecture, substitutes=allowed)
-        provisions = provide(version)
-        unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
-        files = [file for file in provisions.files if file.name not in unused]
-        self.provisions = replace(provisions, files=[*files, *own])
-        of_workers = args.workers_version or version
-        self.for_workers = (self.provisions if of_workers == version else provide(of_workers)).for_workers
         self.existing = self.look_at_existing()
         self.members_at = self.addresses_of_members()
+        self.provide_files()
 
-        self.pki = Pki(name, PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys), opts=self.child)
+        self.create_pki()
         self.make_stores()
         self.make_network()
         self.make_identities()
@@ -78,10 +66,52 @@ class ControlPlane(ControlPlaneOnAws):
         host = pulumi.Output.all(self.reached_at, *[group.group_name for group in groups]).apply(
             lambda known: str(known[0])
         )
-        self.endpoint = pulumi.Output.concat("https://", host)
-        self.kubeconfig = self.pki.kubeconfig(name, host)
-        self.backups = self.store.url
-        self.complete()
+        self.finish(host, self.store.url)
+
+    def attachments(self) -> Mapping[str, Any]:
+        groups, balancer = self.security_groups, self.balancers.private
+        control_plane, workers = self.identities[Role.MASTER].role, self.workers.identity.role
+        return {
+            "cluster_name": self.name,
+            "vpc_id": self.network.vpc_id,
+            "private_subnet_ids": dict(self.network.private_subnets),
+            "public_subnet_ids": dict(self.network.public_subnets),
+            "control_plane_security_group_id": groups.masters,
+            "etcd_security_group_id": groups.members,
+            "worker_security_group_id": groups.workers,
+            "load_balancer_security_group_id": groups.load_balancer or "",
+            "control_plane_role_arn": control_plane.arn,
+            "control_plane_role_name": control_plane.name,
+            "worker_role_arn": workers.arn,
+            "worker_role_name": workers.name,
+            "kms_key_arn": self.key.arn,
+            "bucket_name": self.store.bucket,
+            "load_balancer_arn": balancer.arn if balancer else "",
+            "load_balancer_dns_name": balancer.dns_name if balancer else "",
+            "alarm_topic_arn": self.monitoring.topic_arn,
+        }
+
+    def provide_files(self) -> None:
+        """Get the files that machines fetch from the bucket. During an upgrade, workers have another version."""
+        own = self.probe_files()
+        provide = partial(
+            user_data.provisions,
+            etcd=self.settings.etcd.version,
+            architecture=self.types[Role.MASTER].architecture,
+            substitutes=getting.substitutes_allowed(self.settings),
+            checksums=self.args.saved.get(user_data.CHECKSUMS),
+        )
+        version = self.settings.kubernetes_version
+        provisions = provide(version)
+        unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
+        self.provisions = replace(
+            provisions, files=[*(one for one in provisions.files if one.name not in unused), *own]
+        )
+        of_workers = (
+            self.provisions if self.args.workers_version in ("", version) else provide(self.args.workers_version)
+        )
+        self.for_workers = of_workers.for_workers
+        self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **of_workers.checksums}
 
     @property
     def routes_pods(self) -> bool:
@@ -105,8 +135,10 @@ class ControlPlane(ControlPlaneOnAws):
         named = self.settings.network.existing
         if named is None:
             return None
-        with checking(self.name):
-            return existing_network.look(self.settings, named, self.asking)
+        return self.look_up_network(
+            partial(existing_network.look, self.settings, named, self.asking),
+            partial(existing_network.assumed, self.settings, named),
+        )
 
     def addresses_of_members(self) -> Mapping[str, str]:
         """Member → the address reserved for it."""
@@ -127,7 +159,7 @@ class ControlPlane(ControlPlaneOnAws):
             ),
             opts=self.child,
         )
-        known = machine_document.size(self.settings, self.topology, self.members_at).write(cache.root() / "agent")
+        known = self.size_file()
         self.store = Backups(
             self.name,
             BackupsArgs(
@@ -286,17 +318,8 @@ class ControlPlane(ControlPlaneOnAws):
 
         def render(known: list[str]) -> str:
             uid, bucket, host, reached_at = known
-            cluster = Cluster(
-                name=self.name,
-                uid=uid,
-                bucket=bucket,
-                endpoint=host,
-                certificate_names=(*dict.fromkeys(at.rsplit(":", 1)[0] for at in (host, reached_at)), self.dns.api),
-                member_addresses=self.members_at,
-                settings=self.settings,
-                topology=self.topology,
-            )
-            return self.provisions.user_data(cluster, identity)
+            names = (*dict.fromkeys(at.rsplit(":", 1)[0] for at in (host, reached_at)), self.dns.api)
+            return self.provisions.user_data(self.describe(uid, bucket, host, names), identity)
 
         return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.reached_at).apply(render)
 
@@ -355,7 +378,7 @@ class ControlPlane(ControlPlaneOnAws):
         return pulumi.Output.all(self.host, authority, self.workers.secret, self.store.bucket, group_name).apply(render)
 
     def monitor(self, groups: list[MachineGroup], workers: list[WorkerGroup]) -> None:
-        Monitoring(
+        self.monitoring = Monitoring(
             self.name,
             MonitoringArgs(
                 region=self.settings.region,

@@ -40,5 +40,5 @@ class Identity(pulumi.ComponentResource):
         profile = iam.InstanceProfile(
             name, role=role.name, opts=pulumi.ResourceOptions(parent=role, depends_on=[policy])
         )
-        self.instance_profile_arn = profile.arn
+        self.role, self.instance_profile_arn = role, profile.arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

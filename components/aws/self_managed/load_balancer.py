@@ -57,6 +57,7 @@ class LoadBalancer(pulumi.ComponentResource):
             enable_deletion_protection=True,
             opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.needs)),
         )
+        self.arn = balancer.arn
         targets = lb.TargetGroup(
             name,
             name=called,

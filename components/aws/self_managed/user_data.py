@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from kube_ha.components.aws.self_managed.backups import Upload
@@ -19,6 +19,11 @@ LIBRARIES: Final = "agent-libraries-aws"
 AUTOSCALER: Final = "image-cluster-autoscaler"
 """Left out unless a stack asks for it. The EBS CSI driver never is: switched off, it stays while there are volumes."""
 
+CHECKSUMS: Final = "checksums"
+"""Key of `Checksums` among the saved settings."""
+Checksums = Mapping[str, Mapping[str, str]]
+"""Fingerprint of all pinned versions → artifact name → sha256."""
+
 
 @dataclass(frozen=True)
 class Provisions:
@@ -29,6 +34,7 @@ class Provisions:
     libraries: artifacts.Artifact
     """The libraries that the agent imports, AWS's SDK among them."""
     agent: bundle.Bundle
+    checksums: Checksums = field(default_factory=dict)
 
     @property
     def uploads(self) -> Mapping[str, Upload]:
@@ -53,18 +59,35 @@ class Provisions:
         return cloud_init.render(document(cluster, identity, wanted), source)
 
 
-def provisions(kubernetes: str, etcd: str, architecture: str = "", *, substitutes: bool = False) -> Provisions:
-    """The downloads of machines of an architecture (default: this one's) for a version of Kubernetes and a minor one of
-    etcd, got first where it is not in the cache.
+def provisions(
+    kubernetes: str,
+    etcd: str,
+    architecture: str = "",
+    *,
+    substitutes: bool = False,
+    checksums: Checksums | None = None,
+) -> Provisions:
+    """Return the files for machines of an architecture (default: this host's), and download the missing ones.
+
+    A preview downloads nothing. It takes the checksums of missing files from the last update's `checksums`.
 
     Raises:
-        RunError: something can be had in no way; says what, and what was tried.
+        RunError: a download failed.
     """
+    architecture = architecture or here().architecture
     with getting.shown(), versions.of(kubernetes, etcd):
-        found = cloud_artifacts.provide("aws", architecture or here().architecture, substitutes=substitutes)
+        found = cloud_artifacts.provide("aws", architecture, substitutes=substitutes, download=getting.needs_files())
+        fingerprint = cloud_artifacts.inputs("aws", architecture)
+    if (known := (checksums or {}).get(fingerprint)) and found[0].source == artifacts.NOT_DOWNLOADED:
+        found = tuple(replace(file, sha256=known[file.name]) for file in found if file.name in known)
     libraries = next(file for file in found if file.name == LIBRARIES)
     files = [*(program(name) for name in PROGRAMS), *(file for file in found if file is not libraries)]
-    return Provisions(files=files, libraries=libraries, agent=bundle.build(cache.root() / "agent"))
+    return Provisions(
+        files=files,
+        libraries=libraries,
+        agent=bundle.build(cache.root() / "agent"),
+        checksums={fingerprint: {file.name: file.sha256 for file in found}},
+    )
 
 
 def program(name: str) -> artifacts.Artifact:

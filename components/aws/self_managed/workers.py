@@ -48,6 +48,6 @@ class Workers(pulumi.ComponentResource):
         )
         self.secret, self.token_arn = token.name, token.arn
         allowed = policies.worker(args.region, token.arn, args.bucket_arn, args.key_arn, *args.allowed)
-        identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=allowed), opts=child)
-        self.instance_profile_arn = identity.instance_profile_arn
+        self.identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=allowed), opts=child)
+        self.instance_profile_arn = self.identity.instance_profile_arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

@@ -3,6 +3,7 @@
 import re
 from base64 import b64decode
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 import pulumi
@@ -11,6 +12,7 @@ import yaml
 from pulumi_azure_native import authorization, containerservice, resources
 
 from kube_ha.components import base as control_plane
+from kube_ha.components import providers
 from kube_ha.components.azure import existing_network
 from kube_ha.components.azure.existing_network import ExistingNetwork
 from kube_ha.components.azure.identity import Identity, IdentityArgs
@@ -27,7 +29,8 @@ from kube_ha.components.azure.network import Network, NetworkArgs
 from kube_ha.components.azure.place import Place
 from kube_ha.components.azure.roles import Role, assign
 from kube_ha.components.azure.virtual_network import ResourceId
-from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options
+from kube_ha.components.inputs import NetworkSource
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
@@ -42,14 +45,19 @@ class ControlPlane(control_plane.ControlPlane):
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         check_administrators(name, args.settings.administrators)
-        said = provider_settings.chosen("azure-native", azure.ProviderArgs, {"location"})
-        provider = azure.Provider(name, location=args.settings.region, **said)
-        ours = pulumi.ResourceOptions(providers={"azure-native": provider})
-        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
+        provider = providers.callers_provider(opts, "azure-native")
+        if provider is None:
+            said = provider_settings.chosen("azure-native", azure.ProviderArgs, {"location"})
+            provider = azure.Provider(name, location=args.settings.region, **said, opts=provider_options(args))
+            opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(providers={"azure-native": provider}))
+        else:
+            said = providers.config_of(provider).arguments(azure.ProviderArgs, {"location"})
+        super().__init__(name, args, opts)
         self.levers = LEVERS[self.topology.scenario]
         self.tags: Mapping[str, str] = {**self.settings.tags, CLUSTER_TAG: name}
         self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
         self.account = authorization.get_client_config(opts=self.asking)
+        check_account(name, args, self.account.subscription_id)
         existing = self.look_at_existing(said)
         self.place = self.group(name, self.child)
 
@@ -70,6 +78,23 @@ class ControlPlane(control_plane.ControlPlane):
         self.issuer = self.cluster.issuer
         self.complete()
 
+    def attachments(self) -> Mapping[str, Any]:
+        nodes_subnet = pulumi.Output.from_input(self.network.nodes_subnet)
+        encryption = self.cluster.args.encryption
+        return {
+            "cluster_name": self.cluster.resource.name,
+            "cluster_id": self.cluster.resource.id,
+            "resource_group_name": self.place.resource_group,
+            "virtual_network_id": nodes_subnet.apply(lambda subnet: subnet.partition("/subnets/")[0]),
+            "node_subnet_id": nodes_subnet,
+            "api_server_subnet_id": self.network.api_server_subnet,
+            "control_plane_principal_id": self.identity.principal_id,
+            "kubelet_principal_id": self.identity.kubelet.principal_id,
+            "kubelet_client_id": self.identity.kubelet.client_id,
+            "key_vault_id": encryption.vault_id if encryption else "",
+            "action_group_id": self.action_group,
+        }
+
     def look_at_existing(self, said: Mapping[str, Any]) -> ExistingNetwork | None:
         """The network that the stack names, looked at before anything is made; None where it makes its own.
 
@@ -80,12 +105,16 @@ class ControlPlane(control_plane.ControlPlane):
         if named is None:
             return None
         subscription = ResourceId.of(named.vpc).subscription
-        if subscription.lower() != self.account.subscription_id.lower():
+        if (
+            self.args.network is not NetworkSource.UNKNOWN
+            and subscription.lower() != self.account.subscription_id.lower()
+        ):
             there = {**said, "subscription_id": subscription}
             other = azure.Provider(f"{self.name}-network", location=self.settings.region, **there, opts=self.child)
             asking = pulumi.InvokeOptions(parent=self, provider=other)
-        with checking(self.name):
-            return existing_network.look(self.settings, named, asking)
+        return self.look_up_network(
+            partial(existing_network.look, self.settings, named, asking), partial(existing_network.assumed, named)
+        )
 
     def keep(self) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
@@ -163,6 +192,7 @@ class ControlPlane(control_plane.ControlPlane):
         cluster = self.cluster.resource.id
         watched = MonitoringArgs(place=self.place, cluster=cluster, emails=self.settings.monitoring.emails)
         alerts = Monitoring(self.name, watched, opts=self.child)
+        self.action_group = alerts.action_group
         if self.logs:
             self.logs.collect(cluster, self.levers.control_plane_logs)
         if self.levers.insights:

@@ -1,14 +1,16 @@
 """A managed control plane on Google Cloud: GKE with the settings that the scenario asks for."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from functools import partial
 from ipaddress import IPv4Network
-from typing import Final
+from typing import Any, Final
 
 import pulumi
 import pulumi_gcp as gcp
 
 from kube_ha.components import base as control_plane
-from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components import providers
+from kube_ha.components.base import ControlPlaneArgs, check_account, checking, provider_options
 from kube_ha.components.gcp import existing_network
 from kube_ha.components.gcp.existing_network import ExistingNetwork
 from kube_ha.components.gcp.identity import Identity, IdentityArgs, check_administrators
@@ -41,15 +43,24 @@ class ControlPlane(control_plane.ControlPlane):
     """Everything of a stack."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
+        provider = providers.callers_provider(opts, "gcp")
         with checking(name):
-            self.project = project()
+            self.project = project() if provider is None else project_of(provider)
             check_administrators(args.settings.administrators)
+        check_account(name, args, self.project)
         self.labels = {**args.settings.tags, CLUSTER_LABEL: name}
-        said = provider_settings.chosen("gcp", gcp.ProviderArgs, OURS)
-        provider = gcp.Provider(
-            name, project=self.project, region=args.settings.region, default_labels=self.labels, **said
-        )
-        ours = pulumi.ResourceOptions(providers={"gcp": provider})
+        if provider is None:
+            provider = gcp.Provider(
+                name,
+                project=self.project,
+                region=args.settings.region,
+                default_labels=self.labels,
+                **provider_settings.chosen("gcp", gcp.ProviderArgs, OURS),
+                opts=provider_options(args),
+            )
+            ours = pulumi.ResourceOptions(providers={"gcp": provider})
+        else:
+            ours = pulumi.ResourceOptions(transformations=[providers.default_tags(self.labels, "labels", takes_labels)])
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
         self.levers = LEVERS[self.settings.scenario]
         self.frugal = self.settings.scenario is Scenario.DEVELOPMENT
@@ -81,13 +92,27 @@ class ControlPlane(control_plane.ControlPlane):
         self.issuer = self.cluster.issuer
         self.complete()
 
+    def attachments(self) -> Mapping[str, Any]:
+        return {
+            "cluster_name": self.cluster.name,
+            "cluster_id": self.cluster.id,
+            "location": self.location,
+            "network_id": self.network.network,
+            "node_subnetwork_id": self.network.subnetwork,
+            "node_service_account_email": self.identity.email,
+            "kms_key_id": self.key.id,
+            "alarm_topic_id": self.monitoring.topic,
+        }
+
     def look_at_existing(self) -> ExistingNetwork | None:
         """The network that the stack names, looked at before anything is made; None where it makes its own."""
         named = self.settings.network.existing
         if named is None:
             return None
-        with checking(self.name):
-            return existing_network.look(self.settings, named, pulumi.InvokeOptions(parent=self))
+        return self.look_up_network(
+            partial(existing_network.look, self.settings, named, pulumi.InvokeOptions(parent=self)),
+            partial(existing_network.assumed, self.settings, named),
+        )
 
     def make_network(self) -> Network:
         network = self.settings.network
@@ -164,7 +189,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def monitor(self) -> None:
-        Monitoring(
+        self.monitoring = Monitoring(
             self.name,
             MonitoringArgs(
                 project=self.project,
@@ -194,6 +219,21 @@ def project() -> str:
             "GOOGLE_PROJECT in the environment."
         )
     return str(said)
+
+
+def project_of(provider: pulumi.ProviderResource) -> str:
+    """Return the project of the caller's provider. Raises `SettingsError` if it has none."""
+    if found := providers.config_of(provider).values.get("project"):
+        return str(found)
+    raise SettingsError(
+        "the provider in the component's options has no project, or not a known one. Pass `project` to gcp.Provider;"
+        " if this program creates the project, create it first with `pulumi up --target`."
+    )
+
+
+def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
+    """Return whether the provider's default labels apply to a resource's `labels`."""
+    return all(hasattr(type(args.resource), name) for name in ("labels", "pulumi_labels"))
 
 
 def clients(settings: Settings, network: IPv4Network) -> dict[str, str]:

@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pulumi
 
+from kube_ha.components.inputs import unknown
 from kube_ha.local.provider import resources as local
+from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 
 @dataclass(frozen=True)
@@ -44,7 +46,12 @@ class Backups(pulumi.ComponentResource):
         self.uploads = [
             local.BucketObject(
                 f"{name}-{key}",
-                local.BucketObjectArgs(bucket=bucket.name, key=key, source=str(upload.source), sha256=upload.sha256),
+                local.BucketObjectArgs(
+                    bucket=bucket.name,
+                    key=key,
+                    source=unknown() if upload.source == NOT_DOWNLOADED else str(upload.source),
+                    sha256=upload.sha256,
+                ),
                 # Not what protection is for: a new agent has a new key, and the old one's object must go.
                 opts=pulumi.ResourceOptions(parent=bucket, protect=False),
             )

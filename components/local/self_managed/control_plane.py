@@ -1,10 +1,11 @@
 """A self-managed control plane on this machine, with everything that one in a cloud has."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
 
 import pulumi
 
-from kube_ha.components import base as control_plane
 from kube_ha.components.base import ControlPlaneArgs
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.components.local.self_managed.backups import Backups, BackupsArgs, Upload
@@ -13,9 +14,9 @@ from kube_ha.components.local.self_managed.machines import MachineGroup, Machine
 from kube_ha.components.local.self_managed.network import Network, NetworkArgs
 from kube_ha.components.local.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.local.self_managed.workers import Workers, WorkersArgs
-from kube_ha.components.pki import Pki, PkiArgs
-from kube_ha.control_plane import getting, machine_document, machine_groups, probe
-from kube_ha.control_plane.machine_document import Cluster, Identity, document
+from kube_ha.components.self_managed import SelfManaged
+from kube_ha.control_plane import getting, machine_document, machine_groups
+from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.provider import resources as local
 from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import bundle, cloud_init, size
@@ -23,7 +24,7 @@ from kube_ha.node.boot.machine import Balancing, Peer, Proxy, Role
 from kube_ha.node.health import API_PORT
 from kube_ha.releases import NEWEST, NEWEST_ETCD
 from kube_ha.toolchain import artifacts, cache, debian_nginx, envoy, versions
-from kube_ha.toolchain.image import build
+from kube_ha.toolchain.image import build, catalogue
 
 READY_SECONDS = 600
 """How long `up` waits for the machines; a cold start takes well under a minute, a roll of all machines several."""
@@ -31,12 +32,13 @@ WORKER_SECONDS = 180
 """And for each worker: they roll one after the other, and the pods of each may take 90 s to leave."""
 
 
-class ControlPlane(control_plane.ControlPlane):
+class ControlPlane(SelfManaged):
     """Network, keys, bucket, machines, balancers; done when the API answers."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
         self.addresses = addresses.plan(self.settings.network.cidr, self.topology)
+        self.members_at = self.addresses.machines
         self.host = self.settings.load_balancer.endpoint or f"{self.addresses.endpoint_address}:{API_PORT}"
         version, etcd = self.settings.kubernetes_version, self.settings.etcd.version
         node = built(version, etcd)
@@ -47,13 +49,12 @@ class ControlPlane(control_plane.ControlPlane):
         self.libraries = node.named("agent-libraries")
         self.agent = bundle.build(cache.root() / "agent")
         self.of_balancers = of_balancers(self.settings.load_balancer.kind)
-        with control_plane.checking(name):
-            self.of_masters = probe.artifacts(self.settings.load_balancer.probe)
+        self.of_masters = self.probe_files()
 
         self.network = Network(
             name, NetworkArgs(cidr=str(self.settings.network.cidr), zones=self.topology.zones), opts=self.child
         )
-        self.pki = Pki(name, PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys), opts=self.child)
+        self.create_pki()
         secrets = Secrets(
             name,
             SecretsArgs(network=self.network.id, values=self.pki.secrets, external_etcd=self.topology.external_etcd),
@@ -79,16 +80,14 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
         # The endpoint and the kubeconfig resolve only once the API answers.
-        answering = ready.network.apply(lambda _: self.host)
-        self.endpoint = pulumi.Output.concat("https://", answering)
-        self.kubeconfig = self.pki.kubeconfig(name, answering)
-        self.backups = self.store.url
-        self.complete()
+        self.finish(ready.network.apply(lambda _: self.host), self.store.url)
+
+    def attachments(self) -> Mapping[str, Any]:
+        return {"cluster_name": self.name, "network_id": self.network.id, "bucket_name": self.store.bucket}
 
     def uploads(self) -> Mapping[str, Upload]:
         """A machine's downloads, by key in the bucket: the agent, the cluster's size, and what the image lacks."""
-        told = machine_document.size(self.settings, self.topology, self.addresses.machines)
-        known = told.write(cache.root() / "agent")
+        known = self.size_file()
         return {
             self.libraries.key: Upload(self.libraries.source, self.libraries.sha256),
             self.agent.key: Upload(self.agent.file, self.agent.sha256),
@@ -169,16 +168,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
         def render(uid: str) -> str:
-            cluster = Cluster(
-                name=self.name,
-                uid=uid,
-                bucket=self.name,
-                endpoint=self.host,
-                certificate_names=(self.host.partition(":")[0],),
-                member_addresses=self.addresses.machines,
-                settings=self.settings,
-                topology=self.topology,
-            )
+            cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
             of_role = {Role.BALANCER: self.of_balancers, Role.MASTER: self.of_masters}
             files = map(machine_document.artifact, of_role.get(identity.role, ()))
             return cloud_init.render(document(cluster, identity, files, balancing), agent)
@@ -199,12 +189,16 @@ def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
 
 
 def built(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artifacts:
-    """The machine image and what else the toolchain made for a version of Kubernetes and a minor one of etcd.
-
-    `make up` has the newest made before the engine starts; any other is made here, the first time.
+    """Return the machine image and its files for a Kubernetes and an etcd version. An update builds what is missing.
 
     Raises:
-        RunError: it is not there; says which command makes it, or why it cannot be made.
+        RunError: the build failed.
     """
     with getting.shown(), versions.of(kubernetes, etcd):
-        return artifacts.load() if versions.chosen.get() == NEWEST else build.provide()
+        if versions.chosen.get() == NEWEST:
+            with suppress(artifacts.MissingArtifactsError):
+                return artifacts.load()
+        if getting.needs_files():
+            return build.provide()
+        libraries = artifacts.planned(artifacts.AGENT_LIBRARIES, catalogue.LIBRARIES, catalogue.EVERY)
+        return build.there() or artifacts.Artifacts(image=artifacts.NOT_DOWNLOADED, artifacts=(libraries,))

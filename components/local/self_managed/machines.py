@@ -7,9 +7,11 @@ from typing import Final
 
 import pulumi
 
+from kube_ha.components.inputs import unknown
 from kube_ha.local.provider import resources as local
 from kube_ha.local.provider.specs import WORKER
 from kube_ha.node.boot.machine import Role
+from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role.BALANCER: 256, WORKER: 1024}
 """Limits, at twice or more of what a machine was seen to use (docs/measurements.md)."""
@@ -64,7 +66,7 @@ class MachineGroup(pulumi.ComponentResource):
                 name=name,
                 network=args.network,
                 role=str(args.role),
-                image=str(args.image),
+                image=unknown() if args.image == NOT_DOWNLOADED else str(args.image),
                 user_data=args.user_data,
                 memory_mb=MEMORY_MB[args.role] + args.more_memory_mb,
                 rolling=True if args.role == WORKER else None,

@@ -32,7 +32,7 @@ TARGETS: Final = "aws:lb/targetGroup:TargetGroup"
 
 def of(engine: Engine, host: str, port: int) -> "SessionManager":
     """To the API of a stack that is up. Raises `RefusedError` where the plugin is missing."""
-    return SessionManager(session.of(engine), engine.stack, plugin.checked(), (host, port))
+    return SessionManager(session.of(engine), engine.cluster, plugin.checked(), (host, port))
 
 
 def seen(engine: Engine) -> str:

@@ -27,7 +27,7 @@ def follow(engine: Engine, target: str) -> None:
     """
     google = session.of(engine)
     try:
-        for cluster in google.clusters(engine.stack):
+        for cluster in google.clusters(engine.cluster):
             behind = [pool["name"] for pool in cluster.get("nodePools", ()) if minor(pool["version"]) < minor(target)]
             for number, pool in enumerate(behind, 1):
                 with step(f"node pool {pool} to {target} ({number} of {len(behind)})"):

@@ -54,18 +54,8 @@ class StoredObject:
     """Unix time."""
 
 
-class Cloud(Protocol):
-    """Every call raises `CloudError` or one of its subclasses; every call has its own short timeout."""
-
-    def instance(self) -> Instance: ...
-
-    def take_address(self, address: str) -> None:
-        """Make `address` this machine's, away from whoever had it."""
-
-    def attach_volume(self) -> str:
-        """Attach this machine's volume and wait for it; the block device's path."""
-
-    def secret(self, name: str) -> bytes: ...
+class ObjectStore(Protocol):
+    """The cluster's bucket. Locks and the cluster record rely on its conditional writes."""
 
     def get(self, key: str) -> tuple[bytes, str]:
         """Content and etag of an object in the stack's bucket."""
@@ -92,17 +82,28 @@ class Cloud(Protocol):
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
         """Write a file to an object without holding it in memory."""
 
+
+class Secrets(Protocol):
+    """The cloud's secret store and key service."""
+
+    def secret(self, name: str) -> bytes: ...
+
     def wrap(self, content: bytes) -> bytes:
         """Encrypt with the cloud's key service; what comes back no machine has to be able to read."""
 
-    def report(
-        self, *, ready: bool, phase: str, message: str, certificate_days: float | None, concerns: Collection[str]
-    ) -> None:
-        """Tell people (and whoever waits for this machine) how it is.
 
-        `certificate_days`: until the first of its certificates ends; None before it has any. `concerns`: what
-        people should know of though it is ready, such as a snapshot that could not be restored, by its subject.
-        """
+class Volume(Protocol):
+    """The disk that holds an etcd member's data, and outlives its machine."""
+
+    def attach_volume(self) -> str:
+        """Attach this machine's volume and wait for it; the block device's path."""
+
+
+class Network(Protocol):
+    """The machine's fixed address, and the routes to pods."""
+
+    def take_address(self, address: str) -> None:
+        """Make `address` this machine's, away from whoever had it."""
 
     def route(self, cidr: str, via: str | None = None) -> None:
         """Send `cidr` (a node's pods) to this machine, or to the one that has the address `via`."""
@@ -116,6 +117,21 @@ class Cloud(Protocol):
     def blackhole(self, cidr: str) -> None:
         """Keep what goes to `cidr` (all pods) and has no route of a node from leaving the network."""
 
+
+class Lifecycle(Protocol):
+    """The machine's identity, status and replacement."""
+
+    def instance(self) -> Instance: ...
+
+    def report(
+        self, *, ready: bool, phase: str, message: str, certificate_days: float | None, concerns: Collection[str]
+    ) -> None:
+        """Tell people (and whoever waits for this machine) how it is.
+
+        `certificate_days`: until the first of its certificates ends; None before it has any. `concerns`: what
+        people should know of though it is ready, such as a snapshot that could not be restored, by its subject.
+        """
+
     def replace_me(self, reason: str) -> None:
         """Ask for a new machine in this one's place, which has left already."""
 
@@ -127,6 +143,10 @@ class Cloud(Protocol):
 
     def let_go(self) -> None:
         """Tell the cloud that this machine has left and may be ended at once."""
+
+
+class Cloud(ObjectStore, Secrets, Volume, Network, Lifecycle, Protocol):
+    """A complete adapter. Every call has its own short timeout, and raises only `CloudError` and its subclasses."""
 
 
 @runtime_checkable

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from kube_ha.node import platforms
 from kube_ha.node.boot.machine import MACHINE_FILE, Machine
 
 LIMIT_BYTES: Final = 16 * 1024
@@ -17,16 +18,7 @@ LIMIT_BYTES: Final = 16 * 1024
 AGENT_UNIT: Final = "kube-ha-agent.service"
 BOOTSTRAP: Final = "/usr/local/sbin/kube-ha-bootstrap"
 AGENT: Final = "/opt/kube-ha/agent"
-FETCH: Final[Mapping[str, str]] = {
-    "local": (
-        "curl --fail --silent --show-error --connect-timeout 2 --max-time 60"
-        ' --output "$FILE" "http://169.254.169.254/v1/buckets/$BUCKET/objects/$KEY"'
-    ),
-    "aws": (
-        "AWS_DEFAULT_REGION=$(cloud-init query region)"
-        ' aws s3 cp --only-show-errors --cli-connect-timeout 2 --cli-read-timeout 60 "s3://$BUCKET/$KEY" "$FILE"'
-    ),
-}
+FETCH: Final[Mapping[str, str]] = {cloud: platform.fetch for cloud, platform in platforms.PLATFORMS.items()}
 """Each cloud's shell command that writes the object `$KEY` of `$BUCKET` to `$FILE`, with what its stock image has."""
 LIBRARIES: Final = "/opt/kube-ha/libraries"
 

@@ -10,6 +10,9 @@ from typing import Final, Self
 
 from pydantic import BaseModel, ConfigDict, model_validator
 
+from kube_ha.node import platforms
+from kube_ha.node.platform_spec import Platform
+
 MACHINE_FILE: Final = Path("/etc/kube-ha/machine.json")
 
 
@@ -173,6 +176,11 @@ class Machine(Document):
     """The same of the keys of service accounts and of Secrets, which masters alone have."""
     balancing: Balancing | None = None
     snapshots: Snapshots
+
+    @property
+    def platform(self) -> Platform:
+        """The capabilities of the machine's cloud. Steps test these, not the cloud's name."""
+        return platforms.named(self.cloud)
 
     @property
     def carries_member(self) -> bool:

@@ -14,6 +14,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from kube_ha.node import platforms
 from kube_ha.node.boot import worker_files
 from kube_ha.node.boot.bare_source import bare
 from kube_ha.node.boot.machine import Artifact
@@ -22,6 +23,7 @@ from kube_ha.node.kubernetes import cni, containerd, draining, failover, kubelet
 from kube_ha.node.kubernetes.kernel import MODULES, SYSCTLS
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
 from kube_ha.node.kubernetes.kubelet import Host
+from kube_ha.node.platforms import local
 
 JOIN: Final = "/etc/kubernetes/join.json"
 PREPARE: Final = "/usr/local/sbin/kube-ha-prepare-worker"
@@ -42,25 +44,11 @@ HALF_JOINED: Final = tuple(
 """Files that `kubeadm join` leaves behind when it fails, and takes for another cluster's when it is run again."""
 MANIFESTS: Final = "/etc/kubernetes/manifests"
 """The kubelet looks for static pods there, and logs an error every second while the folder is missing."""
-MACHINE_API: Final = "http://169.254.169.254/v1"
-"""Of the local cloud (`kube_ha/local/provider/machine_api.py`)."""
+MACHINE_API: Final = local.MACHINE_API
 SECRET_STORES: Final[Mapping[str, str]] = {
-    "aws": """\
-AWS_DEFAULT_REGION=$(cloud-init query region)
-export AWS_DEFAULT_REGION
-TOKEN=$(aws secretsmanager get-secret-value --secret-id "$SECRET" --query SecretString --output text \\
-  --cli-connect-timeout 2 --cli-read-timeout 10)
-ZONE=$(cloud-init query availability_zone)
-PROVIDER_ID=aws:///$ZONE/$(cloud-init query instance_id)
-""",
-    "local": f"""\
-TOKEN=$(curl --fail --silent --show-error --max-time 10 "{MACHINE_API}/secrets/$SECRET")
-ZONE=$(cloud-init query availability_zone)
-PROVIDER_ID={kubelet.LOCAL_PROVIDER}/$ZONE/$(cloud-init query instance_id)
-""",
+    cloud: platform.worker_boot for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot
 }
-"""Cloud → shell that sets `$TOKEN` from the secret `$SECRET`, `$ZONE` and `$PROVIDER_ID`, with what its stock image
-has. Labels may name them."""
+"""Cloud → shell commands that set `$TOKEN`, `$ZONE` and `$PROVIDER_ID`. Labels may use these variables."""
 PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -220,9 +208,9 @@ def join(worker: Worker) -> dict[str, Any]:
 
 
 def identity(cloud: str) -> dict[str, str]:
-    """The flags by which a kubelet says which machine it is on. The local cloud has no controller manager that would
-    take a taint away."""
-    return {"provider-id": "$PROVIDER_ID"} if cloud == "local" else kubelet.cloud_flags("$PROVIDER_ID")
+    """Return the flags by which a kubelet identifies its machine. Only a cloud controller removes the cloud's taint."""
+    has_controller = platforms.named(cloud).has_cloud_controller
+    return kubelet.cloud_flags("$PROVIDER_ID") if has_controller else {"provider-id": "$PROVIDER_ID"}
 
 
 def taint(text: str) -> dict[str, str]:

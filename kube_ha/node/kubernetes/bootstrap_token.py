@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 
+from kube_ha.node import platforms
+
 NAMESPACE: Final = "kube-system"
 LIFE: Final = timedelta(days=1)
 """kubeadm's own default."""
@@ -14,8 +16,8 @@ RENEW_BEFORE: Final = timedelta(hours=12)
 """A machine that boots gets a token that is good for at least so long."""
 SECRET: Final = "worker-token"  # noqa: S105 - its name
 """Name of the cloud's secret with a token, below the cluster's own."""
-CLOUDS: Final = ("aws", "local")
-"""Those whose workers read it as they boot."""
+CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
+"""The clouds whose workers read the token when they boot."""
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 

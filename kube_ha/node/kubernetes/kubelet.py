@@ -3,8 +3,10 @@
 from dataclasses import dataclass
 from typing import Any, Final
 
+from kube_ha.node import platforms
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import HTTP2_IDLE_SECONDS, NODE_SILENT_SECONDS
+from kube_ha.node.platforms import local
 
 UNIT: Final = "kubelet.service"
 CIPHERS: Final = tuple(
@@ -20,7 +22,7 @@ REGION_LABEL: Final = "topology.kubernetes.io/region"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 GROUP_LABEL: Final = "kube-ha/worker-group"
 """Of each worker that a group started: the group's name."""
-LOCAL_PROVIDER: Final = "local://"
+LOCAL_PROVIDER: Final = local.PROVIDER
 """The prefix of a local worker's provider ID; the end is the identity of its machine."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
 
@@ -75,9 +77,7 @@ def master_patch() -> dict[str, Any]:
 
 def region(cloud: str, zone: str) -> str:
     """The region of a zone, as each cloud names them: eu-west-1a, europe-west1-b, westeurope-1."""
-    if cloud == "local":
-        return "local"
-    return zone[:-1] if cloud == "aws" else zone.rpartition("-")[0]
+    return platforms.named(cloud).region(zone)
 
 
 def node_labels(machine: Machine) -> dict[str, str]:

@@ -36,7 +36,7 @@ def issuers(machine: Machine) -> list[str]:
     Both are accepted on AWS whether pods have roles or not: while that changes, and an hour longer, there are tokens of
     either.
     """
-    if machine.cloud != "aws":
+    if not machine.platform.has_pod_identity:
         return []
     own = f"https://kubernetes.default.svc.{machine.kubernetes.dns_domain}"
     public = issuer(machine.uid, kubelet.region(machine.cloud, machine.zone))

@@ -9,9 +9,10 @@ import pytest
 from kube_ha.local.provider import network, volumes
 from kube_ha.local.provider.keeper import Order, Status
 from kube_ha.local.provider.objects import Bucket
-from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, Instance, NotFoundError
+from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, Instance, NotFoundError
 from kube_ha.node.agent.clouds import UnknownCloudError, connect
 from kube_ha.node.agent.clouds.local import Local
+from tests.support.agent.conformance import Conformance
 from tests.support.provider.loopback import machine_api
 
 
@@ -38,17 +39,8 @@ def test_an_address_that_is_not_the_machines_is_refused(cloud: Local) -> None:
         cloud.take_address("10.0.1.99")
 
 
-def test_objects_are_written_conditionally(cloud: Local) -> None:
-    etag = cloud.put("clusters/u/record.json", b"1", if_absent=True)
-    with pytest.raises(ConflictError):
-        cloud.put("clusters/u/record.json", b"2", if_absent=True)
-    assert cloud.get("clusters/u/record.json") == (b"1", etag)
-    cloud.put("clusters/u/record.json", b"2", if_match=etag)
-    with pytest.raises(ConflictError):
-        cloud.put("clusters/u/record.json", b"3", if_match=etag)
-    assert [entry.key for entry in cloud.list("clusters/")] == ["clusters/u/record.json"]
-    cloud.delete("clusters/u/record.json")
-    assert cloud.list("") == []
+class TestConformance(Conformance):
+    pass
 
 
 def test_absence_denial_and_silence_are_three_different_errors(cloud: Local) -> None:

@@ -47,7 +47,7 @@ def of_worker(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
             for found in built(stack)
         ]
         outputs = {"kubeconfig": json.dumps(KUBECONFIG)}
-        engine = SimpleNamespace(stack=stack, outputs=lambda: outputs, resources=lambda: resources)
+        engine = SimpleNamespace(stack=stack, cluster=stack, outputs=lambda: outputs, resources=lambda: resources)
         return worker.user_data(cast(Engine, engine), "eu-west-1a")
 
     return printed

@@ -124,7 +124,7 @@ def test_a_preview_knows_no_identity_and_goes_through(flagship: Project) -> None
 
 @pytest.mark.timeout(300)
 def test_a_typo_in_one_enum_of_the_program_is_refused_in_its_preview(flagship: Project) -> None:
-    program = flagship.program / "components/azure/managed/cluster.py"
+    program = flagship.program / "kube_ha/components/azure/managed/cluster.py"
     program.write_text(program.read_text().replace('load_balancer_sku="standard"', 'load_balancer_sku="standart"'))
     shown = preview(flagship)
     said = " ".join((shown.stdout + shown.stderr).split())

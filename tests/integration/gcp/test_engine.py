@@ -20,7 +20,7 @@ from tests.support.rehearsal import previewing
 @pytest.mark.timeout(300)
 def test_a_typo_in_one_enum_of_the_program_is_refused_in_its_preview(tmp_path: Path) -> None:
     project = previewing.project(tmp_path, "dev-gke")
-    levers = project.program / "components/gcp/managed/levers.py"
+    levers = project.program / "kube_ha/components/gcp/managed/levers.py"
     levers.write_text(levers.read_text().replace('release_channel="REGULAR"', 'release_channel="REGULER"'))
     given = environment.whole(project.home, project.state, {"GOOGLE_PROJECT": PROJECT})
     shown = previewing.preview(project, given)

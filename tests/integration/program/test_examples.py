@@ -1,8 +1,57 @@
-"""The Python example of docs/package.md. The long group `toolchain` has the other languages."""
+"""A user's own program under the real engine. The long groups `components` and `toolchain` run all examples."""
 
-from tests.support.program.examples import preview_example
+import json
+import subprocess
+import sys
+
+from tests.support.program.examples import ROOT, OwnProgram, by_type
+
+UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
+"""The engine's mark for a value that a preview does not know."""
 
 
-def test_a_control_plane_is_one_component_of_the_users_program(tmp_path):
-    resources = preview_example("python", tmp_path)
-    assert resources["kube-ha:aws:ControlPlane"]["parent"].endswith("kube-ha:index:ControlPlane::company")
+def test_a_first_preview_passes_the_policies_and_downloads_nothing(tmp_path):
+    program, cache = OwnProgram(tmp_path, "python"), tmp_path / "cache"
+    steps = program.preview(*program.policies, env={"XDG_CACHE_HOME": str(cache)})
+
+    created = [step["newState"] for step in steps if step["newState"]["type"].startswith("aws:")]
+    assert {one["provider"].split("::")[-2] for one in created} == {"production"}
+    assert by_type(steps)["aws:lb/targetGroup:TargetGroup"]["inputs"]["vpcId"] == UNKNOWN
+    assert any(one["urn"].endswith("/kubelet") for one in created)
+    assert sum(file.stat().st_size for file in cache.rglob("*")) < 2**21
+
+
+def test_a_wrong_argument_is_a_type_error(tmp_path):
+    (tmp_path / "wrong.py").write_text("""\
+import pulumi
+from kube_ha.components.aws import EksControlPlane
+name = pulumi.Output.from_input("x")
+cluster = EksControlPlane("a", scenario="production", vpc_id=name, workers=[{"name": "general", "count": 3}])
+EksControlPlane("a", scenario="prod")
+EksControlPlane("a", scenario="production", masters=3)
+EksControlPlane("a", scenario="production", region=name)
+EksControlPlane("a", scenario="production", workers=[{"name": "general", "size": 3}])
+cluster.bucket_name
+""")
+    mypy = [sys.executable, "-m", "mypy", "--no-error-summary", str(tmp_path / "wrong.py")]
+    errors = subprocess.run(mypy, cwd=ROOT, capture_output=True, text=True, check=False).stdout.splitlines()
+    assert [int(line.split(":")[1]) for line in errors if ": error:" in line] == [5, 6, 7, 8, 9]
+
+
+def test_other_languages_get_every_component_with_types():
+    program = """
+from pulumi.provider.experimental.component import ComponentProvider
+from kube_ha.components.package import components
+print(ComponentProvider(components(), "kube-ha").schema)
+"""
+    schema = json.loads(
+        subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=True).stdout
+    )
+    resources = {name.rpartition(":")[2]: one for name, one in schema["resources"].items()}
+    assert resources.pop("ControlPlane")["requiredInputs"] == ["cloud", "scenario"]
+    assert [one["requiredInputs"] for one in resources.values()] == [["scenario"]] * 5
+    eks = resources["EksControlPlane"]
+    assert {"kubeconfig", "workerRoleArn"} <= eks["properties"].keys()
+    assert "plain" not in eks["inputProperties"]["vpcId"]
+    assert "existing VPC" in eks["inputProperties"]["vpcId"]["description"]
+    assert len(schema["types"]["kube-ha:index:Scenario"]["enum"]) == 3

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from kube_ha import __version__
 from kube_ha.toolchain.cache import MissingToolError, binary
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -43,6 +44,27 @@ def test_new_makes_a_project_that_pulumi_takes(folder: Path) -> None:
     assert options == {"toolchain": "pip", "virtualenv": ".venv"}
     assert yaml.safe_load((folder / "stacks/Pulumi.dev-aws.yaml").read_text())["config"]["kube-ha:cloud"] == "aws"
     assert (folder / "requirements.txt").read_text().startswith("kube-ha[aws] @ file://")
+
+
+def test_new_writes_a_test_that_passes_and_a_workflow_that_runs_it(folder: Path) -> None:
+    run(folder, ".venv/bin/kube-ha", "new", "dev-aws")
+    assert "1 passed" in run(folder, ".venv/bin/python", "-m", "pytest", "-k", "dev-aws")
+    jobs = yaml.safe_load((folder / ".github/workflows/pull-request.yml").read_text())["jobs"]
+    assert jobs["test"]["steps"][-1]["run"].endswith("pytest")
+    assert "--policy-pack policy" in jobs["preview"]["steps"][-1]["run"]
+
+
+def test_the_wheel_has_a_version_types_and_the_old_names(folder: Path) -> None:
+    assert run(folder, ".venv/bin/kube-ha", "--version") == f"kube-ha {__version__}\n"
+    assert yaml.safe_load((ROOT / "policy/PulumiPolicy.yaml").read_text())["version"] == __version__
+    site = next((folder / ".venv/lib").glob("python3*/site-packages"))
+    assert sorted(path.name for path in site.glob("[a-z]*") if path.is_dir()) == [
+        "kube_ha",
+        f"kube_ha-{__version__}.dist-info",
+    ]
+    assert (site / "kube_ha/py.typed").is_file()
+    old = "import kube_ha.component, kube_ha.aws.regions as r; print(r.__file__)"
+    assert run(folder, ".venv/bin/python", "-c", old) == f"{site}/kube_ha/components/aws/regions.py\n"
 
 
 def test_new_leaves_what_is_there(folder: Path) -> None:

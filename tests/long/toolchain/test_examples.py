@@ -1,11 +1,14 @@
-"""The examples of docs/package.md in other languages than Python, whose tools take minutes to build."""
+"""The examples in other languages than Python, whose tools take minutes to build."""
 
 import pytest
 
-from tests.support.program.examples import preview_example
+from tests.support.program.examples import OwnProgram, by_type
 
 
 @pytest.mark.parametrize("language", ["yaml", "typescript", "go"])
-def test_a_control_plane_is_one_component_of_the_users_program(language, tmp_path):
-    resources = preview_example(language, tmp_path)
-    assert resources["kube-ha:aws:ControlPlane"]["parent"].endswith("kube-ha:index:ControlPlane::company")
+def test_a_typed_component_takes_its_arguments_in_another_language(language, tmp_path):
+    resources = by_type(OwnProgram(tmp_path, language).preview())
+    plane = resources["kube-ha:aws:ControlPlane"]
+    assert plane["parent"].endswith("kube-ha:index:AwsSelfManagedControlPlane::shop")
+    assert (plane["inputs"]["scenario"], plane["inputs"]["etcd"]["electionMs"]) == ("production", 500)
+    assert any(type_.endswith(":WorkerGroup") for type_ in resources)

@@ -39,6 +39,10 @@ class Up:
         self.found = list(resources)
         self.told: list[str] = []
 
+    @property
+    def cluster(self) -> str:
+        return self.stack
+
     def resources(self) -> list[dict[str, Any]]:
         return self.found
 

@@ -102,6 +102,7 @@ class Managed(Stack):
 
     def __init__(self) -> None:
         super().__init__("1.35")
+        self.cluster = self.stack
         self.config = {"cloud": "aws", "scenario": "production", "region": "eu-west-1", "controlPlane": "managed"}
 
     def run(self, *_: str) -> str:

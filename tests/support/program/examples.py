@@ -1,7 +1,6 @@
-"""The examples of docs/package.md, previewed by the real engine on an emulated AWS."""
+"""Programs of a user's own, run by the real engine on emulated clouds."""
 
 import json
-import os
 import shutil
 import subprocess
 import sys
@@ -9,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE
 from kube_ha.offline.rehearsal import environment
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain.cache import MissingToolError, binary
@@ -18,7 +18,7 @@ from kube_ha.toolchain.way_error import WayError
 
 ROOT = Path(__file__).resolve().parents[3]
 NOT_OURS = shutil.ignore_patterns("*.pyc.*", "node_modules", "sdks")
-BROUGHT = {"python": "pulumi", "yaml": "pulumi-language-yaml"}
+BROUGHT = {"yaml": "pulumi-language-yaml"}
 """Example → the tool that runs it."""
 BUILT = {"typescript": "pulumi-language-nodejs", "go": "pulumi-language-go"}
 """The same of those for which `pulumi install` writes an SDK first."""
@@ -43,26 +43,56 @@ def host(language: str, into: Path) -> Path:
     return into
 
 
-def preview_example(language, tmp_path):
-    """Return the resources of the example's preview, by type."""
-    runs = host(language, tmp_path / "host")
-    for part in ("examples", "package", "kube_ha", "stacks", "policy"):
-        shutil.copytree(ROOT / part, tmp_path / part, ignore=NOT_OURS)
-    shutil.copy(ROOT / "requirements.lock", tmp_path)
-    folder = tmp_path / "examples" / language
-    for place in (tmp_path, folder):
-        (place / ".venv").symlink_to(sys.prefix)
-    environment.stand_in(tmp_path / "home", tmp_path / "kube_ha/offline/plugins")
-    env = {**os.environ, **environment.variables(tmp_path / "home", tmp_path / "state"), "PYTHONPATH": str(tmp_path)}
-    env["PATH"] = f"{runs}:{env['PATH']}"
-    pulumi = [str(binary("pulumi")), "--non-interactive", "--cwd", str(folder)]
-    if language in BUILT:
-        # The package's own environment is there already: nothing may make it or change it.
-        (tmp_path / "package/requirements.txt").unlink()
-        installing = {**env, "PULUMI_PYTHON_CMD": "true"}
-        done = subprocess.run([*pulumi, "install"], env=installing, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
-    subprocess.run([*pulumi, "stack", "init", "company"], env=env, check=True, capture_output=True)
-    shown = subprocess.run([*pulumi, "preview", "--json"], env=env, capture_output=True, text=True, check=False)
-    assert shown.returncode == 0, shown.stdout[-3000:] + shown.stderr[-3000:]
-    return {step["newState"]["type"]: step["newState"] for step in json.loads(shown.stdout)["steps"]}
+class OwnProgram:
+    """A copy of an example in a user's folder, with kube_ha beside it as if installed, and a stack `prod`."""
+
+    def __init__(self, top, example, cloud=None):
+        self.top, self.folder = top, top / "examples" / example
+        shutil.copytree(ROOT / "examples" / example, self.folder, ignore=NOT_OURS)
+        for part in ("package", "kube_ha", "policy"):
+            shutil.copytree(ROOT / part, top / part, ignore=NOT_OURS)
+        shutil.copy(ROOT / "requirements.lock", top)
+        for place in (top, self.folder):
+            (place / ".venv").symlink_to(sys.prefix)
+        environment.stand_in(top / "home", top / "kube_ha/offline/plugins")
+        ours = {FOLDER_VARIABLE: str(top / "ledger"), "PYTHONPATH": str(top), "CI": "true", **(cloud or {})}
+        self.env = environment.whole(top / "home", top / "state", ours)
+        if example in (*BROUGHT, *BUILT):
+            self.env["PATH"] = f"{host(example, top / 'host')}:{self.env['PATH']}"
+        if example in BUILT:
+            # The package's own environment is there already: nothing may make it or change it.
+            (top / "package/requirements.txt").unlink()
+            self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true"})
+        self.pulumi("stack", "init", "prod")
+        self.policies = ("--policy-pack", str(top / "policy"))
+
+    def run(self, *command, ok=True, env=None):
+        """Return a command's output. `ok` says whether it must succeed or fail."""
+        env = {**self.env, **(env or {})}
+        done = subprocess.run(command, cwd=self.folder, env=env, capture_output=True, text=True, check=False)
+        assert (done.returncode == 0) is ok, done.stdout[-6000:] + done.stderr[-3000:]
+        return done.stdout if ok else done.stdout + done.stderr
+
+    def pulumi(self, *arguments, **options):
+        return self.run(str(binary("pulumi")), "--non-interactive", *arguments, **options)
+
+    def kube_ha(self, *arguments, **options):
+        return self.run(sys.executable, "-m", "kube_ha", *arguments, **options)
+
+    def up(self, *arguments, **options):
+        return self.pulumi("up", "--yes", "--skip-preview", "--suppress-progress", *arguments, **options)
+
+    def preview(self, *arguments, **options):
+        """Return the preview's steps that change something."""
+        steps = json.loads(self.pulumi("preview", "--json", *arguments, **options))["steps"]
+        return [step for step in steps if step["op"] != "same"]
+
+    def resources(self):
+        return json.loads(self.pulumi("stack", "export"))["deployment"].get("resources") or []
+
+    def write(self, program):
+        (self.folder / "__main__.py").write_text(program)
+
+
+def by_type(steps):
+    return {step["newState"]["type"]: step["newState"] for step in steps}

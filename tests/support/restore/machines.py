@@ -27,7 +27,7 @@ from tests.support.healing.machines import Machines
 from tests.support.snapshots.bucket_cloud import BucketCloud
 
 UID = "u1"
-ENGINE: Any = SimpleNamespace(stack="test", resources=list)
+ENGINE: Any = SimpleNamespace(stack="test", cluster="test", resources=list)
 
 
 class Restorable(Machines):

@@ -4,6 +4,7 @@ import json
 import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -86,6 +87,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(node_conditions, "local", lambda _: made.api)
     monkeypatch.setattr(node_conditions, "others", lambda _: made.api)
     monkeypatch.setattr(time, "monotonic", lambda: made.now)
+    monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: SimpleNamespace(total=100, free=50))
     return made
 
 

@@ -22,7 +22,7 @@ from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
 class Engine:
     """One whose stack is up."""
 
-    stack = "prod-aws"
+    stack = cluster = "prod-aws"
 
     def __init__(self, network_plugin: str = "reference", *, with_workers: bool = True) -> None:
         self.declared = {"cloud": "aws", "region": "eu-west-1", "networkPlugin": network_plugin}

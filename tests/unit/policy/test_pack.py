@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from google.protobuf import struct_pb2
 from pulumi.runtime.proto import analyzer_pb2
 from pulumi_policy.policy import EnforcementLevel, _PolicyAnalyzerServicer
@@ -103,3 +104,26 @@ def test_the_engine_learns_how_to_satisfy_a_rule_and_its_other_names() -> None:
     assert "CKV_AWS_38" in found["apis-name-their-clients"].framework.reference
     assert found["masters-span-zones"].remediation_steps == RULES["masters-span-zones"].satisfy
     assert found["members-are-odd"].configSchema.properties["most"]["default"] == 7
+
+
+def judged(*resources, strict=True):
+    """Return the rules that a preview's resources violate, as a whole stack."""
+    pack, whole = servicer(strict=strict), analyzer_pb2.AnalyzeStackRequest()
+    for one in resources:
+        pack.Analyze(one, None)
+        whole.resources.add(
+            type=one.type, name=one.name, urn=one.urn, properties=one.properties, parent=one.options.parent
+        )
+    return [name for _, name in said(pack.AnalyzeStack(whole, None))]
+
+
+def test_the_public_component_around_a_control_plane_is_not_judged_as_another_one():
+    assert judged(request("kube-ha:aws:ControlPlane", {})) == ["somebody-is-told"]
+    assert judged(request("kube-ha:index:ControlPlane", {})) == []
+
+
+@pytest.mark.parametrize(("zones", "refused"), [(["a", "b", "c"], False), (["a", "b"], True)])
+def test_an_eks_cluster_in_existing_subnets_is_judged_by_its_declared_zones(zones, refused):
+    around = request("kube-ha:aws:ControlPlane", {"scenario": "production", "controlPlane": "managed", "zones": zones})
+    cluster = request("aws:eks/cluster:Cluster", {"vpcConfig": {"subnetIds": ["s-1", "s-2", "s-3"]}}, around.urn)
+    assert ("clusters-span-zones" in judged(around, cluster)) is refused

@@ -12,10 +12,11 @@ from kube_ha.cli.engine import Engine
 from kube_ha.components import base as contract
 from kube_ha.components.aws.self_managed.control_plane import ControlPlane
 from kube_ha.settings.stack import Settings
+from kube_ha.testing import run
 from kube_ha.toolchain import cloud_artifacts
 from tests.support.aws.stacks import LIBRARIES, MADE, Aws
 from tests.support.program.recorder import build
-from tests.support.program.stacks import settings_of
+from tests.support.program.stacks import ROOT, config_of, settings_of
 
 ADDRESS = "192.0.2.10"
 
@@ -55,7 +56,8 @@ def test_it_is_what_make_balancer_prints(
 @pytest.mark.parametrize("masters", [3, 5])
 def test_it_has_the_nodes_of_each_up(masters: int) -> None:
     settings = settings_of("local", loadBalancer={"endpoint": ADDRESS}, masters=masters)
-    found = program.for_own_balancer("s", mock.Mock(settings=settings, topology=settings.topology))
+    config = {**config_of("local"), "kube-ha:loadBalancer": {"endpoint": ADDRESS}, "kube-ha:masters": masters}
+    found = run(ROOT / "__main__.py", config=config).outputs["balancer"]
     nodes = [one.address for one in balancer.nodes(cast(Engine, None), settings)]
     assert [one["ip"] for one in json.loads(found["citrix"])["servicegroup_servicegroupmember_binding"]] == nodes
     assert len(nodes) == masters

@@ -17,8 +17,8 @@ LINK = re.compile(r"\]\(([\w./-]*)(?:#([\w-]+))?\)")
 HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)
 PATH = re.compile(r"`([a-z_][\w.-]*(?:/[\w.-]+)+\.py)`")
 
-TAGS = {"cluster", "uid", "role", "machine", "pods"}
-"""Of AWS' resources, which begin as settings do."""
+TAGS = {"cluster", "uid", "role", "machine", "pods", "index"}
+"""Tags of AWS resources, and the components' types, which begin as settings do."""
 
 
 @pytest.mark.parametrize("page", PAGES)

@@ -25,7 +25,7 @@ REWRITE = "python -m tests.unit.program.test_previews"
 
 REFERENCES = ("parent", "provider", "deletedWith")
 OPTIONS = ("protect", "retainOnDelete", "ignoreChanges", "replaceOnChanges", "customTimeouts")
-CHANGING = re.compile(r"userData|source|image|\w+Pem")
+CHANGING = re.compile(r"userData|source|image|checksums|\w+Pem")
 """Inputs that change with the agent, with the folder of the checkout, or with every run."""
 HASH = re.compile(r"[0-9a-f]{16,}")
 

@@ -7,9 +7,11 @@ from unittest import mock
 
 import pytest
 
+from kube_ha.components.aws.self_managed import user_data
+from kube_ha.control_plane import getting
 from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import cloud_controller, container_images, plain_images
-from kube_ha.releases import RELEASES, Release
+from kube_ha.releases import NEWEST, NEWEST_ETCD, RELEASES, Release
 from kube_ha.toolchain import cloud_artifacts, cloud_images, versions
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image import catalogue
@@ -129,3 +131,16 @@ def test_what_can_be_had_in_no_way_is_said_with_every_way(capsys: pytest.Capture
     with mock.patch.object(cloud_artifacts, "get", side_effect=WayError("runc 1.5.2: no way to get it worked")):
         assert cloud_artifacts.main(["aws", "--architecture", "arm64"]) == 1
     assert "runc 1.5.2: no way" in capsys.readouterr().err
+
+
+def test_a_preview_downloads_nothing_and_takes_checksums_from_the_last_update_on_aws(got, monkeypatch):
+    monkeypatch.setattr(getting, "needs_files", lambda: False)
+    versions = (NEWEST.kubernetes, NEWEST_ETCD, "amd64")
+    first = user_data.provisions(*versions)
+    saved = {fingerprint: dict.fromkeys(files, "a" * 64) for fingerprint, files in first.checksums.items()}
+
+    assert f"artifacts/{'0' * 64}/kubelet" in first.uploads
+    assert f"artifacts/{'a' * 64}/kubelet" in user_data.provisions(*versions, checksums=saved).uploads
+    other = user_data.provisions(RELEASES[-1].kubernetes, NEWEST_ETCD, "amd64", checksums=saved)
+    assert f"artifacts/{'0' * 64}/kubelet" in other.uploads
+    assert got() == 0

@@ -37,7 +37,7 @@ class Departed(Looking):
         self._seen: set[str] = set()
 
     def applies(self, machine: Machine) -> bool:
-        return super().applies(machine) and machine.cloud == "local"
+        return super().applies(machine) and machine.platform.lists_machines
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, Directory)  # noqa: S101 - by `applies`

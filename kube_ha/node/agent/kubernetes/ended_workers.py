@@ -35,7 +35,7 @@ class EndedWorkers(Looking):
     pause_seconds = 10.0
 
     def applies(self, machine: Machine) -> bool:
-        return super().applies(machine) and machine.cloud == "aws"
+        return super().applies(machine) and machine.platform.remembers_ended_machines
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, Ended)  # noqa: S101 - by `applies`

@@ -51,7 +51,7 @@ class ServiceAddresses(Looking):
     pause_seconds = 4.0
 
     def applies(self, machine: Machine) -> bool:
-        return super().applies(machine) and machine.cloud == "local"
+        return super().applies(machine) and machine.platform.routes_service_addresses
 
     def look(self, context: Context) -> None:
         # While this machine's API server does not answer, others look.

@@ -14,7 +14,7 @@ Document = dict[str, Any]
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     """The changes towards the stack's settings. No volume is deleted, and the driver stays while there is one."""
     wanted, *objects = offered(machine)
-    if machine.cloud == "aws" and (there := kubectl.get("csidriver", ebs.DRIVER)) is not None and not ours(there):
+    if machine.platform.has_ebs and (there := kubectl.get("csidriver", ebs.DRIVER)) is not None and not ours(there):
         return [], []
     classes = kubectl.items("storageclasses")
     made = [one for one in classes if ours(one)]
@@ -31,7 +31,7 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
 
 def offered(machine: Machine) -> list[Document]:
     """The StorageClass, and what makes its volumes."""
-    if machine.cloud == "local":
+    if not machine.platform.has_ebs:
         return [local_storage.storage_class(), *local_storage.objects()]
     return [ebs.storage_class(machine), *ebs.objects(machine)]
 

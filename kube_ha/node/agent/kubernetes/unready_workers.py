@@ -59,7 +59,7 @@ class UnreadyWorkers(Looking):
         self._asked: set[str] = set()
 
     def applies(self, machine: Machine) -> bool:
-        return super().applies(machine) and machine.cloud in {"aws", "local"}
+        return super().applies(machine) and machine.platform.replaces_workers
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, WorkerGroups)  # noqa: S101 - by `applies`

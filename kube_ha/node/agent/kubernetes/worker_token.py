@@ -12,7 +12,7 @@ from kube_ha.node.agent.cloud import NotFoundError, SecretKeeper
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import bootstrap_token
-from kube_ha.node.kubernetes.bootstrap_token import CLOUDS, SECRET
+from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 ROUND_SECONDS: Final = 300.0
 
@@ -26,7 +26,7 @@ class WorkerToken(Step):
         self._background: Background | None = None
 
     def applies(self, machine: Machine) -> bool:
-        return machine.role is Role.MASTER and machine.cloud in CLOUDS
+        return machine.role is Role.MASTER and bool(machine.platform.worker_boot)
 
     def run(self, context: Context) -> None:
         assert isinstance(context.cloud, SecretKeeper), context.machine.cloud  # noqa: S101 - by `applies`

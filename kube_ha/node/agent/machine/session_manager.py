@@ -38,7 +38,7 @@ class SessionManager(Step):
         self._background: Background | None = None
 
     def applies(self, machine: Machine) -> bool:
-        return machine.cloud == "aws" and machine.role is Role.MASTER
+        return machine.platform.has_session_manager and machine.role is Role.MASTER
 
     def run(self, context: Context) -> None:
         self._background = self._background or Background(context, self.name, lambda: provide(context), LOOK_SECONDS)

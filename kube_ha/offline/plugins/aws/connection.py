@@ -26,11 +26,11 @@ class NoEmulatorError(Exception):
 class Aws:
     """Clients of an emulator. Requests go one at a time: emulators give out addresses and names without a lock."""
 
-    def __init__(self, endpoint: str, region: str) -> None:
+    def __init__(self, endpoint: str, region: str, account: str = "") -> None:
         if not endpoint.startswith(LOOPBACK):
             raise NoEmulatorError(f"{ENDPOINT_VARIABLE}: got {endpoint!r}; accepted: {LOOPBACK}<port>")
         self.region = region
-        self._endpoint = endpoint
+        self._endpoint, self._account = endpoint, account
         self._lock = threading.RLock()
         self._clients: dict[str, Any] = {}
 
@@ -75,7 +75,12 @@ class Aws:
                     retries={"total_max_attempts": 1}, s3={"addressing_style": "path"}, read_timeout=PATIENCE_SECONDS
                 ),
             )
+            if self._account:
+                self._clients[service].meta.events.register("before-send", self._choose_account)
         return self._clients[service]
+
+    def _choose_account(self, request: Any, **_: Any) -> None:
+        request.headers["x-moto-account-id"] = self._account
 
 
 def endpoint() -> str:

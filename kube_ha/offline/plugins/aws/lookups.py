@@ -53,6 +53,7 @@ def subnet(aws: Aws, given: Properties) -> Properties:
         "vpcId": found["VpcId"],
         "availabilityZone": found["AvailabilityZone"],
         "cidrBlock": found["CidrBlock"],
+        "availableIpAddressCount": found["AvailableIpAddressCount"],
     }
 
 

@@ -41,7 +41,9 @@ class AwsStandIn(Plugin):
     def aws(self) -> Aws:
         with self._lock:
             if self._aws is None:
-                self._aws = Aws(endpoint(), self.config.get("region", ""))
+                roles = json.loads(self.config.get("assumeRoles", "[]"))
+                account = roles[-1]["roleArn"].split(":")[4] if roles else ""
+                self._aws = Aws(endpoint(), self.config.get("region", ""), account)
             return self._aws
 
     @property
@@ -59,6 +61,8 @@ class AwsStandIn(Plugin):
 
     def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, names = self.kind(request.type, context), changed(request)
+        if self.only_moves_tags(request):
+            return difference(names)
         return difference(names, replaces=[name for name in names if kind.update is None or name in kind.replaces])
 
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -70,6 +74,8 @@ class AwsStandIn(Plugin):
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs, before = self.kind(request.type, context), plain(request.news), plain(request.olds)
+        if self.only_moves_tags(request):
+            return provider_pb2.UpdateResponse(properties=struct({**before, "tags": inputs.get("tags", {})}))
         update = kind.update
         assert update is not None
         if request.preview:
@@ -99,6 +105,11 @@ class AwsStandIn(Plugin):
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
         lookup = covered(LOOKUPS, request.tok, context, "not covered;")
         return answer(self.carried_out(context, lambda: lookup(self.aws, plain(request.args))))
+
+    def only_moves_tags(self, request: Any) -> bool:
+        """Return whether tags only move between the provider's defaults and the resource. AWS sees no change then."""
+        wanted = {**self.default_tags, **plain(request.news).get("tags", {})}
+        return changed(request) == ["tags"] and wanted == plain(request.olds).get("tagsAll")
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
         own = {name: value for name, value in inputs.items() if name[:2] != "__"}

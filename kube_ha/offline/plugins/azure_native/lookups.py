@@ -20,7 +20,7 @@ def client(given: Properties, config: Config) -> dict[str, Any]:
     return {
         "clientId": unique("client"),
         "objectId": unique("object"),
-        "subscriptionId": SUBSCRIPTION,
+        "subscriptionId": config.get("subscriptionId", SUBSCRIPTION),
         "tenantId": TENANT,
     }
 

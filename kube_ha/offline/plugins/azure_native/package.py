@@ -41,7 +41,7 @@ def kind(token: str, api: Api) -> Kind:
     own = outputs.OWN.get(token)
 
     def identify(given: Properties, config: Config) -> str:
-        return api.identity(named(token, given), SUBSCRIPTION)
+        return api.identity(named(token, given), config.get("subscriptionId", SUBSCRIPTION))
 
     def added(identity: str, given: Properties, config: Config) -> dict[str, Any]:
         return {**outputs.common(identity, given), **(own(identity, given) if own else {})}

@@ -5,33 +5,22 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError
+from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, NotFoundError
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.record import Keys
+from tests.support.agent.conformance import Conformance
 from tests.support.aws.agent.fixtures import Machine
 from tests.support.aws.agent.world import BUCKET, UID, World
 
 FOLDER = f"clusters/{UID}"
 
 
-def test_of_two_that_create_the_record_one_wins(machine: Machine) -> None:
-    key = Keys(UID).record
-    etag = machine.cloud.put(key, b"one", if_absent=True)
-    with pytest.raises(ConflictError):
-        machine.cloud.put(key, b"two", if_absent=True)
-    assert machine.cloud.get(key) == (b"one", etag)
-    machine.cloud.delete(key)
+class TestConformance(Conformance):
+    folder = f"{FOLDER}/conformance"
 
-
-def test_of_two_that_replace_an_object_one_wins(machine: Machine) -> None:
-    key = f"{FOLDER}/replaced"
-    etag = machine.cloud.put(key, b"one")
-    machine.cloud.put(key, b"two", if_match=etag)
-    with pytest.raises(ConflictError):
-        machine.cloud.put(key, b"three", if_match=etag)
-    with pytest.raises(ConflictError):
-        machine.cloud.put(f"{key}.absent", b"four", if_match=etag)
-    assert machine.cloud.get(key)[0] == b"two"
+    @pytest.fixture
+    def cloud(self, machine):
+        return machine.cloud
 
 
 def test_only_a_real_not_found_means_absence(machine: Machine, world: World) -> None:

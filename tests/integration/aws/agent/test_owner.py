@@ -14,13 +14,14 @@ from tests.support.aws.agent.fixtures import Machine
 from tests.support.aws.agent.world import BUCKET, REGION, UID
 from tests.support.program.stacks import ROOT
 
+PLANE = {"type": "kube-ha:aws:ControlPlane", "inputs": {"cloud": "aws"}}
 PKI = {"type": "kube-ha:index:Pki", "outputs": {"uid": UID}}
-STORE = {"type": "aws:s3/bucket:Bucket", "outputs": {"bucket": BUCKET, "region": REGION}}
+STORE = {"type": "aws:s3/bucket:Bucket", "urn": "small-aws", "outputs": {"bucket": BUCKET, "region": REGION}}
 
 
 def engine(*resources: dict[str, Any]) -> Any:
     """`Engine` of a stack with these resources."""
-    return SimpleNamespace(stack="small-aws", repository=ROOT, select=lambda: None, resources=lambda: list(resources))
+    return SimpleNamespace(stack="small-aws", cluster="small-aws", repository=ROOT, resources=lambda: list(resources))
 
 
 @pytest.fixture
@@ -29,7 +30,7 @@ def owned(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Memory:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "owner")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "owner")
     monkeypatch.setattr(boto3, "DEFAULT_SESSION", None)
-    return memory(engine(PKI, STORE))
+    return memory(engine(PLANE, PKI, STORE))
 
 
 def test_the_owner_orders_what_nobody_ordered_before(owned: Memory) -> None:

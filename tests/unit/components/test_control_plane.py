@@ -1,13 +1,11 @@
 """A control plane in somebody's own program is the one of a stack, as a child."""
 
-import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pulumi
 import pytest
-from pulumi.provider.experimental.component import ComponentProvider
 
 from kube_ha.components.control_plane import ControlPlane, text
 from tests.support.program.artifacts import pretend
@@ -53,9 +51,5 @@ def test_settings_that_cannot_be_are_refused_by_name() -> None:
         )
 
 
-def test_its_schema_is_one_that_other_languages_take() -> None:
-    schema = json.loads(ComponentProvider([ControlPlane], "kube-ha").schema)
-    made = schema["resources"]["kube-ha:index:ControlPlane"]
-    assert made["requiredInputs"] == ["cloud", "scenario"]
-    assert {"endpoint", "kubeconfig"} <= made["properties"].keys()
+def test_values_from_other_languages_are_read_as_those_of_a_stack_file() -> None:
     assert (text(3.0), text("1.36"), text({"members": 5})) == ("3", "1.36", '{"members": 5}')

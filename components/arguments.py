@@ -1,0 +1,394 @@
+"""The arguments of the typed components. Generated from the settings by `python -m kube_ha.components.generate`."""
+
+from collections.abc import Mapping, Sequence
+from typing import Literal, Required, TypedDict
+
+import pulumi
+
+
+class EtcdSettings(TypedDict, total=False):
+    """etcd's version, size and timing."""
+
+    version: str
+    """Minor version of etcd. A running cluster keeps its version unless this is set. Default: 3.7."""
+    members: int
+    """Number of members: odd, up to 7. Default: the scenario's."""
+    heartbeat_ms: int
+    """Heartbeat interval in milliseconds. Default: 40."""
+    election_ms: int
+    """Election timeout in milliseconds, at least five heartbeats. The default suits zones that are under 2 ms apart;
+    etcd's own is 1000 (docs/timeouts.md). Default: 400."""
+    changes: bool
+    """Copy every write to the bucket within seconds, for restores to any point in time. Default: true."""
+
+
+class NetworkSettings(TypedDict, total=False):
+    """Address ranges. They must not overlap."""
+
+    cidr: str
+    """Range of the machines, a /16. Not with an existing network. Default: 10.77.0.0/16."""
+    pod_cidr: str
+    """Range of the pods, a /8 to a /20. Each node gets a /24. Not for EKS. Default: 10.244.0.0/16."""
+    service_cidr: str
+    """Range of the Services, a /12 to a /24. Default: 10.96.0.0/16."""
+
+
+class AddOnSettings(TypedDict, total=False):
+    """Optional add-ons in the cluster."""
+
+    metrics_server: bool
+    """Install metrics-server, for `kubectl top` and pod autoscaling. Default: true."""
+    storage: bool
+    """Install a default StorageClass and its provisioner. Default: true."""
+    pod_identity: bool
+    """On AWS: IAM roles for service accounts. Needs a publicly readable bucket. Default: false."""
+    load_balancers: bool
+    """On AWS: load balancers for Services. Gives control plane nodes more permissions. Default: false."""
+    autoscaler: bool
+    """On AWS: install cluster-autoscaler, for worker groups with `min` and `max`. Default: false."""
+
+
+class LoadBalancerSettings(TypedDict, total=False):
+    """Access to the Kubernetes API."""
+
+    endpoint: pulumi.Input[str]
+    """Host and port of a load balancer that you run yourself. Default: kube-ha creates one."""
+    address: str
+    """IPv4 address of an `endpoint` that is a name, for an F5 or a NetScaler."""
+    kind: Literal["haproxy", "nginx", "envoy"]
+    """Local clusters only: the proxy on the load balancer machines. Default: haproxy."""
+    certificate: pulumi.Input[str]
+    """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
+    probe: str
+    """Path of a script that must pass before a control plane node gets traffic."""
+    public: bool
+    """Make the API reachable from the internet, for `cidrs` only. Default: false."""
+    cidrs: Sequence[str]
+    """Address ranges that may reach the API, beside the cluster's own network."""
+
+
+class MachineSettings(TypedDict, total=False):
+    """Instance types and image of the machines."""
+
+    master_type: str
+    """Instance type of the control plane nodes, with 4 GiB of memory or more. Default: the scenario's."""
+    member_type: str
+    """Instance type of dedicated etcd machines, with 2 GiB or more. Default: the scenario's."""
+    image: pulumi.Input[str]
+    """ID of a Debian 12 image. Default: the newest image at the first update, which then stays."""
+
+
+class OidcSettings(TypedDict, total=False):
+    """An OpenID Connect provider for the cluster's users."""
+
+    issuer_url: Required[pulumi.Input[str]]
+    """HTTPS URL of the issuer."""
+    client_id: Required[pulumi.Input[str]]
+    """Client ID that tokens must be issued for."""
+    username_claim: str
+    """Claim with the user name. Default: sub."""
+    groups_claim: str
+    """Claim with the user's groups."""
+
+
+class AuthenticationSettings(TypedDict, total=False):
+    """How users authenticate, beside the administrator's kubeconfig."""
+
+    oidc: OidcSettings
+    """OpenID Connect provider."""
+
+
+class AuthoritySettings(TypedDict, total=False):
+    """Generations of keys that change together: the four authorities, or those of service accounts and of Secrets."""
+
+    signing: int
+    """The generation that signs and encrypts. Default: 1."""
+    trusted: Sequence[int]
+    """The generations that are accepted: one, or two consecutive ones."""
+
+
+class WorkerGroup(TypedDict, total=False):
+    """A group of identical worker machines."""
+
+    name: Required[str]
+    """Name of the group: up to 12 lower-case letters and digits."""
+    types: Sequence[str]
+    """Machine types, the preferred one first. Only AWS accepts several. Default: the scenario's."""
+    count: int
+    """Number of machines. Default: one in each of the group's zones."""
+    min: int
+    """Smallest size, for an autoscaler. Set it with `max`, instead of `count`."""
+    max: int
+    """Largest size, for an autoscaler."""
+    zones: Sequence[str]
+    """Zones of the group. Default: all of the cluster's zones."""
+    spot: bool
+    """Use cheaper machines that the cloud may take back at any time. Default: false."""
+    labels: Mapping[str, str]
+    """Labels of the group's nodes."""
+    taints: Sequence[str]
+    """Taints of the group's nodes, such as dedicated=batch:NoSchedule."""
+
+
+class MonitoringSettings(TypedDict, total=False):
+    """The recipients of alarms."""
+
+    emails: Sequence[str]
+    """Email addresses that receive the cluster's alarms."""
+
+
+class NodeSettings(TypedDict, total=False):
+    """A managed cluster's default nodes."""
+
+    type: str
+    """Machine type. Default: the scenario's."""
+    per_zone: int
+    """Number of nodes in each zone, up to 100. Default: 1."""
+
+
+class WatchedTargets(TypedDict, total=False):
+    """The targets of a private load balancer, as CloudWatch dimensions."""
+
+    load_balancer: Required[pulumi.Input[str]]
+    """ARN suffix of the load balancer, such as net/shop/0123456789abcdef."""
+    target_group: Required[pulumi.Input[str]]
+    """ARN suffix of the target group, such as targetgroup/shop/0123456789abcdef."""
+
+
+class FailoverSettings(TypedDict, total=False):
+    """A DNS name that moves to another cluster when this one fails. Both clusters set the same zone and name."""
+
+    zone_id: Required[pulumi.Input[str]]
+    """ID of the Route 53 hosted zone."""
+    name: Required[str]
+    """The DNS name that moves."""
+    role: Required[Literal["primary", "secondary"]]
+    """This cluster's role."""
+    target: Required[pulumi.Input[str]]
+    """DNS name of the load balancer in front of this cluster's workloads."""
+    health_path: str
+    """Path that Route 53 requests from a public target over HTTPS."""
+    watched: WatchedTargets
+    """The targets that an alarm watches instead, if the load balancer is private."""
+
+
+class DnsSettings(TypedDict, total=False):
+    """DNS records."""
+
+    failover: FailoverSettings
+    """A name that moves to another cluster when this one fails."""
+
+
+class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
+    """The arguments of AwsSelfManagedControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    region: str
+    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    zones: Sequence[str]
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    kubernetes_version: str
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
+    allow_end_of_life: bool
+    """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
+    allow_substitutes: bool
+    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    masters: int
+    """Number of control plane nodes. Default: the scenario's."""
+    etcd: EtcdSettings
+    """Version, size and timing of etcd."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    network_plugin: Literal["reference", "none"]
+    """Pod network. With `none`, install a plugin such as Cilium yourself. Default: reference."""
+    network_policies: bool
+    """Enforce NetworkPolicies in the built-in pod network. Default: true."""
+    add_ons: AddOnSettings
+    """Optional add-ons in the cluster."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    machines: MachineSettings
+    """Instance types and image of the machines."""
+    authentication: AuthenticationSettings
+    """How users authenticate, beside the administrator's kubeconfig."""
+    authorities: AuthoritySettings
+    """Generations of the CAs, for a rotation."""
+    keys: AuthoritySettings
+    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines."""
+    monitoring: MonitoringSettings
+    """Recipients of alarms."""
+    tags: Mapping[str, pulumi.Input[str]]
+    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    vpc_id: pulumi.Input[str]
+    """ID of an existing VPC. Default: the component creates a VPC."""
+    private_subnet_ids: Mapping[str, pulumi.Input[str]]
+    """Zone → ID of a private subnet in `vpc_id`, with a route to the internet."""
+    public_subnet_ids: Mapping[str, pulumi.Input[str]]
+    """Zone → ID of a public subnet in `vpc_id`, for a public load balancer."""
+
+
+class EksControlPlaneArgs(TypedDict, total=False):
+    """The arguments of EksControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    region: str
+    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    zones: Sequence[str]
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    kubernetes_version: str
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
+    allow_substitutes: bool
+    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    nodes: NodeSettings
+    """The managed cluster's default nodes."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines."""
+    administrators: Sequence[pulumi.Input[str]]
+    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    dns: DnsSettings
+    """DNS failover between two clusters."""
+    monitoring: MonitoringSettings
+    """Recipients of alarms."""
+    tags: Mapping[str, pulumi.Input[str]]
+    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    vpc_id: pulumi.Input[str]
+    """ID of an existing VPC. Default: the component creates a VPC."""
+    private_subnet_ids: Mapping[str, pulumi.Input[str]]
+    """Zone → ID of a private subnet in `vpc_id`, with a route to the internet."""
+
+
+class AksControlPlaneArgs(TypedDict, total=False):
+    """The arguments of AksControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    region: str
+    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    zones: Sequence[str]
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    kubernetes_version: str
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
+    allow_substitutes: bool
+    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    nodes: NodeSettings
+    """The managed cluster's default nodes."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines."""
+    administrators: Sequence[pulumi.Input[str]]
+    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    monitoring: MonitoringSettings
+    """Recipients of alarms."""
+    tags: Mapping[str, pulumi.Input[str]]
+    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    virtual_network_id: pulumi.Input[str]
+    """ID of an existing virtual network. Default: the component creates a network."""
+    node_subnet_name: pulumi.Input[str]
+    """Name of the nodes' subnet in that network."""
+    api_server_subnet_name: pulumi.Input[str]
+    """Name of the API server's subnet: a /28 or larger, delegated to AKS."""
+
+
+class GkeControlPlaneArgs(TypedDict, total=False):
+    """The arguments of GkeControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    region: str
+    """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
+    zones: Sequence[str]
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    kubernetes_version: str
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
+    allow_substitutes: bool
+    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    nodes: NodeSettings
+    """The managed cluster's default nodes."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines."""
+    administrators: Sequence[pulumi.Input[str]]
+    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    monitoring: MonitoringSettings
+    """Recipients of alarms."""
+    tags: Mapping[str, pulumi.Input[str]]
+    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    network_id: pulumi.Input[str]
+    """ID of an existing VPC network. Default: the component creates a network."""
+    node_subnetwork_name: pulumi.Input[str]
+    """Name of the nodes' subnetwork in that network, with Private Google Access."""
+    endpoint_subnetwork_name: pulumi.Input[str]
+    """Name of the subnetwork for the API endpoint. Default: the nodes' subnetwork."""
+    pod_range: pulumi.Input[str]
+    """Name of the secondary range for pods. Default: pods."""
+    service_range: pulumi.Input[str]
+    """Name of the secondary range for Services. Default: services."""
+
+
+class LocalControlPlaneArgs(TypedDict, total=False):
+    """The arguments of LocalControlPlane."""
+
+    scenario: Required[Literal["development", "production", "critical"]]
+    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    zones: Sequence[str]
+    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    kubernetes_version: str
+    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version, and a new one gets the newest, or the cloud's default."""
+    allow_end_of_life: bool
+    """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
+    deletion_protection: bool
+    """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
+    Default: true."""
+    masters: int
+    """Number of control plane nodes. Default: the scenario's."""
+    etcd: EtcdSettings
+    """Version, size and timing of etcd."""
+    network: NetworkSettings
+    """Address ranges of machines, pods and Services."""
+    network_plugin: Literal["reference", "none"]
+    """Pod network. With `none`, install a plugin such as Cilium yourself. Default: reference."""
+    network_policies: bool
+    """Enforce NetworkPolicies in the built-in pod network. Default: true."""
+    add_ons: AddOnSettings
+    """Optional add-ons in the cluster."""
+    load_balancer: LoadBalancerSettings
+    """Access to the Kubernetes API."""
+    authentication: AuthenticationSettings
+    """How users authenticate, beside the administrator's kubeconfig."""
+    authorities: AuthoritySettings
+    """Generations of the CAs, for a rotation."""
+    keys: AuthoritySettings
+    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
+    workers: Sequence[WorkerGroup]
+    """Groups of worker machines."""

@@ -1,0 +1,91 @@
+"""The public components for AWS."""
+
+from typing import Unpack
+
+import pulumi
+
+from kube_ha.components.arguments import AwsSelfManagedControlPlaneArgs, EksControlPlaneArgs
+from kube_ha.components.registry import Cloud, Management
+from kube_ha.components.typed import TypedComponent
+
+
+class SelfManagedControlPlane(TypedComponent):
+    """A control plane on EC2 machines across availability zones, with its own etcd, behind a network load balancer."""
+
+    _resource_type = "kube-ha:index:AwsSelfManagedControlPlane"
+    _platform = Cloud.AWS, Management.SELF_MANAGED
+    _arguments = AwsSelfManagedControlPlaneArgs
+
+    cluster_name: pulumi.Output[str]
+    """Name of the cluster, and value of the `kube-ha:cluster` tag on its resources."""
+    vpc_id: pulumi.Output[str]
+    """ID of the cluster's VPC."""
+    private_subnet_ids: pulumi.Output[dict[str, str]]
+    """Zone → ID of the machines' subnet."""
+    public_subnet_ids: pulumi.Output[dict[str, str]]
+    """Zone → ID of the public subnet."""
+    control_plane_security_group_id: pulumi.Output[str]
+    """ID of the control plane nodes' security group."""
+    etcd_security_group_id: pulumi.Output[str]
+    """ID of the etcd members' security group. With stacked etcd it is the control plane nodes' group."""
+    worker_security_group_id: pulumi.Output[str]
+    """ID of the workers' security group."""
+    load_balancer_security_group_id: pulumi.Output[str]
+    """ID of the API load balancer's security group; empty without a load balancer."""
+    control_plane_role_arn: pulumi.Output[str]
+    """ARN of the control plane nodes' IAM role."""
+    control_plane_role_name: pulumi.Output[str]
+    """Name of the control plane nodes' IAM role, for attaching policies."""
+    worker_role_arn: pulumi.Output[str]
+    """ARN of the workers' IAM role."""
+    worker_role_name: pulumi.Output[str]
+    """Name of the workers' IAM role, for attaching policies."""
+    kms_key_arn: pulumi.Output[str]
+    """ARN of the KMS key that encrypts volumes, secrets and snapshots."""
+    bucket_name: pulumi.Output[str]
+    """Name of the S3 bucket with the snapshots."""
+    load_balancer_arn: pulumi.Output[str]
+    """ARN of the private API load balancer; empty without a load balancer."""
+    load_balancer_dns_name: pulumi.Output[str]
+    """DNS name of the private API load balancer; empty without a load balancer."""
+    alarm_topic_arn: pulumi.Output[str]
+    """ARN of the SNS topic that receives the cluster's alarms."""
+
+    def __init__(
+        self, name: str, *, opts: pulumi.ResourceOptions | None = None, **args: Unpack[AwsSelfManagedControlPlaneArgs]
+    ) -> None:
+        self._construct(name, args, opts)
+
+
+class EksControlPlane(TypedComponent):
+    """An Amazon EKS cluster with nodes across availability zones, backups and alarms."""
+
+    _resource_type = "kube-ha:index:EksControlPlane"
+    _platform = Cloud.AWS, Management.MANAGED
+    _arguments = EksControlPlaneArgs
+
+    cluster_name: pulumi.Output[str]
+    """Name of the EKS cluster."""
+    cluster_arn: pulumi.Output[str]
+    """ARN of the EKS cluster."""
+    vpc_id: pulumi.Output[str]
+    """ID of the cluster's VPC."""
+    private_subnet_ids: pulumi.Output[dict[str, str]]
+    """Zone → ID of the nodes' subnet."""
+    control_plane_security_group_id: pulumi.Output[str]
+    """ID of the security group that admits clients to the private API endpoint."""
+    worker_security_group_id: pulumi.Output[str]
+    """ID of the cluster security group, which EKS attaches to all nodes."""
+    worker_role_arn: pulumi.Output[str]
+    """ARN of the nodes' IAM role."""
+    worker_role_name: pulumi.Output[str]
+    """Name of the nodes' IAM role, for attaching policies."""
+    kms_key_arn: pulumi.Output[str]
+    """ARN of the KMS key that encrypts Secrets, volumes, logs and backups."""
+    alarm_topic_arn: pulumi.Output[str]
+    """ARN of the SNS topic that receives the cluster's alarms."""
+
+    def __init__(
+        self, name: str, *, opts: pulumi.ResourceOptions | None = None, **args: Unpack[EksControlPlaneArgs]
+    ) -> None:
+        self._construct(name, args, opts)

@@ -1,0 +1,70 @@
+"""The registry's entry for Google Cloud."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from kube_ha.components.gcp.regions import REGIONS
+from kube_ha.components.platform_spec import UNKNOWN, AccountSource, CloudSpec, NetworkArgument, Platform, Tagging
+
+if TYPE_CHECKING:
+    from kube_ha.cli.cloud_commands import CloudCommands
+    from kube_ha.components.base import ControlPlane
+
+
+def managed() -> type[ControlPlane]:
+    from kube_ha.components.gcp.managed.control_plane import ControlPlane
+
+    return ControlPlane
+
+
+def commands() -> CloudCommands:
+    from kube_ha.cli.gcp.commands import GcpCommands
+
+    return GcpCommands()
+
+
+GCP: Final = CloudSpec(
+    regions=REGIONS,
+    provider="gcp",
+    machine_type=(re.compile(r"[a-z]\w*(-\w+)+"), "e2-standard-4"),
+    network_id=(
+        re.compile(r"projects/[a-z0-9.:-]+/global/networks/[a-z0-9-]+"),
+        "projects/<project of the network>/global/networks/<name>",
+    ),
+    # Google Cloud, "Requirements for labels".
+    tagging=Tagging(
+        re.compile(r"[a-z][-_a-z0-9]{0,62}"),
+        re.compile(r"[-_a-z0-9]{0,63}"),
+        "a label of Google Cloud has lower-case letters, digits, hyphens and underscores, at most 63, with a letter "
+        "first in its key",
+    ),
+    account=AccountSource("Google Cloud project", "gcp:serviceaccount/account:Account", "{}", "project", r"(.+)"),
+    placeholders={
+        "network.existing.vpc": f"projects/{UNKNOWN}/global/networks/{UNKNOWN}",
+        "administrators.*": f"group:{UNKNOWN}-{{key}}@example.invalid",
+    },
+    commands=commands,
+)
+
+GKE: Final = Platform(
+    cloud=GCP,
+    component=managed,
+    network_arguments={
+        "network_id": NetworkArgument(
+            "vpc", "ID of an existing VPC network. Default: the component creates a network."
+        ),
+        "node_subnetwork_name": NetworkArgument(
+            "privateSubnets.nodes", "Name of the nodes' subnetwork in that network, with Private Google Access."
+        ),
+        "endpoint_subnetwork_name": NetworkArgument(
+            "privateSubnets.controlPlane",
+            "Name of the subnetwork for the API endpoint. Default: the nodes' subnetwork.",
+        ),
+        "pod_range": NetworkArgument("podRange", "Name of the secondary range for pods. Default: pods."),
+        "service_range": NetworkArgument(
+            "serviceRange", "Name of the secondary range for Services. Default: services."
+        ),
+    },
+)

@@ -1,0 +1,177 @@
+"""Turns the `pulumi.Input` values among a component's settings into plain values.
+
+The settings are validated, and an existing network is looked up, before the first resource is registered. So a
+component waits for its inputs. If a preview does not know an input yet, a placeholder of the right format passes the
+validation, and `Resolved.hide_placeholders` turns it into an unknown value again in the inputs of every resource.
+"""
+
+import copy
+import inspect
+from collections.abc import Awaitable, Mapping
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from ipaddress import IPv4Network
+from typing import Any, Final, TypeVar
+
+import pulumi
+from pulumi.runtime.sync_await import _sync_await
+
+from kube_ha.components.platform_spec import UNKNOWN
+from kube_ha.settings.stack import NAMESPACE, SettingsError
+
+T = TypeVar("T")
+Path = tuple[str | int, ...]
+
+PLACEHOLDERS: Final[Mapping[str, str]] = {
+    "administrators.*": UNKNOWN,
+    "authentication.oidc.clientId": UNKNOWN,
+    "authentication.oidc.issuerUrl": f"https://{UNKNOWN}.invalid",
+    "dns.failover.target": f"{UNKNOWN}.invalid",
+    "dns.failover.watched.loadBalancer": f"net/{UNKNOWN}/0000000000000000",
+    "dns.failover.watched.targetGroup": f"targetgroup/{UNKNOWN}/0000000000000000",
+    "dns.failover.zoneId": UNKNOWN.upper(),
+    "loadBalancer.certificate": "arn:aws:acm:{region}:000000000000:certificate/0",
+    "loadBalancer.endpoint": f"{UNKNOWN}.invalid",
+    "machines.image": f"ami-{UNKNOWN}",
+    "network.existing.podRange": f"{UNKNOWN}-pods",
+    "network.existing.privateSubnets.*": f"{UNKNOWN}-{{key}}",
+    "network.existing.publicSubnets.*": f"{UNKNOWN}-public-{{key}}",
+    "network.existing.serviceRange": f"{UNKNOWN}-services",
+    "network.existing.vpc": UNKNOWN,
+    "tags.*": UNKNOWN,
+}
+"""The settings that accept an Output, with their placeholders. `*` stands for any key or index."""
+
+ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
+"""The addresses that a preview shows for a network that does not exist yet."""
+
+NETWORK: Final = ("network", "existing")
+IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
+"""If a preview does not know these, it assumes the values of the last update, which the update then checks."""
+
+
+class NetworkSource(Enum):
+    """The origin of an existing network's IDs."""
+
+    LITERAL = auto()
+    PROGRAM = auto()
+    """Outputs. The same update may still be changing the network."""
+    UNKNOWN = auto()
+    """Outputs that this preview does not know."""
+
+
+def wait(awaitable: Awaitable[T]) -> T:
+    """Return a result as the SDK's blocking lookups do: other resources keep being created meanwhile."""
+    result: T = _sync_await(awaitable)
+    return result
+
+
+def unknown() -> pulumi.Output[Any]:
+    """Return an Output that a preview shows as unknown."""
+    return pulumi.Output.from_input(pulumi.UNKNOWN)
+
+
+@dataclass
+class Resolved:
+    """Settings without Outputs."""
+
+    settings: dict[str, Any] = field(default_factory=dict)
+    dependencies: set[pulumi.Resource] = field(default_factory=set)
+    placeholders: set[str] = field(default_factory=set)
+    network: NetworkSource = NetworkSource.LITERAL
+
+    def hide(self, value: Any) -> Any:
+        """Return a value in which every string that contains a placeholder is unknown."""
+        if not self.placeholders:
+            return value
+        if isinstance(value, str) and any(placeholder in value for placeholder in (UNKNOWN, *self.placeholders)):
+            value = unknown()
+        elif isinstance(value, pulumi.Output):
+            value = value.apply(self.hide)
+        elif isinstance(value, dict):
+            value = {key: self.hide(item) for key, item in value.items()}
+        elif isinstance(value, list | tuple):
+            value = [self.hide(item) for item in value]
+        elif hasattr(type(value), "_pulumi_input_type"):
+            value = copy.copy(value)
+            vars(value).update(self.hide(vars(value)))
+        return value
+
+    def hide_placeholders(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
+        """A resource transformation that applies `hide` to the resource's inputs."""
+        return pulumi.ResourceTransformationResult(self.hide(dict(args.props)), args.opts)
+
+
+class Resolver:
+    """Waits for the Outputs in one component's settings.
+
+    Args:
+        placeholders: the cloud's own entries for `PLACEHOLDERS`.
+        previous: the settings of the component's last update.
+    """
+
+    def __init__(self, placeholders: Mapping[str, str], region: str, previous: Mapping[str, Any]) -> None:
+        self.placeholders = {**PLACEHOLDERS, **placeholders}
+        self.region, self.previous = region, previous
+        self.result = Resolved()
+
+    def resolve(self, settings: Mapping[str, Any]) -> Resolved:
+        """Raises `SettingsError` for a secret, and for an Output in a setting that must be plain."""
+        self.result.settings = self.value(settings, ())
+        return self.result
+
+    def value(self, given: Any, path: Path) -> Any:
+        if isinstance(given, pulumi.Output) or inspect.isawaitable(given):
+            return self.output(pulumi.Output.from_input(given), path)
+        if isinstance(given, Mapping):
+            return {key: self.value(item, (*path, key)) for key, item in given.items() if item is not None}
+        if isinstance(given, list | tuple):
+            return [self.value(item, (*path, index)) for index, item in enumerate(given)]
+        # Other languages send whole numbers as 3.0.
+        return int(given) if isinstance(given, float) and given.is_integer() else given
+
+    def output(self, output: pulumi.Output[Any], path: Path) -> Any:
+        template = self.placeholders.get(dotted(path)) or self.placeholders.get(dotted((*path[:-1], "*")))
+        if template is None:
+            raise refusal(path, self.why_plain(path))
+        if wait(output.is_secret()):
+            raise refusal(
+                path,
+                "got a secret, which would be stored unencrypted. If that is fine, pass pulumi.Output.unsecret(value)",
+            )
+        self.result.dependencies |= wait(output.resources())
+        of_network = path[:2] == NETWORK
+        if of_network and self.result.network is NetworkSource.LITERAL:
+            self.result.network = NetworkSource.PROGRAM
+        if wait(output.is_known()):
+            return wait(output.future())
+        if not pulumi.runtime.is_dry_run():
+            raise refusal(path, "its value is unknown, because this update skips the resource that it comes from")
+        if path[:2] in IMMUTABLE and (before := at(self.previous, path)):
+            return before
+        if of_network:
+            self.result.network = NetworkSource.UNKNOWN
+        placeholder = template.format(key=path[-1], region=self.region)
+        self.result.placeholders.add(placeholder)
+        return placeholder
+
+    def why_plain(self, path: Path) -> str:
+        if any(name.startswith(f"{dotted(path)}.") for name in self.placeholders):
+            return "got an Output for the whole argument. Pass a plain dict or list, with Outputs as its values"
+        return "got an Output. A preview must know this value to plan the resources, so pass a plain value"
+
+
+def dotted(path: Path) -> str:
+    return ".".join(map(str, path))
+
+
+def at(settings: Any, path: Path) -> Any:
+    """Return the value at a path of nested mappings, or None."""
+    for key in path:
+        settings = settings.get(key) if isinstance(settings, Mapping) else None
+    return settings
+
+
+def refusal(path: Path, reason: str) -> SettingsError:
+    name = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in path)[1:]
+    return SettingsError(f"{NAMESPACE}:{name}: {reason}.")

@@ -1,0 +1,12 @@
+"""Control planes on this machine."""
+
+from typing import TYPE_CHECKING
+
+from kube_ha.components.lazy import exports
+
+__all__ = ["LocalControlPlane"]
+
+if TYPE_CHECKING:
+    from kube_ha.components.local.public import LocalControlPlane
+else:
+    __getattr__ = exports(f"{__name__}.public", __all__)

@@ -1,0 +1,18 @@
+"""Implements `deletionProtection: false`."""
+
+from copy import copy
+from typing import Final
+
+import pulumi
+
+SWITCHES: Final = ("deletion_protection", "enable_deletion_protection")
+"""Inputs with which a cloud or its provider refuses to delete a cluster or a load balancer."""
+
+
+def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
+    """Remove kube-ha's protections from a resource. It still inherits the caller's `protect`."""
+    opts = copy(args.opts)
+    if opts.protect and args.type_.rpartition(":")[2] != "ControlPlane":
+        opts.protect = None
+    switched_off = {name: False for name in SWITCHES if args.props.get(name)}
+    return pulumi.ResourceTransformationResult({**args.props, **switched_off}, opts)

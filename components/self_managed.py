@@ -1,0 +1,49 @@
+"""The parts that every self-managed control plane assembles in the same way."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import pulumi
+
+from kube_ha.components.base import ControlPlane, checking
+from kube_ha.components.pki import Pki, PkiArgs
+from kube_ha.control_plane import machine_document, probe
+from kube_ha.toolchain import cache
+from kube_ha.toolchain.artifacts import Artifact
+
+
+class SelfManaged(ControlPlane):
+    """A subclass sets `members_at`, calls `create_pki()`, creates its network, stores and machines, and `finish()`."""
+
+    def create_pki(self) -> None:
+        args = PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys)
+        self.pki = Pki(self.name, args, opts=self.child)
+
+    def probe_files(self) -> Sequence[Artifact]:
+        """Return the user's health check script, if there is one, as a file for control plane nodes."""
+        with checking(self.name):
+            return probe.artifacts(self.settings.load_balancer.probe)
+
+    def size_file(self) -> Path:
+        """Write the file from which machines learn the cluster's size. It belongs in the bucket, at `size.KEY`."""
+        return machine_document.size(self.settings, self.topology, self.members_at).write(cache.root() / "agent")
+
+    def describe(self, uid: str, bucket: str, host: str, names: Sequence[str]) -> machine_document.Cluster:
+        """Return the part of the machine document that all machines share. `names` go into the API's certificate."""
+        return machine_document.Cluster(
+            name=self.name,
+            uid=uid,
+            bucket=bucket,
+            endpoint=host,
+            certificate_names=tuple(names),
+            member_addresses=self.members_at,
+            settings=self.settings,
+            topology=self.topology,
+        )
+
+    def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
+        """Set the outputs. `host` is the API's host and port, and should resolve only when the API answers."""
+        self.endpoint = pulumi.Output.concat("https://", host)
+        self.kubeconfig = self.pki.kubeconfig(self.name, host)
+        self.backups = backups
+        self.complete()

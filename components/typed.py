@@ -1,0 +1,87 @@
+"""The base of the typed components: translates between their arguments and the settings of a stack file."""
+
+import re
+from collections.abc import Mapping
+from difflib import get_close_matches
+from typing import Any, ClassVar, Final
+
+import pulumi
+from pydantic.alias_generators import to_camel, to_snake
+
+from kube_ha.components import control_plane
+from kube_ha.components.base import OUTPUTS
+from kube_ha.components.platform_spec import Platform
+from kube_ha.components.registry import PLATFORMS, Cloud, Management
+from kube_ha.settings.errors import group_at
+from kube_ha.settings.stack import NAMESPACE, Settings
+
+SETTING: Final = re.compile(rf"\b{NAMESPACE}:([a-z][\w.\[\]]*\w)")
+EXISTING: Final = "network.existing"
+
+
+class TypedComponent(control_plane.Component):
+    """A control plane on one platform."""
+
+    _resource_type: ClassVar[str]
+    _platform: ClassVar[tuple[Cloud, Management]]
+    _arguments: ClassVar[type]
+
+    def _construct(self, name: str, args: Mapping[str, Any], opts: pulumi.ResourceOptions | None) -> None:
+        cloud, management = self._platform
+        platform = PLATFORMS[self._platform]
+        title = f"{type(self).__name__} {name}"
+        accepted = self._arguments.__annotations__
+        for argument in args.keys() - accepted.keys():
+            similar = get_close_matches(argument, accepted, n=1)
+            hint = f"did you mean {similar[0]}?" if similar else f"accepted: {', '.join(accepted)}"
+            raise TypeError(f"{title}: no argument {argument}; {hint}")
+        settings = {"cloud": cloud, "controlPlane": management, **to_settings(args, platform)}
+        # A program can switch from `ControlPlane` to a typed class without replacing anything.
+        alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(type_=control_plane.TYPE)])
+        try:
+            attachments = self._create(self._resource_type, name, settings, pulumi.ResourceOptions.merge(opts, alias))
+        except pulumi.RunError as error:
+            message = str(error).replace(f"stack {name}:", f"{title}:", 1).replace("stack name:", "name:")
+            raise pulumi.RunError(in_arguments(message, platform)) from None
+        vars(self).update(attachments)
+        self.register_outputs({to_camel(output): getattr(self, output) for output in (*OUTPUTS, *attachments)})
+
+
+def to_settings(args: Mapping[str, Any], platform: Platform) -> dict[str, Any]:
+    """Return a typed component's arguments as settings."""
+    given = {name: value for name, value in args.items() if value is not None}
+    settings = camel_case({name: value for name, value in given.items() if name not in platform.network_arguments}, ())
+    existing: dict[str, Any] = {}
+    for name in given.keys() & platform.network_arguments.keys():
+        argument = platform.network_arguments[name]
+        group, _, key = argument.key.rpartition(".")
+        (existing.setdefault(group, {}) if group else existing)[key] = given[name]
+    if existing and isinstance(network := settings.get("network", {}), Mapping):
+        settings["network"] = {**network, "existing": existing}
+    subnets = given.get("private_subnet_ids")
+    if isinstance(subnets, Mapping) and subnets:
+        settings.setdefault("zones", sorted(subnets))
+    return dict(settings)
+
+
+def camel_case(value: Any, path: tuple[str, ...]) -> Any:
+    """Rename the keys of groups of settings. Keys that users choose, such as those of tags, stay as they are."""
+    if isinstance(value, list | tuple):
+        return [camel_case(item, path) for item in value]
+    if isinstance(value, Mapping) and group_at(Settings, path):
+        return {to_camel(key): camel_case(item, (*path, to_camel(key))) for key, item in value.items()}
+    return value
+
+
+def in_arguments(message: str, platform: Platform) -> str:
+    """Return a message about settings with the names of the arguments that set them."""
+    names = {f"{EXISTING}.{argument.key}": name for name, argument in platform.network_arguments.items()}
+
+    def argument(setting: re.Match[str]) -> str:
+        for key, name in names.items():
+            if f"{setting[1]}.".startswith(f"{key}."):
+                return name + setting[1].removeprefix(key)
+        group = [name for key, name in names.items() if key.startswith(f"{setting[1]}.")]
+        return ", ".join(group) or re.sub(r"[A-Za-z]+", lambda word: to_snake(word[0]), setting[1])
+
+    return SETTING.sub(argument, message)

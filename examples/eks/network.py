@@ -1,0 +1,1 @@
+../python/network.py

@@ -1,0 +1,32 @@
+"""The Azure part of the commands."""
+
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+
+from kube_ha.cli import configuration
+from kube_ha.cli import kubeconfig as kubeconfigs
+from kube_ha.cli.azure import check, invoking, protections, session
+from kube_ha.cli.cloud_commands import CloudCommands
+from kube_ha.cli.deletion import Resource
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.finding import Finding
+from kube_ha.cli.kubectl import Kubectl
+from kube_ha.settings.stack import Settings
+
+
+class AzureCommands(CloudCommands):
+    def check_account(self, stack: str, settings: Settings, provider: Mapping[str, str]) -> list[Finding]:
+        return list(check.findings(stack, settings, provider))
+
+    def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
+        if kubeconfigs.answers(kubeconfig):
+            return False
+        invoking.show(engine)
+        return True
+
+    def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl]:
+        return invoking.administrator(engine)
+
+    def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
+        protections.lift(session.of(engine), resources)
+        return list(protections.kept(configuration.settings(engine).region, resources))

@@ -1,0 +1,65 @@
+"""Runs the Pulumi CLI for one control plane component in a user's own program."""
+
+import json
+import os
+import re
+import shutil
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final
+
+from kube_ha.cli import component_state
+from kube_ha.cli.deletion import CONTROL_PLANES, Resource
+from kube_ha.cli.engine import Engine
+from kube_ha.places import FILE
+from kube_ha.settings.stack import NAMESPACE
+
+STACK_FILES: Final = re.compile(rb"kube-ha:(cloud|scenario)|name:\W*kube-ha\b")
+
+
+def is_own_program(project: Path) -> bool:
+    """Return whether a project is a user's own program, rather than a clone or a project of stack files."""
+    if not (project / FILE).is_file():
+        return False
+    # A stack file names kube-ha in its keys, unless that is the project's own name.
+    stacks = list(project.glob("stacks/Pulumi.*.yaml"))
+    # Without its zero bytes, ASCII text in UTF-16 is found too.
+    texts = (file.read_bytes().replace(b"\0", b"") for file in (project / FILE, *stacks))
+    return not stacks or not any(map(STACK_FILES.search, texts))
+
+
+class ComponentEngine(Engine):
+    """Shows commands only that component's resources and outputs. Uses the user's own login and passphrase."""
+
+    def __init__(self, stack: str, repository: Path, cluster: str = "") -> None:
+        self.stack, self.repository, self.env = stack, repository, dict(os.environ)
+        self._deployment = None
+        self._wanted = cluster
+
+    @cached_property
+    def cluster(self) -> str:
+        return component_state.choose(super().resources(), self.stack, self._wanted)
+
+    @cached_property
+    def pulumi(self) -> str:
+        return shutil.which("pulumi") or super().pulumi
+
+    def resources(self) -> list[Resource]:
+        return component_state.resources_of(super().resources(), self.cluster)
+
+    def outputs(self) -> dict[str, Any]:
+        resources = component_state.resources_of(self.decrypted(), self.cluster)
+        return dict(next(one.get("outputs") or {} for one in resources if one["type"] in CONTROL_PLANES))
+
+    def config(self, namespace: str) -> dict[str, str]:
+        """Return what a stack file would have below a namespace: the component's settings, or its provider's."""
+        if namespace == NAMESPACE:
+            return component_state.settings_of(super().resources(), self.cluster)
+        provider = component_state.provider_of(super().resources(), self.cluster, namespace)
+        if component_state.is_encrypted(provider):
+            provider = component_state.provider_of(self.decrypted(), self.cluster, namespace)
+        return {key: component_state.as_text(value) for key, value in provider.items()}
+
+    def decrypted(self) -> list[Resource]:
+        exported = json.loads(self.read("stack", "export", "--show-secrets", "--stack", self.stack))
+        return list(component_state.revealed(exported["deployment"]["resources"]))

@@ -1,0 +1,66 @@
+"""Finds a control plane component, its settings and its provider in the state of a user's own program. Pure."""
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+from pulumi.runtime.rpc import is_rpc_secret
+
+from kube_ha.cli.deletion import CONTROL_PLANES, STASH, Resource, name
+from kube_ha.cli.refused import RefusedError
+from kube_ha.settings.memory import SETTINGS
+
+
+def choose(resources: Sequence[Resource], stack: str, wanted: str) -> str:
+    """Return the name of the cluster that a command is for. Raises `RefusedError` unless that is clear."""
+    names = sorted({name(one) for one in resources if one["type"] in CONTROL_PLANES})
+    if not names:
+        raise RefusedError(f"stack {stack} has no kube-ha control plane. `pulumi stack ls` lists the project's stacks")
+    if wanted and wanted not in names:
+        raise RefusedError(f"CLUSTER={wanted}: stack {stack} has no such cluster; it has {', '.join(names)}")
+    if not wanted and len(names) > 1:
+        raise RefusedError(f"stack {stack} has the clusters {', '.join(names)}. Choose one: add CLUSTER={names[0]}")
+    return wanted or names[0]
+
+
+def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
+    """Return a cluster's control plane, its descendants and its saved settings. A state lists parents first."""
+    found: dict[str, Resource] = {}
+    for one in resources:
+        is_root = one["type"] in (*CONTROL_PLANES, STASH) and name(one) == cluster
+        if is_root or one.get("parent") in found:
+            found[one["urn"]] = one
+    return list(found.values())
+
+
+def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
+    """Return the settings of a cluster's last complete update, as the engine passes those of a stack file."""
+    for one in resources_of(resources, cluster):
+        saved = one["outputs"].get("input") if one["type"] == STASH else None
+        if isinstance(saved, dict) and SETTINGS in saved:
+            return {key: as_text(value) for key, value in json.loads(saved[SETTINGS]).items()}
+    raise RefusedError(f"cluster {cluster} has no saved settings. Complete one `pulumi up` with kube-ha 0.3.0 or newer")
+
+
+def provider_of(resources: Sequence[Resource], cluster: str, package: str) -> dict[str, Any]:
+    """Return the settings of the provider that manages a cluster's resources."""
+    own = (one for one in resources_of(resources, cluster) if one["type"].startswith(f"{package}:"))
+    urn = next((one["provider"].rpartition("::")[0] for one in own if one.get("provider")), None)
+    return next((dict(one.get("inputs") or {}) for one in resources if one["urn"] == urn), {})
+
+
+def is_encrypted(value: Any) -> bool:
+    return '"ciphertext"' in json.dumps(value)
+
+
+def revealed(value: Any) -> Any:
+    """Return a value from `pulumi stack export --show-secrets` with its secrets as plain values."""
+    if is_rpc_secret(value):
+        return revealed(json.loads(value["plaintext"]))
+    if isinstance(value, dict):
+        return {key: revealed(item) for key, item in value.items()}
+    return [revealed(item) for item in value] if isinstance(value, list) else value
+
+
+def as_text(value: Any) -> str:
+    return value if isinstance(value, str) else json.dumps(value)

@@ -1,0 +1,26 @@
+"""The Google Cloud part of the commands."""
+
+from collections.abc import Mapping, Sequence
+
+from kube_ha.cli import configuration
+from kube_ha.cli.cloud_commands import CloudCommands
+from kube_ha.cli.deletion import Resource
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.finding import Finding
+from kube_ha.cli.gcp import check, leftovers, node_pools, protections, session
+from kube_ha.settings.stack import Settings
+
+
+class GcpCommands(CloudCommands):
+    def check_account(self, stack: str, settings: Settings, provider: Mapping[str, str]) -> list[Finding]:
+        return list(check.findings(stack, settings, provider))
+
+    def finish_upgrade(self, engine: Engine, version: str) -> None:
+        node_pools.follow(engine, version)
+
+    def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
+        protections.lift(session.of(engine), resources)
+        return list(protections.kept(configuration.settings(engine).region, resources))
+
+    def sweep(self, engine: Engine) -> list[str]:
+        return list(leftovers.sweep(session.of(engine), engine.stack, engine.resources()))

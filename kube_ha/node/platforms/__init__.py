@@ -1,0 +1,15 @@
+"""The platforms that machines can run on. Each module here is named like its cloud, and defines `PLATFORM`."""
+
+from importlib import import_module
+from pkgutil import iter_modules
+from typing import Final
+
+from kube_ha.node.platform_spec import Platform
+
+PLATFORMS: Final[dict[str, Platform]] = {
+    module.name: import_module(f"{__name__}.{module.name}").PLATFORM for module in iter_modules(__path__)
+}
+
+
+def named(cloud: str) -> Platform:
+    return PLATFORMS.get(cloud) or Platform()

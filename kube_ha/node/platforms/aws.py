@@ -1,0 +1,38 @@
+"""Machines on EC2."""
+
+from typing import Final
+
+from kube_ha.node.agent.cloud import Cloud
+from kube_ha.node.platform_spec import Platform
+
+
+def connect(bucket: str) -> Cloud:
+    from kube_ha.node.agent.clouds import aws
+
+    return aws.connect(bucket)
+
+
+PLATFORM: Final = Platform(
+    connect=connect,
+    fetch=(
+        "AWS_DEFAULT_REGION=$(cloud-init query region)"
+        ' aws s3 cp --only-show-errors --cli-connect-timeout 2 --cli-read-timeout 60 "s3://$BUCKET/$KEY" "$FILE"'
+    ),
+    worker_boot="""\
+AWS_DEFAULT_REGION=$(cloud-init query region)
+export AWS_DEFAULT_REGION
+TOKEN=$(aws secretsmanager get-secret-value --secret-id "$SECRET" --query SecretString --output text \\
+  --cli-connect-timeout 2 --cli-read-timeout 10)
+ZONE=$(cloud-init query availability_zone)
+PROVIDER_ID=aws:///$ZONE/$(cloud-init query instance_id)
+""",
+    region=lambda zone: zone[:-1],
+    # The smallest values that a network load balancer accepts.
+    health_check=(5, 2),
+    has_cloud_controller=True,
+    replaces_workers=True,
+    remembers_ended_machines=True,
+    has_ebs=True,
+    has_session_manager=True,
+    has_pod_identity=True,
+)

@@ -1,0 +1,86 @@
+"""Derives the typed components' arguments from the settings. Pure."""
+
+import ast
+import inspect
+import textwrap
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from itertools import pairwise
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
+
+from kube_ha.components.inputs import PLACEHOLDERS
+from kube_ha.components.registry import PLATFORMS, Cloud, Management
+from kube_ha.settings.group import Group
+from kube_ha.settings.stack import Settings, not_applicable
+
+NO_ARGUMENTS: Final = ("cloud", "controlPlane", "network.existing")
+"""The class decides the first two. Each platform has its own arguments for an existing network."""
+
+
+@dataclass(frozen=True)
+class Argument:
+    name: str
+    annotation: str
+    description: str
+    required: bool = False
+
+
+Groups = dict[type[Group], list[Argument]]
+"""The nested groups of arguments, each after the groups that it contains."""
+
+
+def of_platform(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
+    """Return a component's arguments, and add the groups that they use to `groups`."""
+    _, absent = not_applicable(cloud, management)
+    if cloud is Cloud.LOCAL:
+        absent = (*absent, "region", "allow_substitutes")
+    found = list(of_group(Settings, "", groups, absent))
+    for name, argument in PLATFORMS[cloud, management].network_arguments.items():
+        annotation = "Mapping[str, pulumi.Input[str]]" if argument.by_zone else "pulumi.Input[str]"
+        found.append(Argument(name, annotation, argument.description))
+    return found
+
+
+def of_group(group: type[Group], prefix: str, groups: Groups, absent: tuple[str, ...] = ()) -> Iterator[Argument]:
+    descriptions = docstrings(group)
+    for name, field in group.model_fields.items():
+        path = f"{prefix}{field.alias}"
+        if name in absent or path in NO_ARGUMENTS:
+            continue
+        description = descriptions[name]
+        has_plain_default = not field.is_required() and field.default_factory is None and field.default is not None
+        if has_plain_default and not isinstance(field.default, Group | tuple) and "Default" not in description:
+            default = str(field.default).lower() if isinstance(field.default, bool) else field.default
+            description += f" Default: {default}."
+        yield Argument(name, annotation_of(field.annotation, path, groups), description, field.is_required())
+
+
+def annotation_of(hint: Any, path: str, groups: Groups) -> str:
+    """Return the source code of an argument's type, for the type of the setting at `path`."""
+    origin, parts = get_origin(hint), get_args(hint)
+    if origin in (Annotated, Union, UnionType):
+        return annotation_of(next(part for part in parts if part is not NoneType), path, groups)
+    if origin is tuple:
+        return f"Sequence[{annotation_of(parts[0], f'{path}.*', groups)}]"
+    if origin is Mapping:
+        return f"Mapping[str, {annotation_of(parts[1], f'{path}.*', groups)}]"
+    if origin is Literal or issubclass(hint, StrEnum):
+        return "Literal[{}]".format(", ".join(f'"{value}"' for value in parts or hint))
+    if issubclass(hint, Group):
+        groups[hint] = list(of_group(hint, f"{path}.", groups))
+        return str(hint.__name__)
+    plain = hint.__name__ if hint in (bool, int) else "str"
+    return f"pulumi.Input[{plain}]" if path in PLACEHOLDERS else plain
+
+
+def docstrings(cls: type) -> dict[str, str]:
+    """Return the docstring below each annotated attribute of a class, as one line."""
+    (definition,) = ast.parse(textwrap.dedent(inspect.getsource(cls))).body
+    assert isinstance(definition, ast.ClassDef)  # noqa: S101 - for the type checker
+    return {
+        ast.unparse(attribute.target): " ".join(ast.literal_eval(below.value).split())
+        for attribute, below in pairwise(definition.body)
+        if isinstance(attribute, ast.AnnAssign) and isinstance(below, ast.Expr)
+    }

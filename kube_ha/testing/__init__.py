@@ -1,0 +1,7 @@
+"""Unit tests for Pulumi programs that use kube-ha: no engine, no cloud account, no downloads (docs/components.md)."""
+
+from kube_ha.testing.mocks import Mocks
+from kube_ha.testing.resources import Resource
+from kube_ha.testing.running import Result, run, run_stack
+
+__all__ = ["Mocks", "Resource", "Result", "run", "run_stack"]

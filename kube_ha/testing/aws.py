@@ -1,0 +1,94 @@
+"""Mocks of the AWS resources and lookups that kube-ha uses."""
+
+import json
+from typing import Any, Final
+
+from kube_ha.testing.resources import Inventory, Lookup, Properties
+
+ACCOUNT: Final = "123456789012"
+"""The account of a provider that neither assumes a role nor lists allowed accounts."""
+ID_PREFIXES: Final = {"Vpc": "vpc", "Subnet": "subnet", "SecurityGroup": "sg", "RouteTable": "rtb"}
+
+
+def account(provider: Properties) -> str:
+    roles, allowed = (json.loads(provider.get(key) or "[]") for key in ("assumeRoles", "allowedAccountIds"))
+    return str(roles[-1]["roleArn"].split(":")[4] if roles else next(iter(allowed), ACCOUNT))
+
+
+def create(type_: str, name: str, inputs: Properties, provider: Properties) -> tuple[str, Properties]:
+    """Return a new resource's ID, and the outputs that AWS adds."""
+    service, kind = type_.split(":")[1].partition("/")[0], type_.rpartition(":")[2]
+    region = provider.get("region", "")
+    arn = f"arn:aws:{service}:{'' if service == 'iam' else region}:{account(provider)}:{kind.lower()}/{name}"
+    outputs: dict[str, Any] = {"arn": arn, "name": inputs.get("name", name)}
+    match service, kind:
+        case "s3", "Bucket":
+            outputs["bucket"] = inputs.get("bucket", name)
+        case "lb", _:
+            outputs |= {"arnSuffix": f"net/{name}/1", "dnsName": f"{name}.elb.{region}.amazonaws.com", "zoneId": "Z1"}
+        case "route53", "Zone":
+            outputs["zoneId"] = "Z1"
+        case "ec2", _:
+            outputs |= {"allocationId": "eipalloc-1", "latestVersion": 1, "prefixListId": "pl-1"}
+        case "eks", "Cluster":
+            outputs |= {
+                "certificateAuthority": {"data": "bW9jaw=="},
+                "endpoint": f"https://{name}.{region}.eks.amazonaws.com",
+                "identities": [{"oidcs": [{"issuer": f"https://oidc.eks.{region}.amazonaws.com/id/{name}"}]}],
+                "vpcConfig": {**inputs.get("vpcConfig", {}), "clusterSecurityGroupId": f"sg-{name}"},
+            }
+    prefix = ID_PREFIXES.get(kind)
+    return (f"{prefix}-{name.replace('-', '_')}" if prefix else f"{name}-id"), outputs
+
+
+def instance_type(args: Properties, provider: Properties, known: Inventory) -> Properties:
+    """Every type is large enough. Graviton families, such as m7g and t4g, are arm64."""
+    family = args["instanceType"].partition(".")[0]
+    is_arm = family.lstrip("abcdefghijklmnopqrstuvwxyz").lstrip("0123456789").startswith("g")
+    return {
+        "ebsNvmeSupport": "required",
+        "memorySize": 8192,
+        "supportedArchitectures": ["arm64" if is_arm else "x86_64"],
+    }
+
+
+def offerings(args: Properties, provider: Properties, known: Inventory) -> Properties:
+    """Every zone offers every type."""
+    filters = {one["name"]: one["values"] for one in args["filters"]}
+    offers = [(name, zone) for name in filters["instance-type"] for zone in filters["location"]]
+    return {"instanceTypes": [name for name, _ in offers], "locations": [zone for _, zone in offers]}
+
+
+def vpc(args: Properties, provider: Properties, known: Inventory) -> Properties:
+    return {**known.find("aws:ec2/vpc:Vpc", id_ends=args["id"]).outputs, "id": args["id"]}
+
+
+def subnet(args: Properties, provider: Properties, known: Inventory) -> Properties:
+    found = known.find("aws:ec2/subnet:Subnet", id_ends=args["id"])
+    return {"availableIpAddressCount": 250, **found.outputs, "id": args["id"]}
+
+
+def route_table(args: Properties, provider: Properties, known: Inventory) -> Properties:
+    """Every subnet has a route table of its own."""
+    table = args["subnetId"].replace("subnet", "rtb", 1)
+    return {
+        "routeTableId": table,
+        "arn": f"arn:aws:ec2:{provider.get('region')}:{account(provider)}:route-table/{table}",
+    }
+
+
+LOOKUPS: Final[dict[str, Lookup]] = {
+    "aws:ec2/getInstanceType:getInstanceType": instance_type,
+    "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings": offerings,
+    "aws:ec2/getRouteTable:getRouteTable": route_table,
+    "aws:ec2/getSubnet:getSubnet": subnet,
+    "aws:ec2/getVpc:getVpc": vpc,
+    "aws:eks/getAddonVersion:getAddonVersion": lambda args, *_: {
+        "version": f"v{args['kubernetesVersion']}.0-eksbuild.1"
+    },
+    "aws:eks/getClusters:getClusters": lambda *_: {"names": []},
+    "aws:index/getCallerIdentity:getCallerIdentity": lambda _, provider, __: {"accountId": account(provider)},
+    "aws:index/getPartition:getPartition": lambda *_: {"partition": "aws"},
+    "aws:index/getRegion:getRegion": lambda _, provider, __: {"region": provider.get("region", "us-east-1")},
+    "aws:ssm/getParameter:getParameter": lambda *_: {"value": "ami-0123456789abcdef0"},
+}

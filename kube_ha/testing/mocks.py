@@ -1,0 +1,68 @@
+"""Pulumi mocks that answer the lookups of kube-ha's components."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import pulumi
+from pulumi.runtime import MockCallArgs, MockResourceArgs
+
+from kube_ha.testing import aws, azure, gcp, keys
+from kube_ha.testing.resources import Inventory, Lookup, Properties, Resource
+
+CREATE: Final = {
+    "aws": aws.create,
+    "azure-native": azure.create,
+    "gcp": gcp.create,
+    **dict.fromkeys(("local", "random", "tls"), keys.create),
+}
+LOOKUPS: Final[Mapping[str, Lookup]] = {
+    **aws.LOOKUPS,
+    **azure.LOOKUPS,
+    **gcp.LOOKUPS,
+    # A component reads its last update's settings. The mocked stack is new.
+    "pulumi:pulumi:readStackResourceOutputs": lambda *_: {"outputs": {}},
+}
+
+
+class Mocks(pulumi.runtime.Mocks):
+    """Records resources, invents their IDs and ARNs, and answers lookups from what the program has created.
+
+    Args:
+        lookups: token → result, for the program's own lookups, or to override the built-in answers.
+    """
+
+    def __init__(self, lookups: Mapping[str, Properties] | None = None) -> None:
+        self.lookups = dict(lookups or {})
+        self.resources = Inventory()
+        """The resources that the program has registered."""
+        self._existing = Inventory()
+
+    def add(self, type_: str, id_: str, /, **properties: Any) -> None:
+        """Describe a resource that exists outside the program, such as a subnet. Properties are camelCase."""
+        self._existing.append(Resource(type_, id_, id_, properties, properties))
+
+    def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
+        create = CREATE.get(args.typ.partition(":")[0])
+        provider = self._provider(args.provider, args.typ)
+        identity, added = create(args.typ, args.name, args.inputs, provider) if create else (f"{args.name}-id", {})
+        identity, outputs = args.resource_id or identity, {**args.inputs, **added}
+        self.resources.append(Resource(args.typ, args.name, identity, args.inputs, outputs, name_in(args.provider)))
+        return identity, outputs
+
+    def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]]]:
+        if args.token in self.lookups:
+            return dict(self.lookups[args.token]), []
+        if args.token not in LOOKUPS:
+            raise LookupError(f"the mocks have no answer to {args.token}. Pass one: Mocks(lookups={{token: result}})")
+        known = Inventory([*self.resources, *self._existing])
+        return dict(LOOKUPS[args.token](args.args, self._provider(args.provider, args.token), known)), []
+
+    def _provider(self, reference: str | None, token: str) -> Properties:
+        """Return the settings of the provider that a request names."""
+        providers = self.resources.of_type(f"pulumi:providers:{token.partition(':')[0]}")
+        return next((one.inputs for one in providers if one.name == name_in(reference)), {})
+
+
+def name_in(reference: str | None) -> str:
+    """Return a provider's name. A reference is its URN and its ID."""
+    return reference.split("::")[-2] if reference else ""

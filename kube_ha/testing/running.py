@@ -1,0 +1,93 @@
+"""Runs a whole Pulumi program against the mocks."""
+
+import asyncio
+import gc
+import json
+import os
+import runpy
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+import pulumi
+from pulumi.runtime.settings import set_root_resource
+
+from kube_ha.settings import state_secrets
+from kube_ha.settings.stack import NAMESPACE
+from kube_ha.testing import gcp
+from kube_ha.testing.mocks import Mocks
+from kube_ha.testing.resources import Inventory, Resource
+
+SECRET: Final = "mock-secret"  # noqa: S105 - stands for the encrypted values of a stack file
+
+
+@dataclass(frozen=True)
+class Result:
+    """A program's resources and stack outputs."""
+
+    resources: Inventory
+    outputs: Mapping[str, Any]
+
+    def of_type(self, type_: str) -> list[Resource]:
+        """Return the resources of a type, such as `aws:ec2/subnet:Subnet`."""
+        return self.resources.of_type(type_)
+
+
+def run(
+    program: Callable[[], object] | str | Path,
+    *,
+    stack: str = "test",
+    config: Mapping[str, Any] | None = None,
+    mocks: Mocks | None = None,
+    project: str = "project",
+) -> Result:
+    """Run a program, wait for all its resources, and return them. An error in the program is raised here.
+
+    Args:
+        program: a function, or the path of a `__main__.py`.
+        config: the stack's configuration, by keys such as `aws:region`. Keys without a namespace are the project's.
+    """
+    mocks = mocks or Mocks()
+    values = {"gcp:project": gcp.PROJECT, **(config or {})}
+    outputs: dict[str, Any] = {}
+
+    def main() -> pulumi.Output[None]:
+        _ = program() if callable(program) else runpy.run_path(os.fspath(program))
+        exported = getattr(pulumi.runtime.get_root_resource(), "outputs", {})
+        return pulumi.Output.from_input(exported).apply(outputs.update)
+
+    # With a shared event loop, one test's unfinished work would reach the next test's mocks.
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+    try:
+        set_root_resource(None)  # type: ignore[arg-type]  # The mocks then create a stack without outputs.
+        pulumi.runtime.set_mocks(mocks, project=project, stack=stack, preview=False)
+        pulumi.runtime.set_all_config(
+            {
+                key if ":" in key else f"{project}:{key}": value if isinstance(value, str) else json.dumps(value)
+                for key, value in values.items()
+            }
+        )
+        pulumi.runtime.test(main)()  # type: ignore[no-untyped-call]
+    finally:
+        pulumi.runtime.set_all_config({})
+        set_root_resource(None)  # type: ignore[arg-type]
+        unfinished = asyncio.all_tasks(loop)
+        for task in unfinished:
+            task.cancel()
+        loop.run_until_complete(asyncio.gather(*unfinished, return_exceptions=True))
+        loop.close()
+        asyncio.set_event_loop(None)
+        gc.enable()  # A stack file's program turns the collector off.
+    return Result(mocks.resources, outputs)
+
+
+def run_stack(stack: str, folder: str | Path = ".", *, mocks: Mocks | None = None) -> Result:
+    """Run `stacks/Pulumi.<stack>.yaml` in a project that `kube-ha new` wrote."""
+    file = Path(folder) / "stacks" / f"Pulumi.{stack}.yaml"
+    if not file.is_file():
+        raise FileNotFoundError(f"stack {stack}: there is no {file}")
+    config = state_secrets.read(file).get("config") or {}
+    plain = {key: SECRET if isinstance(value, dict) and "secure" in value else value for key, value in config.items()}
+    return run(Path(folder) / "__main__.py", stack=stack, config=plain, mocks=mocks, project=NAMESPACE)

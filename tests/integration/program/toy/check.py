@@ -1,0 +1,36 @@
+"""Runs in a copy of kube_ha to which the toy platform was added."""
+
+from types import SimpleNamespace
+
+import pulumi
+
+from kube_ha.cli import snapshots
+from kube_ha.cli.object_store import memory
+from kube_ha.components.control_plane import ControlPlane
+from kube_ha.node.agent.clouds import connect
+from kube_ha.node.agent.steps import steps_of
+from kube_ha.node.boot.machine import Machine
+from kube_ha.node.kubernetes import kubelet
+from kube_ha.testing import run
+from tests.support.program.stacks import machine_document
+
+
+def program():
+    plane = ControlPlane("shop", {"cloud": "toy", "scenario": "production", "region": "attic"})
+    pulumi.export("zones", plane.zones)
+
+
+result = run(program)
+assert result.outputs == {"zones": ["attic-a", "attic-b", "attic-c"]}
+
+# The agent of a machine
+user_data = result.of_type("toy:index:Machine")[0].inputs["userData"]
+assert "toy-get" in user_data
+machine = Machine.model_validate(machine_document(user_data))
+assert connect(machine.cloud, machine.bucket).instance().id == "toy-1"
+assert kubelet.region(machine.cloud, machine.zone) == "attic"
+print(*(step.name for step in steps_of(machine)))
+
+# A command
+state = [{"type": one.type, "inputs": one.inputs, "outputs": {"uid": "u"}} for one in result.resources]
+assert snapshots.show(memory(SimpleNamespace(stack="shop", cluster="shop", resources=lambda: state))) == 0

@@ -1,0 +1,116 @@
+"""Commands find a component's cluster, settings and provider in the state of a user's own program."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
+
+from kube_ha.cli import component_upgrade, configuration, upgrade
+from kube_ha.cli.__main__ import main
+from kube_ha.cli.component_engine import ComponentEngine, is_own_program
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.upgrade_state import Running, Told
+
+OLD, NEW = "1.36.4", "1.37.2"
+
+
+def secret(value, *, shown):
+    content = {"plaintext": json.dumps(value)} if shown else {"ciphertext": "v1:abc"}
+    return {_special_sig_key: _special_secret_sig, **content}
+
+
+def cluster(name, *, shown):
+    def resource(type_, parent="", **more):
+        return {"urn": f"urn::{type_}::{name}", "type": type_, "parent": parent and f"urn::{parent}::{name}", **more}
+
+    settings = json.dumps({"cloud": "aws", "scenario": "production", "region": "eu-west-1", "tags": {"of": name}})
+    wrapper, plane = "kube-ha:index:ControlPlane", "kube-ha:aws:ControlPlane"
+    return [
+        resource("pulumi:providers:aws", inputs={"profile": name, "secretKey": secret(f"key of {name}", shown=shown)}),
+        resource("aws:rds/instance:Instance"),
+        resource(wrapper),
+        resource(plane, wrapper, outputs={"kubeconfig": secret(f"kubeconfig of {name}", shown=shown)}),
+        resource("aws:s3/bucket:Bucket", plane, provider=f"urn::pulumi:providers:aws::{name}::id"),
+        resource("pulumi:index:Stash", wrapper, outputs={"input": {"settings": settings}}),
+    ]
+
+
+class Exporting(ComponentEngine):
+    def __init__(self, clusters, wanted=""):
+        super().__init__("prod", None, wanted)
+        self.clusters = clusters
+
+    def read(self, *arguments):
+        resources = [one for name in self.clusters for one in cluster(name, shown="--show-secrets" in arguments)]
+        return json.dumps({"deployment": {"resources": resources}})
+
+
+def test_commands_see_only_the_chosen_cluster():
+    engine = Exporting(["shop", "staging"], "staging")
+    assert [one["urn"] for one in engine.resources()] == [one["urn"] for one in cluster("staging", shown=False)[3:]]
+    assert engine.outputs() == {"kubeconfig": "kubeconfig of staging"}
+    assert configuration.settings(engine).tags == {"of": "staging"}
+    assert configuration.of(engine, "aws") == {"profile": "staging", "secretKey": "key of staging"}
+
+
+def test_the_only_cluster_needs_no_name():
+    assert Exporting(["shop"]).cluster == "shop"
+
+
+@pytest.mark.parametrize(
+    ("clusters", "wanted", "message"),
+    [
+        ([], "", "has no kube-ha control plane"),
+        (["shop", "staging"], "", "has the clusters shop, staging. Choose one: add CLUSTER=shop"),
+        (["shop"], "sho", "CLUSTER=sho: stack prod has no such cluster; it has shop"),
+    ],
+)
+def test_an_unclear_cluster_is_refused(clusters, wanted, message):
+    with pytest.raises(RefusedError, match=message):
+        Exporting(clusters, wanted).resources()
+
+
+@pytest.mark.parametrize(
+    ("project", "stack", "own"),
+    [
+        ("name: shop", None, True),
+        ("name: shop", "config: {aws:region: eu-west-1}", True),
+        ("name: shop", "config: {kube-ha:cloud: aws}", False),
+        ("name: kube-ha", "config: {cloud: aws}", False),
+    ],
+)
+def test_a_project_of_stack_files_is_told_from_a_program_of_the_users(tmp_path, project, stack, own):
+    (tmp_path / "Pulumi.yaml").write_text(project)
+    if stack:
+        (tmp_path / "stacks").mkdir()
+        (tmp_path / "stacks/Pulumi.prod.yaml").write_text(stack)
+    assert is_own_program(tmp_path) is own
+
+
+@pytest.mark.parametrize(
+    ("versions", "action", "next_step"),
+    [
+        ((OLD, OLD), "judge", "It takes and tests a snapshot first"),
+        ((NEW, OLD), "await_first", f"gives {NEW} to the remaining machines"),
+        ((NEW, NEW), "await_machines", f"every machine of shop has Kubernetes {NEW}"),
+    ],
+)
+def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, next_step, monkeypatch, capsys):
+    control_plane, workers = versions
+    told = Told({"kubernetesVersion": control_plane}, {"kubernetesVersion": control_plane, "workersVersion": workers})
+    done = []
+    monkeypatch.setattr(Told, "of", lambda _: told)
+    monkeypatch.setattr(upgrade, "accepted", lambda _, to: to)
+    monkeypatch.setattr(upgrade, "look", lambda *_: Running.of([]))
+    for module, name in ((upgrade, "judge"), (component_upgrade, "await_first"), (component_upgrade, "await_machines")):
+        monkeypatch.setattr(module, name, lambda *_, name=name: done.append(name))
+
+    assert component_upgrade.run(SimpleNamespace(stack="prod", cluster="shop"), NEW) == 0
+    assert done == [action]
+    assert next_step in " ".join(capsys.readouterr().err.split())
+
+
+def test_a_stack_file_refuses_another_clusters_name(capsys):
+    assert main(["restore", "local", "--cluster", "shop"]) == 1
+    assert "CLUSTER=shop: a stack file has one cluster" in capsys.readouterr().err
