@@ -1,0 +1,3 @@
+from tests.support.toolchain.fixtures import site
+
+__all__ = ["site"]
