@@ -108,8 +108,10 @@ class AwsStandIn(Plugin):
 
     def only_moves_tags(self, request: Any) -> bool:
         """Return whether tags only move between the provider's defaults and the resource. AWS sees no change then."""
-        wanted = {**self.default_tags, **plain(request.news).get("tags", {})}
-        return changed(request) == ["tags"] and wanted == plain(request.olds).get("tagsAll")
+        before = plain(request.olds).get("tagsAll")
+        if before is None or changed(request) != ["tags"]:
+            return False
+        return bool(before == {**self.default_tags, **plain(request.news).get("tags", {})})
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
         own = {name: value for name, value in inputs.items() if name[:2] != "__"}
