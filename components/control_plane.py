@@ -13,6 +13,7 @@ from kube_ha.components.base import OUTPUTS, checking
 from kube_ha.components.inputs import Resolver
 from kube_ha.components.registry import CLOUDS
 from kube_ha.settings import memory
+from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE
 
 TYPE = "kube-ha:index:ControlPlane"
@@ -59,7 +60,7 @@ class Component(pulumi.ComponentResource):
         super().__init__(type_, name, None, pulumi.ResourceOptions.merge(opts, ours))
         plane = program.control_plane(
             name,
-            {f"{NAMESPACE}:{key}": text(value) for key, value in inputs.settings.items()},
+            {f"{NAMESPACE}:{key}": config_text(value) for key, value in inputs.settings.items()},
             Path(pulumi.get_root_directory() or ".") / f"Pulumi.{pulumi.get_stack()}.yaml",
             pulumi.ResourceOptions(parent=self),
             guard=lambda target: program.guard_upgrade(target, name),
@@ -103,10 +104,3 @@ def with_region(settings: Mapping[str, Any], opts: pulumi.ResourceOptions) -> Ma
     if provider := providers.callers_provider(opts, cloud.provider):
         return {**settings, "region": providers.config_of(provider).values.get(cloud.region_key)}
     return {**settings, "region": pulumi.Config(cloud.provider).get(cloud.region_key)}
-
-
-def text(value: Any) -> str:
-    """Return a value as the engine passes a stack file's. Other languages send whole numbers as 3.0."""
-    if isinstance(value, float) and value.is_integer():
-        return str(int(value))
-    return value if isinstance(value, str) else json.dumps(value, default=str)

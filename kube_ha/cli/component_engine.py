@@ -12,6 +12,7 @@ from kube_ha.cli import component_state
 from kube_ha.cli.deletion import CONTROL_PLANES, Resource
 from kube_ha.cli.engine import Engine
 from kube_ha.places import FILE
+from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE
 
 STACK_FILES: Final = re.compile(rb"kube-ha:(cloud|scenario)|name:\W*kube-ha\b")
@@ -58,7 +59,7 @@ class ComponentEngine(Engine):
         provider = component_state.provider_of(super().resources(), self.cluster, namespace)
         if component_state.is_encrypted(provider):
             provider = component_state.provider_of(self.decrypted(), self.cluster, namespace)
-        return {key: component_state.as_text(value) for key, value in provider.items()}
+        return {key: config_text(value) for key, value in provider.items()}
 
     def decrypted(self) -> list[Resource]:
         exported = json.loads(self.read("stack", "export", "--show-secrets", "--stack", self.stack))

@@ -8,6 +8,7 @@ from pulumi.runtime.rpc import is_rpc_secret
 
 from kube_ha.cli.deletion import CONTROL_PLANES, STASH, Resource, name
 from kube_ha.cli.refused import RefusedError
+from kube_ha.settings.config_text import config_text
 from kube_ha.settings.memory import SETTINGS
 
 
@@ -38,7 +39,7 @@ def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
     for one in resources_of(resources, cluster):
         saved = one["outputs"].get("input") if one["type"] == STASH else None
         if isinstance(saved, dict) and SETTINGS in saved:
-            return {key: as_text(value) for key, value in json.loads(saved[SETTINGS]).items()}
+            return {key: config_text(value) for key, value in json.loads(saved[SETTINGS]).items()}
     raise RefusedError(f"cluster {cluster} has no saved settings. Complete one `pulumi up` with kube-ha 0.3.0 or newer")
 
 
@@ -60,7 +61,3 @@ def revealed(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: revealed(item) for key, item in value.items()}
     return [revealed(item) for item in value] if isinstance(value, list) else value
-
-
-def as_text(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value)

@@ -86,10 +86,8 @@ def cluster(document: Any) -> dict[str, Any]:
 
 
 def kubeconfig_path(stack: str, cluster: str = "") -> Path:
-    """Return the path of a cluster's kubeconfig. In a user's own project, create its folder and hide that from git."""
+    """Return the path of a cluster's kubeconfig. Create its folder if needed, and hide the folder from git."""
     folder = environment.state()
-    if cluster in ("", stack) and folder.is_dir():
-        return folder / f"kubeconfig-{stack}"
     folder.mkdir(mode=0o700, exist_ok=True)
     if not (folder / ".gitignore").exists():
         (folder / ".gitignore").write_text("*\n")

@@ -2,7 +2,6 @@
 
 import asyncio
 import gc
-import json
 import os
 import runpy
 from collections.abc import Callable, Mapping
@@ -14,6 +13,7 @@ import pulumi
 from pulumi.runtime.settings import set_root_resource
 
 from kube_ha.settings import state_secrets
+from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE
 from kube_ha.testing import gcp
 from kube_ha.testing.mocks import Mocks
@@ -64,10 +64,7 @@ def run(
         set_root_resource(None)  # type: ignore[arg-type]  # The mocks then create a stack without outputs.
         pulumi.runtime.set_mocks(mocks, project=project, stack=stack, preview=False)
         pulumi.runtime.set_all_config(
-            {
-                key if ":" in key else f"{project}:{key}": value if isinstance(value, str) else json.dumps(value)
-                for key, value in values.items()
-            }
+            {key if ":" in key else f"{project}:{key}": config_text(value) for key, value in values.items()}
         )
         pulumi.runtime.test(main)()  # type: ignore[no-untyped-call]
     finally:

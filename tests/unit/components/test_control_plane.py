@@ -7,7 +7,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from kube_ha.components.control_plane import ControlPlane, text
+from kube_ha.components.control_plane import ControlPlane
+from kube_ha.settings.config_text import config_text
 from tests.support.program.artifacts import pretend
 from tests.support.program.recorder import Outputs, Registration, build
 from tests.support.program.stacks import program, settings_of
@@ -52,4 +53,4 @@ def test_settings_that_cannot_be_are_refused_by_name() -> None:
 
 
 def test_values_from_other_languages_are_read_as_those_of_a_stack_file() -> None:
-    assert (text(3.0), text("1.36"), text({"members": 5})) == ("3", "1.36", '{"members": 5}')
+    assert (config_text(3.0), config_text("1.36"), config_text({"members": 5})) == ("3", "1.36", '{"members": 5}')
