@@ -20,7 +20,7 @@ pytest_plugins = ["pytester", "tests.support.skips"]
 
 # The clouds' SDKs are a million objects that live until the run ends. With Python's defaults, looking for garbage among
 # them takes two thirds of the time to build a stack. So collect rarely, and only among new objects.
-gc.set_threshold(1_000_000, 1_000_000)
+gc.set_threshold(100_000, 1_000_000)
 
 # To compile them takes longer still, in each of the many processes that tests start: Python keeps what it compiled.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

@@ -51,6 +51,8 @@ class Stream:
     connection: Connection
     operation: Operation
     interval: float
+    timeout: float | None = None
+    """Seconds to wait for an answer. The default depends on the kind of connection."""
 
 
 @dataclass(frozen=True)
@@ -148,7 +150,7 @@ class Probe:
         key = entry(written) if stream.operation is Operation.CREATE and written else register(turn)
         message = self._message(stream, key, written)
         attempt = Attempt(pool, stream.connection)
-        outcome, detail, answer = await attempt.run(message, TIMEOUTS[stream.connection])
+        outcome, detail, answer = await attempt.run(message, stream.timeout or TIMEOUTS[stream.connection])
         end = time.monotonic()
         value = written
         if answer is not None and stream.operation is Operation.READ and stream.via != APPLICATION:

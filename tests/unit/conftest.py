@@ -1,5 +1,6 @@
 """Unit tests run on any workstation: they find no tools in the cache, and may not start a process."""
 
+import gc
 import re
 import subprocess
 
@@ -14,6 +15,15 @@ def empty_cache(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("cache")))
         yield
+
+
+@pytest.fixture(scope="package", autouse=True)
+def rare_garbage_collection():
+    """Collect even less often than the other tiers, whose in-process servers must not pause for long."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(1_000_000)
+    yield
+    gc.set_threshold(*thresholds)
 
 
 @pytest.fixture(scope="package", autouse=True)

@@ -3,6 +3,7 @@
 import json
 import time
 from collections import Counter
+from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
@@ -22,9 +23,13 @@ def plan(api: FakeApi, tmp_path: Path) -> probe.Plan:
     for number in range(probe.REGISTERS):
         api.objects[f"{COLLECTION}/{probe.register(number)}"] = {"metadata": {"name": probe.register(number)}}
     address = ("127.0.0.1", api.port)
-    # Two fifths of the rates: a busy machine serves the fake late, and what is late fails.
     streams = probe.streams(address, {"master-1": address}, pace=2.5)
-    return probe.Plan(str(api.kubeconfig), str(tmp_path / "records.jsonl"), streams)
+    # A busy host can delay the fake API by more than the default timeout. Only the test of timeouts uses that default.
+    return with_timeout(probe.Plan(str(api.kubeconfig), str(tmp_path / "records.jsonl"), streams), 60.0)
+
+
+def with_timeout(plan, seconds):
+    return replace(plan, streams=tuple(replace(stream, timeout=seconds) for stream in plan.streams))
 
 
 def probed(plan: probe.Plan, api: FakeApi, mode: str, count: int = 30) -> list[record.Record]:
@@ -55,11 +60,7 @@ def test_what_the_api_answers_is_acknowledged_and_every_stream_is_there(plan: pr
     assert {one.stream for one in records} == {
         f"{stream.via}/{stream.connection}/{stream.operation}" for stream in plan.streams
     }
-    assert all(
-        one.acknowledged
-        for one in records
-        if one.outcome is not Outcome.TIMED_OUT and one.detail != "open when the drill ended"
-    )
+    assert all(one.acknowledged for one in records if one.detail != "open when the drill ended")
 
 
 def test_a_written_value_is_read_and_an_entry_of_the_journal_is_an_object(plan: probe.Plan, api: FakeApi) -> None:
@@ -71,7 +72,7 @@ def test_a_written_value_is_read_and_an_entry_of_the_journal_is_an_object(plan: 
 
 
 def test_requests_go_on_at_their_times_while_none_is_answered(plan: probe.Plan, api: FakeApi) -> None:
-    records = probed(plan, api, "hang", 60)
+    records = probed(with_timeout(plan, None), api, "hang", 60)
     new = sorted(one.intended for one in records if one.stream == "endpoint/new/create")
     assert new[-1] - new[0] > probe.TIMEOUTS[Connection.NEW]
     assert all(abs(later - earlier - 0.25) < 1e-6 for earlier, later in pairwise(new))
