@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS, RETURN_MILLISECONDS
+from kube_ha.node.balancers.dead_sessions import FINISH_MILLISECONDS, POLL_MILLISECONDS, RETURN_MILLISECONDS
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import API_PORT
+from kube_ha.node.health import FRONT as TIMINGS
 from tests.support.agent.front import Front
 from tests.support.agent.processes import eventually
+from tests.support.agent.script_clock import ScriptClock
 from tests.support.agent.servers import Greeter, checked_at, lives
 
 FRONT = "127.77.7.9"
@@ -52,7 +54,8 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
     """Ending them would make all clients come anew at once, to masters that are busy already."""
     for peer in MASTERS:
         Greeter(peer.address, API_PORT, open_things)
-    front = Front(MASTERS, FRONT, tmp_path, open_things)
+    clock = ScriptClock(tmp_path)
+    front = Front(MASTERS, FRONT, tmp_path, open_things, clock=clock)
     eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
 
     def connect() -> dict[str, socket.socket]:
@@ -64,12 +67,13 @@ def test_connections_live_while_all_masters_are_too_busy_to_answer_and_end_at_th
         front.tell(f"set server masters/{peer.name} agent down")
     eventually(lambda: not front.up(), "none is up")
     meanwhile = connect()
+    clock.advance(10_000)
     assert set(before) == set(meanwhile) == {peer.address for peer in MASTERS}
     assert all(lives(connection) for connection in (*before.values(), *meanwhile.values()))
     for peer in MASTERS[:2]:
         front.tell(f"set server masters/{peer.name} agent up")
-        time.sleep(RETURN_MILLISECONDS / 2000)
-    time.sleep(RETURN_MILLISECONDS / 1000)
+        clock.advance(RETURN_MILLISECONDS // 2)
+    clock.advance(RETURN_MILLISECONDS)
     for connections in (before, meanwhile):
         assert [lives(connections[peer.address]) for peer in MASTERS] == [True, True, False]
 
@@ -88,7 +92,8 @@ def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_
     tmp_path: Path, open_things: ExitStack, leaderless: bool
 ) -> None:
     servers = [checked_at(one.address, API_PORT, open_things) for one in MASTERS]
-    front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True)
+    clock = ScriptClock(tmp_path)
+    front = Front(MASTERS, FRONT, tmp_path, open_things, asks=True, clock=clock)
     eventually(lambda: len(front.up()) == len(MASTERS), "all are up")
     made = [http.client.HTTPConnection(FRONT, API_PORT, timeout=2) for _ in MASTERS]
     kept = {answered_by(connection): connection for connection in made}[MASTERS[0].address]
@@ -96,8 +101,9 @@ def test_a_master_that_says_no_answers_what_it_has_for_a_second_unless_etcd_has_
     if leaderless:
         front.tell("set server masters/m1 agent down")
     eventually(lambda: "m1" not in front.up(), "it is left out")
-    time.sleep(FINISH_MILLISECONDS / 2000)
+    clock.advance(TIMINGS.timeout_connect + POLL_MILLISECONDS)
     if not leaderless:
+        clock.advance(FINISH_MILLISECONDS - POLL_MILLISECONDS)
         assert answered_by(kept) == MASTERS[0].address
-        time.sleep(FINISH_MILLISECONDS / 1000)
+        clock.advance(POLL_MILLISECONDS)
     assert answered_by(kept) is None

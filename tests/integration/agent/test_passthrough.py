@@ -2,7 +2,6 @@
 
 import csv
 import socket
-import time
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -12,12 +11,14 @@ import pytest
 from kube_ha.node.agent.etcd.passthrough import spare
 from kube_ha.node.agent.machine.proxy import ask
 from kube_ha.node.agent.step import StepError
+from kube_ha.node.balancers.dead_sessions import PATIENCE_SECONDS, POLL_MILLISECONDS
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd import passthrough
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from tests.support.agent.fixtures import document
 from tests.support.agent.front import start_passthrough
 from tests.support.agent.processes import eventually
+from tests.support.agent.script_clock import ScriptClock
 from tests.support.agent.servers import Greeter, checked_at, lives
 
 OWN, OTHER = (Peer(name=f"m{i}", zone="z", address=f"127.77.5.{i}") for i in (1, 2))
@@ -31,7 +32,8 @@ class Running:
         for peer in (OWN, OTHER):
             Greeter(peer.address, CLIENT_PORT, stack)
         self._stack = stack
-        self._port = start_passthrough(document(OWN.name, (OWN, OTHER), role=Role.MASTER), folder, stack)
+        self.clock = ScriptClock(folder)
+        self._port = start_passthrough(document(OWN.name, (OWN, OTHER), role=Role.MASTER), folder, stack, self.clock)
         patch.setattr(passthrough, "SOCKET", str(folder / "admin.sock"))
         eventually((folder / "admin.sock").exists, "HAProxy listens")
 
@@ -82,19 +84,20 @@ def test_a_connection_made_while_no_member_was_well_ends_when_another_one_is(run
 
 def test_a_member_that_is_late_again_and_again_loses_its_connections_once(running: Running) -> None:
     """Its clients would read everything again each time, and keep it busy."""
-    kept, member = running.connect()
-    assert member == OWN.address
     own = running.members[OWN.name]
-    for times in range(3):
+
+    def survives_an_outage() -> bool:
+        connection, member = running.connect()
+        assert member == OWN.address
         own.status = 503
-        eventually(lambda: running.up() == {OTHER.name}, "it is down")
-        if times == 0:
-            assert kept.recv(100) == b""
-        else:
-            assert lives(kept)
+        eventually(lambda: running.having("DOWN") == {OWN.name}, "the member is down")
+        running.clock.advance(POLL_MILLISECONDS)
         own.status = 200
-        eventually(lambda: len(running.up()) == 2, "it is up again")
-        time.sleep(1)
-        if times == 0:
-            kept, member = running.connect()
-            assert member == OWN.address
+        eventually(lambda: len(running.up()) == 2, "the member is up again")
+        # The script counts whole seconds, so it keeps ending connections for up to two of them.
+        running.clock.advance(2000)
+        return lives(connection)
+
+    assert [survives_an_outage() for _ in range(3)] == [False, True, True]
+    running.clock.advance(1000 * PATIENCE_SECONDS)
+    assert not survives_an_outage()

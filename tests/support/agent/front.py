@@ -1,5 +1,6 @@
 """The real HAProxy of a balancer, and of a master's passthrough, before servers on loopback addresses."""
 
+import re
 import shutil
 import subprocess
 from collections.abc import Sequence
@@ -13,31 +14,45 @@ from kube_ha.node.agent.machine.proxy import ask
 from kube_ha.node.balancers import haproxy
 from kube_ha.node.boot.machine import Machine, Peer, Role
 from kube_ha.node.etcd import passthrough
+from tests.support.agent.script_clock import ScriptClock
 from tests.support.rendering.fixtures import BALANCERS, document, scripted
 
 
-def start(configuration: str, folder: Path, stack: ExitStack) -> None:
+def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> None:
     """HAProxy runs until `stack` ends."""
     binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
     if binary is None:
         pytest.skip("haproxy is not installed")
-    (folder / "cfg").write_text(configuration)
+    if clock:
+        clock.install()
+    # The test decides which servers are healthy. On a busy host, a late answer must not count as a failed check.
+    (folder / "cfg").write_text(re.sub(r"timeout check \d+ms", "timeout check 1h", configuration))
     process = stack.enter_context(subprocess.Popen([binary, "-db", "-f", folder / "cfg"], stderr=subprocess.DEVNULL))
     stack.callback(process.terminate)
 
 
-def start_passthrough(machine: Machine, folder: Path, stack: ExitStack) -> int:
+def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> int:
     """The port of this machine's; its administrator's socket is `admin.sock` in the folder."""
     (port,) = free_ports(1)
     text = passthrough.render(machine).replace(passthrough.SOCKET, str(folder / "admin.sock"))
-    start(scripted(text.replace("127.0.0.1:2379", f"127.0.0.1:{port}"), folder, passthrough.BACKEND), folder, stack)
+    text = text.replace("127.0.0.1:2379", f"127.0.0.1:{port}")
+    start(scripted(text, folder, passthrough.BACKEND), folder, stack, clock)
     return port
 
 
 class Front:
     """Runs until `stack` ends. Unless it `asks` for /readyz, without TLS, a port that takes connections is enough."""
 
-    def __init__(self, masters: Sequence[Peer], address: str, folder: Path, stack: ExitStack, *, asks: bool = False):
+    def __init__(
+        self,
+        masters: Sequence[Peer],
+        address: str,
+        folder: Path,
+        stack: ExitStack,
+        *,
+        asks: bool = False,
+        clock: ScriptClock | None = None,
+    ):
         self._socket = folder / "admin.sock"
         machine = document(Role.BALANCER, BALANCERS[0])
         assert machine.balancing is not None
@@ -51,7 +66,7 @@ class Front:
             assert ours in text
             text = text.replace(ours, here)
         kept = [line for line in text.splitlines() if asks or ("httpchk" not in line and "http-check" not in line)]
-        start(scripted("\n".join(kept) + "\n", folder), folder, stack)
+        start(scripted("\n".join(kept) + "\n", folder), folder, stack, clock)
 
     def tell(self, command: str) -> None:
         """Give HAProxy a command as its administrator."""

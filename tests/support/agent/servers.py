@@ -11,7 +11,7 @@ class Greeter:
 
     def __init__(self, address: str, port: int, stack: ExitStack) -> None:
         self._address, self._stack, self._silent = address, stack, threading.Event()
-        self._listener = stack.enter_context(socket.create_server((address, port), backlog=0))
+        self._listener = stack.enter_context(socket.create_server((address, port), backlog=socket.SOMAXCONN))
         self._listener.settimeout(0.01)
         self._thread = threading.Thread(target=self._serve)
         self._thread.start()
@@ -30,6 +30,7 @@ class Greeter:
         """Answer no packet that would begin a connection: the kernel drops them once the listener's queue is full."""
         self._silent.set()
         self._thread.join()
+        self._listener.listen(0)
         while True:
             waiting = self._stack.enter_context(socket.socket())
             waiting.settimeout(0.05)
