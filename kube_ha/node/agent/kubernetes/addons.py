@@ -1,4 +1,6 @@
-"""A control plane node's work once its API server answers: its Node, its pod network, the cluster's add-ons."""
+"""The `addons` step: once the API server responds, set up this machine's Node, its pod network and the cluster's
+add-ons.
+"""
 
 import hashlib
 import json
@@ -35,9 +37,9 @@ from kube_ha.node.kubernetes import (
 CHECK_SECONDS: Final = 60.0
 UNWELL_CHECK_SECONDS: Final = 5.0
 NODE_SECONDS: Final = 5.0
-"""How long one run waits for the Node before it says so."""
+"""Time that one run waits for the Node before raising `NotYetError`."""
 ABSENT_ROUNDS: Final = 4
-"""A kubelet that has time registers within seconds."""
+"""Runs without a Node before the kubelet is restarted. A kubelet normally registers within seconds."""
 SUBJECT: Final = "node"
 OURS: Final = (
     "kube-proxy",
@@ -50,12 +52,12 @@ OURS: Final = (
     ebs.NODE,
     autoscaler.NAME,
 )
-"""Addons whose images machines bring along."""
+"""Add-ons whose images are preloaded on machines."""
 PHASES: Final = (("upload-config", "all"), ("bootstrap-token",))
 
 
 class Addons(Step):
-    """Idempotent, and of the oldest version that a master has."""
+    """Idempotent step that installs the add-ons for the oldest Kubernetes version among the control plane nodes."""
 
     name = "addons"
 
@@ -64,7 +66,7 @@ class Addons(Step):
         self._unwell: str | None = None
         self._lock: ClusterLock | None = None
         self._absent = 0
-        """How often in a row this machine's Node was not there."""
+        """Number of consecutive runs in which this machine's Node was missing."""
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
@@ -82,19 +84,20 @@ class Addons(Step):
             if context.machine.kubernetes.pod_network:
                 wait_until_ready(kubectl, context.machine.name)
         except (KubectlError, KubeadmError, NotYetError) as error:
-            # Another master's write came first, or the API server lost etcd for a moment: the same again does it.
+            # A retry fixes the usual causes: a write conflict with another node, or a brief loss of etcd.
             if context.refusal is None:
                 raise NotYetError(str(error)) from None
-            # A webhook of a user's refuses writes: this master serves as it is, and others may be replaced.
+            # A user's webhook rejects writes. This node can still serve, and must not block the replacement of other
+            # nodes.
             self._unwell = str(error)
-            context.log(self.name, f"put off until writes are taken: {error}")
+            context.log(self.name, f"postponed until the API server accepts writes: {error}")
         self._checked = time.monotonic()
 
     def _own_node(self, context: Context, kubectl: Kubectl) -> nodes.Node:
-        """This machine's Node. Raises `NotYetError`.
+        """Return this machine's Node, or raise `NotYetError`.
 
-        A kubelet registers only when it starts, or finds the Node of the machine before. If the cloud's controller
-        manager deletes that one afterwards, the kubelet has to start again.
+        A kubelet registers only at startup, and may find the previous machine's Node instead. If the cloud controller
+        manager deletes that Node later, the kubelet must be restarted.
         """
         try:
             node = wait_for_node(kubectl, context.machine.name)
@@ -107,80 +110,80 @@ class Addons(Step):
         return node
 
     def tick(self, context: Context) -> str | None:
-        every = CHECK_SECONDS if self._unwell is None else UNWELL_CHECK_SECONDS
-        if time.monotonic() - self._checked > every:
+        interval = CHECK_SECONDS if self._unwell is None else UNWELL_CHECK_SECONDS
+        if time.monotonic() - self._checked > interval:
             self._checked = time.monotonic()
             kubectl = local(context)
             try:
-                found = kubectl.items("nodes")
-                self._unwell = self._look_after(context, kubectl, found)
+                all_nodes = kubectl.items("nodes")
+                self._unwell = self._look_after(context, kubectl, all_nodes)
             except (KubectlError, KubeadmError, CloudError, NotYetError) as error:
                 self._unwell = str(error)
-        # Refused writes are a concern of `leaders`, and a new machine would not help.
+        # The `leaders` step reports rejected writes as a warning. Replacing the machine would not help.
         return None if context.refusal is not None else self._unwell
 
     def _look_after(self, context: Context, kubectl: Kubectl, found: Sequence[nodes.Node]) -> str | None:
-        me = next((node for node in found if nodes.name(node) == context.machine.name), None)
-        if me is None:
-            # Deleted by hand, or while this machine was silent for long.
+        own_node = next((node for node in found if nodes.name(node) == context.machine.name), None)
+        if own_node is None:
+            # The Node was deleted manually, or while this machine was unreachable for a long time.
             return register(context)
-        if nodes.of_another_machine(me, context.machine.provider_id):
+        if nodes.of_another_machine(own_node, context.machine.provider_id):
             return register_anew(context, kubectl)
-        join_pod_network(context, me)
-        mark_control_plane(context, me)
+        join_pod_network(context, own_node)
+        mark_control_plane(context, own_node)
         kept = [context.machine.name, *(member.name for member in context.machine.etcd.members)]
         for name in nodes.gone(found, kept, datetime.now(UTC)):
             kubectl("delete", "node", name, "--wait=false")
-            context.log(self.name, f"Node {name} deleted: its machine is gone")
-        # After a restore they are those of the snapshot's time, and of its stack.
+            context.log(self.name, f"deleted Node {name}: its machine no longer exists")
+        # After a restore, the add-ons are outdated or belong to the stack that took the snapshot.
         self._install(context, kubectl)
         if len(nodes.versions(filter(nodes.has_agent, found))) > 1:
-            # On the way back others have installed older ones since this machine began.
+            # During a downgrade, other nodes may have installed older add-ons since this machine started.
             images.borrow(context, of_addons(kubectl))
-        return unready(context, me)
+        return unready(context, own_node)
 
     def _install(self, context: Context, kubectl: Kubectl) -> None:
-        """The cluster's addons, by one master at a time and unless they are there already."""
+        """Install the add-ons under a lock, unless they are up to date."""
         token = secret(context, "bootstrap-token", "token")["token"]
-        wanted = fingerprint(context, token)
-        if not wants_install(context, kubectl, wanted):
+        expected_fingerprint = fingerprint(context, token)
+        if not wants_install(context, kubectl, expected_fingerprint):
             return
         self._lock = self._lock or lock_of(context)
         try:
             with self._lock.hold("install addons", seconds=60):
-                if wants_install(context, kubectl, wanted):
-                    install(context, kubectl, token, wanted)
-                    context.log(self.name, f"installed for {context.machine.kubernetes.version}")
+                if wants_install(context, kubectl, expected_fingerprint):
+                    install(context, kubectl, token, expected_fingerprint)
+                    context.log(self.name, f"installed add-ons for {context.machine.kubernetes.version}")
         except LockedError as error:
             raise NotYetError(str(error)) from None
 
 
 def lock_of(context: Context) -> ClusterLock:
-    """A lock of its own: the cluster's lock may be held by a change that waits for this very master."""
+    """Return a separate lock for add-ons, because an operation that waits for this node may hold the cluster lock."""
     return ClusterLock(context.cloud, f"clusters/{context.machine.uid}/addons-lock.json", context.machine.name)
 
 
 def fingerprint(context: Context, token: str) -> str:
-    """A hash of the add-ons' inputs."""
-    machine, found = context.machine, host.detect(context.paths.root)
+    """Return a hash of all inputs of the add-ons."""
+    machine, host_info = context.machine, host.detect(context.paths.root)
     inputs = [
         kubeadm.cluster(machine),
-        kubelet.render(machine, found),
-        kubeadm.proxy(machine, found),
+        kubelet.render(machine, host_info),
+        kubeadm.proxy(machine, host_info),
         addons.dns_patch(machine.kubernetes),
         manifests(machine),
         [machine.kubernetes.metrics_server, metrics_server.objects(machine)],
         [machine.kubernetes.storage, storage.offered(machine)],
         of_aws.offered(machine),
         hashlib.sha256(json.dumps(kubeadm.token(token)).encode()).hexdigest(),
-        # It is in cluster-info, by which workers join.
+        # The CA is published in cluster-info, which workers use to join.
         context.paths.authority.read_text(),
     ]
     return hashlib.sha256(json.dumps(inputs, sort_keys=True).encode()).hexdigest()
 
 
 def manifests(machine: Machine) -> list[dict[str, Any]]:
-    """Objects beyond kubeadm's addons."""
+    """Return the objects to install in addition to kubeadm's add-ons."""
     return [
         *addons.manifests(machine.kubernetes),
         *cloud_controller.manifests(machine),
@@ -190,33 +193,33 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
 
 
 def of_addons(kubectl: Kubectl) -> list[str]:
-    """The images of the addons as they are installed."""
-    found = kubectl.items("daemonsets,deployments", f"--namespace={addons.NAMESPACE}")
+    """Return the images that the installed add-ons use."""
+    workloads = kubectl.items("daemonsets,deployments", f"--namespace={addons.NAMESPACE}")
     return [
         container["image"]
-        for one in found
-        if one["metadata"]["name"] in OURS
-        for container in one["spec"]["template"]["spec"]["containers"]
+        for workload in workloads
+        if workload["metadata"]["name"] in OURS
+        for container in workload["spec"]["template"]["spec"]["containers"]
     ]
 
 
 def wants_install(context: Context, kubectl: Kubectl, wanted: str) -> bool:
-    """Whether the addons are not there as this machine would install them, and it may."""
+    """Return whether the installed add-ons are outdated and this machine is allowed to update them."""
     marker = kubectl.get("configmap", addons.MARKER, f"--namespace={addons.NAMESPACE}")
     installed = (marker or {}).get("data", {})
     if installed.get("fingerprint") == wanted:
         return False
     if marker is not None and context.instance.template != context.instance.desired_template:
-        # A master that is about to be replaced does not put back what its successors brought.
+        # A node that is about to be replaced must not revert the add-ons that newer nodes installed.
         return False
-    found = kubectl.items("nodes", f"--selector={nodes.CONTROL_PLANE}")
-    versions = nodes.versions(found)
+    control_plane_nodes = kubectl.items("nodes", f"--selector={nodes.CONTROL_PLANE}")
+    versions = nodes.versions(control_plane_nodes)
     return addons.may_install(context.machine.kubernetes.version, versions)
 
 
 def install(context: Context, kubectl: Kubectl, token: str, wanted: str) -> None:
-    """kubeadm's uploads and addons, ours, then the mark that they are there."""
-    # In memory only, and away afterwards: it holds the token.
+    """Run kubeadm's upload and add-on phases, apply kube-ha's objects, then write the marker ConfigMap."""
+    # The file contains the bootstrap token, so it is kept in memory and deleted afterwards.
     configuration = context.paths.run / "kubeadm-with-token.yaml"
     write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), token).encode())
     try:
@@ -230,7 +233,7 @@ def install(context: Context, kubectl: Kubectl, token: str, wanted: str) -> None
 
 
 def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
-    """Whether kube-proxy was installed and deleted, as a network plugin of the user's that replaces it asks for."""
+    """Return whether the user deleted kube-proxy after installation, as some network plugins require."""
     namespace = f"--namespace={addons.NAMESPACE}"
     return (
         not machine.kubernetes.pod_network
@@ -240,73 +243,80 @@ def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
 
 
 def put_objects(kubectl: Kubectl, machine: Machine) -> None:
-    """Objects beyond kubeadm's addons, and none that a stack does without. Each call takes a booting machine long."""
+    """Apply kube-ha's objects and delete disabled ones. Calls are batched because kubectl is slow on a booting machine."""
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, of_aws)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
-    kubectl.apply([*manifests(machine), *chain.from_iterable(made for made, _ in optional)])
-    if gone := [*unwanted, *chain.from_iterable(gone for _, gone in optional)]:
-        kubectl.delete(gone)
+    kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])
+    if to_delete := [*unwanted, *chain.from_iterable(to_delete for _, to_delete in optional)]:
+        kubectl.delete(to_delete)
 
 
 def wait_for_node(kubectl: Kubectl, name: str) -> nodes.Node:
-    """This machine's Node, with a pod CIDR. Raises `NotYetError`."""
-    end = time.monotonic() + NODE_SECONDS
+    """Return the Node once it has a pod CIDR, or raise `NotYetError`."""
+    deadline = time.monotonic() + NODE_SECONDS
     while True:
         node = kubectl.get("node", name)
         if node is not None and nodes.pod_cidr(node) is not None:
             return node
-        if time.monotonic() > end:
-            raise NotYetError("this machine's Node has no podCIDR" if node else "this machine's Node is not there")
+        if time.monotonic() > deadline:
+            raise NotYetError(
+                "this machine's Node has no podCIDR yet" if node else "this machine's Node is not registered yet"
+            )
         time.sleep(0.5)
 
 
 def register(context: Context) -> str:
-    """Have the kubelet make this machine's Node, which it does only when it starts; what was done."""
+    """Restart the kubelet, which registers its Node only at startup. Return a log message."""
     context.services.restart(kubelet.UNIT, wait=False)
-    return "this machine's Node was missing; kubelet restarted"
+    return "this machine's Node was missing; restarted the kubelet"
 
 
 def register_anew(context: Context, kubectl: Kubectl) -> str:
-    """Have the kubelet make this machine's Node anew, in place of that of the machine before; what was done."""
+    """Delete the previous machine's Node and make the kubelet register again. Return a log message."""
     kubectl("delete", "node", context.machine.name, "--wait=false")
-    # It registers only when it starts.
+    # The kubelet registers only at startup.
     context.services.restart(kubelet.UNIT, wait=False)
-    return "this machine's Node was of the machine before; deleted, kubelet restarted"
+    return "this machine's Node belonged to the previous machine; deleted the Node and restarted the kubelet"
 
 
 def wait_until_ready(kubectl: Kubectl, name: str) -> None:
-    """Until this machine's Node is Ready. Raises `NotYetError`."""
-    end = time.monotonic() + NODE_SECONDS
+    """Wait until the Node is Ready, or raise `NotYetError`."""
+    deadline = time.monotonic() + NODE_SECONDS
     while True:
         node = kubectl.get("node", name)
         if node is not None and nodes.ready(node):
             return
-        if time.monotonic() > end:
-            raise NotYetError(f"Node: {nodes.why_not_ready(node) if node else 'not there'}")
+        if time.monotonic() > deadline:
+            raise NotYetError(f"Node: {nodes.why_not_ready(node) if node else 'not found'}")
         time.sleep(0.5)
 
 
 def unready(context: Context, node: nodes.Node) -> str | None:
-    """Why this machine is not well while its Node is not Ready. If the user's plugin makes the pod network, a Node
-    without it is the user's to look after, and no reason not to serve the API."""
+    """Return the reason why the Node makes this machine unhealthy, or None.
+
+    If the user provides the network plugin, a NotReady Node is only a warning, because the machine can still serve the
+    API.
+    """
     context.concerns.pop(SUBJECT, None)
     if nodes.ready(node):
         return None
-    words = f"Node: {nodes.why_not_ready(node)}"
+    reason = f"Node: {nodes.why_not_ready(node)}"
     if context.machine.kubernetes.pod_network:
-        return words
-    context.concerns[SUBJECT] = words
+        return reason
+    context.concerns[SUBJECT] = reason
     return None
 
 
 def join_pod_network(context: Context, node: nodes.Node) -> None:
-    """The pod network and its route, from the Node's pod CIDR; nothing before it has one."""
+    """Configure the pod network and its route once the Node has a pod CIDR."""
     if context.machine.kubernetes.pod_network and (cidr := nodes.pod_cidr(node)) is not None:
         configure(context, cidr)
 
 
 def mark_control_plane(context: Context, node: nodes.Node) -> None:
-    """The role's labels and taint, which a kubelet may not give itself. Both come at once, and whoever takes the taint
-    away later wants pods there."""
+    """Add the control plane labels and taint, which a kubelet may not set itself.
+
+    This happens only once, so that a user can remove the taint to schedule pods on the node.
+    """
     if not nodes.has_agent(node):
         kubeadm_init(context, ("mark-control-plane",))

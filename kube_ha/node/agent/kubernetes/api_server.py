@@ -1,4 +1,4 @@
-"""Whether this master's own API server is ready, asked as a load balancer asks."""
+"""Readiness check of the local API server, using the same endpoint as a load balancer."""
 
 import http.client
 import ssl
@@ -8,9 +8,11 @@ from kube_ha.node.health import API_PORT
 
 
 def not_ready(address: str, authority: Path) -> str | None:
-    """Why it is not ready, in words; None when it is. `authority`: certificate of the Kubernetes CA."""
+    """Return the reason why the API server is not ready, or None. `authority` is the path of the Kubernetes CA
+    certificate.
+    """
     if not authority.is_file():
-        return "no certificate authority yet"
+        return "the CA certificate does not exist yet"
     connection = http.client.HTTPSConnection(
         address, API_PORT, timeout=3, context=ssl.create_default_context(cafile=str(authority))
     )
@@ -28,8 +30,8 @@ def not_ready(address: str, authority: Path) -> str | None:
 
 
 def unmet(status: int, body: str) -> str:
-    """The failed checks in a health answer: a component lists every check that it has, the good ones too."""
+    """Summarize a failed health response, which lists both passed and failed checks."""
     failed = [line.split()[0].removeprefix("[-]") for line in body.splitlines() if line.startswith("[-]")]
     if status == http.client.FORBIDDEN:
-        return "its own roles are not there yet"
-    return f"not well by its own checks: {', '.join(failed)}" if failed else f"HTTP {status}"
+        return "its RBAC roles do not exist yet"
+    return f"failed health checks: {', '.join(failed)}" if failed else f"HTTP {status}"

@@ -1,7 +1,7 @@
-"""The step `audit-log`: what this master's API server logged, in the bucket, where it outlives the master.
+"""The `audit-log` step: upload the API server's audit log to the bucket.
 
-Every minute what is new becomes an object of its own, compressed. A master that dies takes the last minute along;
-one that is replaced takes nothing.
+Every minute, new lines are uploaded as a separate compressed object. A node that crashes loses up to one minute of its
+log. A node that is replaced loses nothing.
 """
 
 import gzip
@@ -21,11 +21,11 @@ from kube_ha.node.kubernetes import audit
 
 SHIP_SECONDS: Final = 60.0
 PIECE_BYTES: Final = 8 * 1024**2
-"""Of a log, at most, in one object: it is in memory meanwhile."""
+"""Maximum amount of log data per object, because each chunk is held in memory."""
 
 
 class AuditLog(Step):
-    """Comes before the API server, so that it leaves after it."""
+    """Step that starts before the API server, so that it stops after the API server."""
 
     name = "audit-log"
 
@@ -44,27 +44,27 @@ class AuditLog(Step):
         self.ship(context)
 
     def ship(self, context: Context) -> None:
-        """Send what is new, and forget what is older than a master keeps."""
+        """Upload new log lines, and delete uploaded logs that are older than `audit.MAX_AGE_DAYS`."""
         now, keys = time.time(), Keys(context.machine.uid)
-        mark = context.paths.state / "audit-log.json"
-        sent: dict[str, int] = json.loads(mark.read_text()) if mark.is_file() else {}
+        offsets_file = context.paths.state / "audit-log.json"
+        sent: dict[str, int] = json.loads(offsets_file.read_text()) if offsets_file.is_file() else {}
         files = {str(file.stat().st_ino): file for file in logs(context.paths.root)}
         for inode, file in files.items():
-            for piece, end in pieces(file, sent.get(inode, 0)):
+            for chunk, end in pieces(file, sent.get(inode, 0)):
                 key = f"{keys.audit}{day(now)}/{context.machine.name}-{time.time_ns()}.log.gz"
-                context.cloud.put(key, gzip.compress(piece))
-                sent = {known: place for known, place in sent.items() if known in files} | {inode: end}
-                write(mark, json.dumps(sent).encode())
+                context.cloud.put(key, gzip.compress(chunk))
+                sent = {known: offset for known, offset in sent.items() if known in files} | {inode: end}
+                write(offsets_file, json.dumps(sent).encode())
         if self._forgot != day(now):
             oldest = day(now - audit.MAX_AGE_DAYS * DAY_SECONDS)
-            for one in context.cloud.list(keys.audit):
-                if one.key.removeprefix(keys.audit) < oldest:
-                    context.cloud.delete(one.key)
+            for stored in context.cloud.list(keys.audit):
+                if stored.key.removeprefix(keys.audit) < oldest:
+                    context.cloud.delete(stored.key)
             self._forgot = day(now)
 
 
 def logs(root: Path) -> list[Path]:
-    """The API server's audit logs, oldest first: it renames the one that it writes to once that is full."""
+    """Return the audit log files, oldest first. The API server renames the current file when it is full."""
     current = root / audit.LOG.lstrip("/")
     return [
         *sorted(current.parent.glob(f"{current.stem}-*{current.suffix}")),
@@ -73,7 +73,7 @@ def logs(root: Path) -> list[Path]:
 
 
 def pieces(file: Path, start: int) -> Iterator[tuple[bytes, int]]:
-    """Whole lines from a place on, and where each piece ends."""
+    """Yield chunks of complete lines from offset `start`, each with its end offset."""
     with file.open("rb") as log:
         log.seek(start)
         while lines := log.readlines(PIECE_BYTES):

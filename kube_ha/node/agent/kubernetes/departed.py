@@ -1,8 +1,7 @@
-"""The step `departed`: what was on workers whose machines are gone goes elsewhere, where the cloud has no controller
-manager that would delete their Nodes.
+"""The `departed` step: delete the Nodes and pods of deleted workers on platforms without a cloud controller manager.
 
-Until then a new machine may not take the name, and Services lead to pods that do not run. Every master does it, without
-an election: a deletion that comes second finds nothing.
+Until then, a new machine cannot reuse the name, and Services route to pods that no longer run. Every control plane node
+runs this step without leader election, because deleting is idempotent.
 """
 
 from collections.abc import Collection, Iterable
@@ -18,7 +17,7 @@ from kube_ha.node.kubernetes.kubelet import LOCAL_PROVIDER
 
 
 def departed(found: Iterable[nodes.Node], instances: Collection[str]) -> list[str]:
-    """Names of Nodes that say by which machine of the local cloud they were made, and it is not there."""
+    """Return the names of Nodes whose provider ID refers to a deleted machine of the local cloud."""
     return [
         nodes.name(node)
         for node in found
@@ -27,7 +26,7 @@ def departed(found: Iterable[nodes.Node], instances: Collection[str]) -> list[st
 
 
 class Departed(Looking):
-    """The API server is asked only when the cloud's machines are others than before: that is cheap to find out."""
+    """Step that queries the API server only when the list of machines changes, which is cheap to check."""
 
     name = "departed"
     pause_seconds = 2.0
@@ -47,5 +46,5 @@ class Departed(Looking):
         kubectl = local(context)
         if gone := departed(kubectl.items("nodes"), instances):
             take_over(kubectl, gone, gone, ())
-            context.log(self.name, f"{', '.join(gone)}: the machine is gone, and pods go elsewhere")
+            context.log(self.name, f"{', '.join(gone)}: the machine no longer exists; its pods will be rescheduled")
         self._seen = instances

@@ -1,4 +1,6 @@
-"""CoreDNS on the way back to an older Kubernetes, whose kubeadm refuses to replace a version that it does not know."""
+"""CoreDNS handling for a Kubernetes downgrade. An older kubeadm refuses to replace a CoreDNS version that it does not
+know.
+"""
 
 import json
 from pathlib import Path
@@ -13,23 +15,25 @@ NAME: Final = "coredns"
 
 
 def go_back(context: Context, kubectl: Kubectl, configuration: Path) -> None:
-    """Name kubeadm's own version in a Deployment of a newer one, for kubeadm to replace.
+    """Set a newer CoreDNS Deployment to kubeadm's image, so that kubeadm agrees to replace the Deployment.
 
-    Until it does, the Deployment is paused: pods are replaced once, by those that kubeadm describes.
+    The Deployment is paused until then, so its pods are replaced only once.
     """
     deployment = kubectl.get("deployment", NAME, f"--namespace={NAMESPACE}")
     if deployment is None:
         return
     images = run_kubeadm(context, "config", "images", "list", f"--config={configuration}").split()
-    own = next(image for image in images if f"/{NAME}:" in image)
-    if older(own, deployment):
-        container = {"name": NAME, "image": own}
+    kubeadm_image = next(image for image in images if f"/{NAME}:" in image)
+    if older(kubeadm_image, deployment):
+        container = {"name": NAME, "image": kubeadm_image}
         patch = {"spec": {"paused": True, "template": {"spec": {"containers": [container]}}}}
         kubectl("patch", "deployment", NAME, f"--namespace={NAMESPACE}", f"--patch={json.dumps(patch)}")
 
 
 def older(own: str, deployment: dict[str, Any]) -> bool:
-    """Whether an image is of an older version than the one that a Deployment runs. A user's own has none to compare."""
+    """Return whether the image is older than the Deployment's image. Return False for a custom tag that is not a
+    version.
+    """
     running = deployment["spec"]["template"]["spec"]["containers"][0]["image"]
     try:
         return parse_version(tag(own)) < parse_version(tag(running))
@@ -38,5 +42,5 @@ def older(own: str, deployment: dict[str, Any]) -> bool:
 
 
 def tag(image: str) -> str:
-    """v1.14.2 of registry.k8s.io/coredns/coredns:v1.14.2."""
+    """Return an image's tag, such as v1.14.2 for registry.k8s.io/coredns/coredns:v1.14.2."""
     return image.partition("@")[0].rpartition(":")[2]

@@ -1,7 +1,7 @@
-"""The step `ended-workers`: what was on a worker that EC2 has terminated goes elsewhere at once.
+"""The `ended-workers` step: release the pods and volumes of a terminated EC2 worker immediately.
 
-Kubernetes does not ask whether a silent machine might still run. It keeps the pods' addresses in Services for up to two
-minutes, and their volumes attached for six more.
+Kubernetes does not check whether an unreachable machine still exists. It keeps the pod addresses in Services for up to
+two minutes, and the volumes attached for six more minutes.
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,18 +18,18 @@ from kube_ha.node.boot.machine import Machine
 
 ATTACHMENTS: Final = "/apis/storage.k8s.io/v1/volumeattachments"
 INSTANCE: Final = "csi.alpha.kubernetes.io/node-id"
-"""Annotation by which a driver names the machine that has a volume."""
+"""Annotation in which a CSI driver records the instance that a volume is attached to."""
 
 Attachment = Mapping[str, Any]
 
 
 def attached_to(attachment: Attachment) -> str:
-    """The instance that has a volume; empty where its driver does not say."""
+    """Return the ID of the instance that the volume is attached to, or "" if the driver does not record it."""
     return str(attachment["metadata"].get("annotations", {}).get(INSTANCE, ""))
 
 
 class EndedWorkers(Looking):
-    """One control plane node does it."""
+    """Step that acts on only one control plane node at a time."""
 
     name = "ended-workers"
     pause_seconds = 10.0
@@ -40,28 +40,35 @@ class EndedWorkers(Looking):
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, Ended)  # noqa: S101 - by `applies`
         reader = Reader(context)
-        found = reader.items("/api/v1/nodes")
-        if acting(found) != context.machine.name:
+        all_nodes = reader.items("/api/v1/nodes")
+        if acting(all_nodes) != context.machine.name:
             return
-        workers = {nodes.name(node): nodes.instance(node) for node in found if not nodes.has_agent(node)}
+        workers = {nodes.name(node): nodes.instance(node) for node in all_nodes if not nodes.has_agent(node)}
         attachments = reader.items(ATTACHMENTS)
-        asked = {*workers.values(), *map(attached_to, attachments)} - {""}
-        if asked and (ended := context.cloud.terminated(asked)):
-            gone = {name for name, machine in workers.items() if machine in ended}
-            left = [one for one in attachments if attached_to(one) in ended]
-            # The cloud's controller manager may have deleted the Node, and its pods stay for a minute more.
-            deleted = {one["spec"]["nodeName"] for one in left} - {nodes.name(node) for node in found}
-            take_over(local(context), gone, gone | deleted, left)
-            context.log(self.name, f"{', '.join(sorted(gone | deleted))} ended: pods and volumes go elsewhere")
+        instance_ids = {*workers.values(), *map(attached_to, attachments)} - {""}
+        if instance_ids and (terminated := context.cloud.terminated(instance_ids)):
+            gone_nodes = {name for name, machine in workers.items() if machine in terminated}
+            stale_attachments = [attachment for attachment in attachments if attached_to(attachment) in terminated]
+            # The cloud controller manager may have deleted the Node already. Its pods then remain for another minute.
+            deleted = {attachment["spec"]["nodeName"] for attachment in stale_attachments} - {
+                nodes.name(node) for node in all_nodes
+            }
+            take_over(local(context), gone_nodes, gone_nodes | deleted, stale_attachments)
+            context.log(
+                self.name,
+                f"{', '.join(sorted(gone_nodes | deleted))} terminated: moving pods and volumes to other nodes",
+            )
 
 
 def take_over(kubectl: Kubectl, gone: Iterable[str], pods_of: Iterable[str], left: Iterable[Attachment]) -> None:
-    """Delete what keeps pods from starting on other machines: their Nodes, themselves, attachments of volumes. In this
-    order: pods would be scheduled to a Node again that is still there, and its volumes be attached again."""
+    """Delete the Nodes, pods and volume attachments that prevent pods from starting on other machines.
+
+    The order matters: while a Node exists, pods can be scheduled to it and volumes attached to it again.
+    """
     for name in gone:
         kubectl("delete", "node", name, "--ignore-not-found", "--wait=false")
     for name in pods_of:
-        on_it = ("--all-namespaces", f"--field-selector=spec.nodeName={name}")
-        kubectl("delete", "pods", *on_it, "--grace-period=0", "--force", "--wait=false")
-    for one in left:
-        kubectl("delete", "volumeattachment", one["metadata"]["name"], "--ignore-not-found", "--wait=false")
+        selector = ("--all-namespaces", f"--field-selector=spec.nodeName={name}")
+        kubectl("delete", "pods", *selector, "--grace-period=0", "--force", "--wait=false")
+    for attachment in left:
+        kubectl("delete", "volumeattachment", attachment["metadata"]["name"], "--ignore-not-found", "--wait=false")

@@ -1,4 +1,4 @@
-"""The step `failover`: clients on this master leave an API server that is gone, as on every node."""
+"""The `failover` step: install the service that moves this node's clients away from a failed API server."""
 
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.step import Context, Step
@@ -7,7 +7,7 @@ from kube_ha.node.kubernetes import failover
 
 
 class Failover(Step):
-    """A program of its own: pods need it also while the agent is away."""
+    """Step that installs a separate service, because pods also need failover while the agent is down."""
 
     name = "failover"
 

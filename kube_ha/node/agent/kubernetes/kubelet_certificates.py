@@ -1,8 +1,7 @@
-"""The step `kubelet-certificates`: kubelets get a serving certificate of the cluster's CA.
+"""The `kubelet-certificates` step: approve kubelet serving certificates signed by the cluster CA.
 
-Whoever asks them can then verify them, as a monitoring system or metrics-server does.
-
-Every master does it, without an election: to approve twice is to approve.
+Clients such as metrics-server can then verify kubelets. Every control plane node runs this step without leader
+election, because approval is idempotent.
 """
 
 import time
@@ -19,16 +18,16 @@ from kube_ha.node.kubernetes import serving_requests
 
 LOOK_SECONDS: Final = 3.0
 VERIFY_SECONDS: Final = 60.0
-"""Between two looks whether all kubelets have one, until they do."""
+"""Interval between checks that all kubelets have a certificate. The checks stop after the first success."""
 REQUESTS: Final = "/apis/certificates.k8s.io/v1/certificatesigningrequests"
 
 
 class RefusedError(Exception):
-    """A request that is not approved; says why."""
+    """A certificate signing request was not approved. The message gives the reason."""
 
 
 class KubeletCertificates(Looking):
-    """Approves what a kubelet asks for its own Node."""
+    """Step that approves a kubelet's request if the request covers only the kubelet's own Node."""
 
     name = "kubelet-certificates"
     pause_seconds = LOOK_SECONDS
@@ -39,7 +38,6 @@ class KubeletCertificates(Looking):
         self._tried = 0.0
 
     def look(self, context: Context) -> None:
-        """Once. Raises `RefusedError` or `CloudError`."""
         approve(context)
         if not self._verified and time.monotonic() - self._tried > VERIFY_SECONDS:
             self._tried = time.monotonic()
@@ -50,29 +48,31 @@ class KubeletCertificates(Looking):
 
 
 def approve(context: Context) -> None:
-    """Approve the pending requests. Raises `RefusedError`."""
+    """Approve all valid pending requests, then raise `RefusedError` if any request was invalid."""
     with suppress(ReadError):
         reader = Reader(context)
-        waiting = serving_requests.pending(
+        pending = serving_requests.pending(
             reader.items(REQUESTS, fieldSelector=f"spec.signerName={serving_requests.SIGNER}")
         )
-        if not waiting:
+        if not pending:
             return
         nodes = reader.items("/api/v1/nodes")
         refused = []
-        for request in waiting:
+        for request in pending:
             name = request["metadata"]["name"]
-            if (why := serving_requests.refusal(request, nodes, reserved(context.machine))) is None:
+            if (reason := serving_requests.refusal(request, nodes, reserved(context.machine))) is None:
                 local(context)("certificate", "approve", name)
-                context.log(KubeletCertificates.name, f"{request['spec']['username']}: {name} approved")
+                context.log(
+                    KubeletCertificates.name, f"approved certificate request {name} of {request['spec']['username']}"
+                )
             else:
-                refused.append(f"{name} is not approved: {why}")
+                refused.append(f"certificate request {name} was not approved: {reason}")
         if refused:
             raise RefusedError("; ".join(refused))
 
 
 def reserved(machine: Machine) -> dict[str, str]:
-    """Addresses of the control plane, by which machine has them."""
+    """Return a map from each control plane address to its owner."""
     endpoint = machine.kubernetes.endpoint.rpartition(":")[0]
     members = {member.address: member.name for member in machine.etcd.members}
     return {endpoint: "the API", **members}

@@ -1,7 +1,7 @@
-"""The step `leaders`: whether the controller manager and the scheduler can keep their leases.
+"""The `leaders` step: check that the controller manager and the scheduler can renew their leases.
 
-A webhook that refuses or holds up writes stops both, and so all that a cluster does by itself, while each API server is
-ready and each Node looks well. It is a concern only: no restart and no other machine would help.
+A webhook that rejects or delays writes stops both components, although every API server and Node looks healthy. This is
+only a warning, because restarting or replacing the machine would not help.
 """
 
 from collections.abc import Iterable, Mapping
@@ -16,7 +16,9 @@ from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
 
 LED: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
-"""Their leases have the same names; the last is there only where the cloud has one."""
+"""Components that use leader election, which are also the lease names. Not every platform has a cloud controller
+manager.
+"""
 
 GROUP: Final = "coordination.k8s.io"
 NAMESPACE: Final = "kube-system"
@@ -24,18 +26,19 @@ NAMESPACE: Final = "kube-system"
 LOOK_SECONDS: Final = 4.0
 
 ANSWER_SECONDS: Final = 5
-"""So long a leader waits for a renewal: half its renew deadline (client-go's `NewFromKubeconfig`)."""
+"""Time that a leader waits for a renewal: half of its renew deadline (see client-go's `NewFromKubeconfig`)."""
 
 TRY_AFTER: Final = 1
-"""Looks in a row that find a lease unchanged before a write of it is tried. Leaders renew every 2 s."""
+"""Consecutive checks with an unchanged lease before a test write is made. Leaders renew every 2 s."""
 
 IDLE_AFTER: Final = 15
-"""The same before it is said although writes work: a leader that died is followed after up to 24 s, and a container
-that ended several times, as while the API was away, waits for its next start."""
+"""Consecutive checks with an unchanged lease before a warning is raised although writes work. Electing a new leader
+takes up to 24 s, and a container that crashed repeatedly, as during an API outage, waits for its restart back-off.
+"""
 
 
 class Leaders(Looking):
-    """Looks from each master, by its own API server while that answers."""
+    """Step that runs on every control plane node and prefers the local API server."""
 
     name = "leaders"
     pause_seconds = LOOK_SECONDS
@@ -45,25 +48,25 @@ class Leaders(Looking):
         self._unchanged: Mapping[str, tuple[str, int]] = {}
 
     def look(self, context: Context) -> None:
-        """Once. Without an API server that answers, nothing is known, and others say so. Raises `StepError`."""
+        """Raise `StepError` if a lease is not being renewed. Other steps report an unreachable API server."""
         kubectl, versions = read(context)
         context.refusal = None
         self._unchanged = counted(self._unchanged, versions)
-        late = [name for name, (_, looks) in self._unchanged.items() if looks >= TRY_AFTER]
+        late = [name for name, (_, checks) in self._unchanged.items() if checks >= TRY_AFTER]
         if kubectl is None or not late:
             return
         names = ", ".join(late)
         context.refusal = refused(kubectl, late[0])
         if context.refusal is not None:
-            raise StepError(f"nobody renews the lease of {names}, as it cannot be written: {context.refusal}")
+            raise StepError(f"the lease of {names} is not being renewed because writes fail: {context.refusal}")
         if idle := [name for name in late if self._unchanged[name][1] >= IDLE_AFTER]:
-            raise StepError(f"nobody renews the lease of {', '.join(idle)}, though it can be written")
+            raise StepError(f"the lease of {', '.join(idle)} is not being renewed, although writes work")
 
 
 def counted(before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]) -> Mapping[str, tuple[str, int]]:
-    """Each lease's version, and how many looks in a row found it unchanged.
+    """Return each lease's version and the number of consecutive checks in which it was unchanged.
 
-    Looks and not seconds: clocks differ, and a machine that was paused has seen nothing meanwhile.
+    Checks are counted instead of seconds, because clocks differ and a paused machine observes nothing.
     """
     return {
         name: (version, before[name][1] + 1 if name in before and before[name][0] == version else 0)
@@ -72,46 +75,53 @@ def counted(before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]) 
 
 
 def read(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
-    """An API server that answers, and the version of each lease that there is."""
+    """Return a client for a reachable API server and the resource version of each existing lease, or `(None, {})`."""
     if (context.paths.root / KUBECONFIG).is_file():
-        for elsewhere, kubectl in enumerate((local(context, ANSWER_SECONDS), others(context, ANSWER_SECONDS))):
+        for is_remote, kubectl in enumerate((local(context, ANSWER_SECONDS), others(context, ANSWER_SECONDS))):
             with suppress(ReadError):
-                found = Reader(context, others=bool(elsewhere)).items(f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases")
-                versions = {one["metadata"]["name"]: one["metadata"]["resourceVersion"] for one in found}
+                leases = Reader(context, others=bool(is_remote)).items(
+                    f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases"
+                )
+                versions = {lease["metadata"]["name"]: lease["metadata"]["resourceVersion"] for lease in leases}
                 return kubectl, {name: versions[name] for name in LED if name in versions}
     return None, {}
 
 
 def unwritable(context: Context) -> str | None:
-    """Why no lease can be written now, though an API server answers."""
+    """Return the reason why a reachable API server cannot write leases, or None."""
     kubectl, versions = read(context)
     return refused(kubectl, next(iter(versions))) if kubectl is not None and versions else None
 
 
 def refused(kubectl: Kubectl, lease: str) -> str | None:
-    """Why a write of it fails, or takes longer than a leader waits; None where it works.
+    """Return the reason why a write to the lease fails or is too slow for a leader, or None.
 
-    By a dry run, which asks webhooks as a write does and leaves etcd alone.
+    The write is a server-side dry run, which calls webhooks but does not change etcd.
     """
     try:
         kubectl("patch", "lease", lease, f"--namespace={NAMESPACE}", "--dry-run=server", "--type=merge", "--patch={}")
     except KubectlError as error:
-        words = str(error)
+        reason = str(error)
     else:
         return None
     with suppress(KubectlError):
-        found = kubectl.items("validatingwebhookconfigurations,mutatingwebhookconfigurations")
-        if names := asked_about_leases(found):
-            words += f"; asked about leases: {', '.join(names)}"
-    return words
+        configurations = kubectl.items("validatingwebhookconfigurations,mutatingwebhookconfigurations")
+        if names := asked_about_leases(configurations):
+            reason += f"; webhooks that match leases: {', '.join(names)}"
+    return reason
 
 
 def asked_about_leases(configurations: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Those with a webhook for leases, as `kubectl delete` takes them. A webhook that is silent is in no answer."""
+    """Return the webhook configurations that match leases, as arguments for `kubectl delete`.
+
+    The API server's error does not name a webhook that never responds.
+    """
     return [
-        f"{one['kind'].lower()}/{one['metadata']['name']}"
-        for one in configurations
-        if any(_covers_leases(rule) for webhook in one.get("webhooks", ()) for rule in webhook.get("rules", ()))
+        f"{configuration['kind'].lower()}/{configuration['metadata']['name']}"
+        for configuration in configurations
+        if any(
+            _covers_leases(rule) for webhook in configuration.get("webhooks", ()) for rule in webhook.get("rules", ())
+        )
     ]
 
 

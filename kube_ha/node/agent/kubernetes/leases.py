@@ -1,8 +1,8 @@
-"""Gives back the lease of a controller manager that has ended: else nothing controls the cluster until it has run out.
+"""Release the lease of a stopped controller manager, so that another can take over before the lease expires.
 
-The scheduler gives back its own. The controller manager does so only behind a gate that is alpha and off
-(`ControllerManagerReleaseLeaderElectionLockOnExit`, Kubernetes 1.37), and a cloud's never does. Only the standard
-library: a machine that goes down needs it too.
+The scheduler releases its own lease. The controller manager does so only with an alpha feature gate that is off by
+default (`ControllerManagerReleaseLeaderElectionLockOnExit`, Kubernetes 1.37). A cloud controller manager never does.
+This module uses only the standard library, because it also runs during shutdown.
 """
 
 import json
@@ -13,32 +13,32 @@ from typing import Final
 
 CONTROLLER_MANAGER: Final = "kube-controller-manager"
 HELD: Final = {CONTROLLER_MANAGER: CONTROLLER_MANAGER, "aws-cloud-controller-manager": "cloud-controller-manager"}
-"""Program that keeps its lease when it ends → the lease."""
+"""Lease name for each program that does not release its lease on exit."""
 LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 KUBECONFIG: Final = Path("/etc/kubernetes/controller-manager.conf")
-"""Of this machine's own API server, and of somebody who may write these leases."""
+"""Kubeconfig for the local API server, with permission to write these leases."""
 KUBECTL: Final = Path("/opt/kube-ha/bin/kubectl")
 TIMEOUT_SECONDS: Final = 3
 
 
 def give_back(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECONFIG) -> str:
-    """Free a lease if a process of this machine had it; what happened, in words. It must have ended."""
+    """Release the lease if a process on this machine holds it, and return a log message. The process must have exited."""
     command = (str(kubectl), f"--kubeconfig={kubeconfig}", f"--request-timeout={TIMEOUT_SECONDS}s")
     path = f"--raw={LEASES}/{lease}"
     try:
-        found = json.loads(_run(*command, "get", path))
-        if not found["spec"].get("holderIdentity", "").startswith(f"{socket.gethostname()}_"):
-            return f"lease of {lease}: another machine's"
-        found["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
-        # With the version that was read: whoever has taken it meanwhile keeps it.
-        _run(*command, "replace", path, "--filename=-", stdin=json.dumps(found))
+        lease_object = json.loads(_run(*command, "get", path))
+        if not lease_object["spec"].get("holderIdentity", "").startswith(f"{socket.gethostname()}_"):
+            return f"lease of {lease}: held by another machine"
+        lease_object["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1}
+        # The update includes the resourceVersion, so it fails if another process has acquired the lease meanwhile.
+        _run(*command, "replace", path, "--filename=-", stdin=json.dumps(lease_object))
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as error:
-        return f"lease of {lease}: runs out by itself: {error}"
-    return f"lease of {lease}: free"
+        return f"lease of {lease}: could not be released and will expire: {error}"
+    return f"lease of {lease}: released"
 
 
 def _run(*command: str, stdin: str = "") -> str:
-    answer = subprocess.run(
+    result = subprocess.run(
         command, input=stdin, capture_output=True, text=True, check=True, timeout=2 * TIMEOUT_SECONDS
     )
-    return answer.stdout
+    return result.stdout

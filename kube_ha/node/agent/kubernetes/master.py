@@ -1,4 +1,4 @@
-"""A master: from its keys to an API server that is ready, by kubeadm's phases."""
+"""The `kubernetes` step: write the keys, run kubeadm's phases and wait until the API server is ready."""
 
 import contextlib
 import math
@@ -25,24 +25,26 @@ from kube_ha.node.kubernetes import cni, containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 
 READY_SECONDS: Final = 5.0
-"""How long one run waits for the API server before it says so; the loop runs it again."""
+"""Time that one run waits for the API server before raising `NotYetError`. The agent then runs the step again."""
 
 ANSWER_SECONDS: Final = 5
-"""How long one that is about to end is asked."""
+"""Timeout for requests to an API server that is about to stop."""
 
 BLACKHOLE_RETRY_SECONDS: Final = 60.0
-"""Between attempts: one that the cloud does not answer holds up the agent's loop until it times out."""
+"""Interval between attempts. An unanswered cloud request blocks the agent's loop until it times out."""
 
 
 class Blackhole:
-    """The route that drops packets for pods without a route. A failure stops nothing: any control plane node may make
-    it, and the API works without it."""
+    """Blackhole route that drops packets for pod addresses without a more specific route.
+
+    Failures are ignored, because any control plane node can create the route and the API works without it.
+    """
 
     def __init__(self) -> None:
         self._due = -math.inf
 
     def ensure(self, context: Context) -> None:
-        """Ask the cloud for it, unless that has succeeded, or failed a short while ago."""
+        """Create the route, unless an earlier attempt succeeded or failed recently."""
         if time.monotonic() < self._due:
             return
         try:
@@ -54,7 +56,7 @@ class Blackhole:
 
 
 class Kubernetes(Step):
-    """Containerd, kubelet and the control plane's static pods."""
+    """Step that runs containerd, the kubelet and the control plane's static pods."""
 
     name = "kubernetes"
 
@@ -66,19 +68,19 @@ class Kubernetes(Step):
         return machine.role is Role.MASTER
 
     def run(self, context: Context) -> None:
-        found = host.detect(context.paths.root)
+        host_info = host.detect(context.paths.root)
         self._blackhole.ensure(context)
-        start_containerd(context, found)
+        start_containerd(context, host_info)
         write_authorities(context)
         keep_etcd_client(context)
         images.import_missing(context)
         context.services.install(kubelet.UNIT, kubelet.service())
-        if phases.run_local(context, found):
-            context.log(self.name, f"control plane {context.machine.kubernetes.version} set up by kubeadm")
+        if phases.run_local(context, host_info):
+            context.log(self.name, f"kubeadm set up control plane {context.machine.kubernetes.version}")
             restart_running(context)
         context.services.start(kubelet.UNIT, wait=False)
-        leaving = command("kubernetes.shutdown", shutdown.seconds(context.machine))
-        context.services.install(shutdown.UNIT, shutdown.service(context.machine, leaving))
+        shutdown_command = command("kubernetes.shutdown", shutdown.seconds(context.machine))
+        context.services.install(shutdown.UNIT, shutdown.service(context.machine, shutdown_command))
         context.services.start(shutdown.UNIT, wait=False)
         pod_network.resume(context)
         self._wait(context)
@@ -90,23 +92,25 @@ class Kubernetes(Step):
         return None if reason is None else f"API server: {reason}"
 
     def leave(self, context: Context) -> None:
-        # Should the machine live on after all, the next run starts it again, and it the pods.
+        # If the machine keeps running, the next run starts the kubelet again, and the kubelet starts the pods.
         context.services.stop(kubelet.UNIT)
         with contextlib.suppress(KubectlError):
             withdraw(local(context, ANSWER_SECONDS), context.machine.name)
         context.log(self.name, leave(grace_period_seconds(context.machine.cloud)))
 
     def _wait(self, context: Context) -> None:
-        end = time.monotonic() + READY_SECONDS
+        deadline = time.monotonic() + READY_SECONDS
         while (reason := not_ready(context.machine.address, context.paths.authority)) is not None:
-            if time.monotonic() > end:
+            if time.monotonic() > deadline:
                 raise NotYetError(f"API server of this node: {reason}")
             time.sleep(0.1)
 
 
 def restart_running(context: Context) -> None:
-    """On a machine that was off, the system has started what read its certificates before they were renewed; the API
-    server reads them again by itself."""
+    """Restart the components that systemd started at boot, before their certificates were renewed.
+
+    The API server reloads its certificates without a restart.
+    """
     if context.services.active(kubelet.UNIT):
         context.services.restart(kubelet.UNIT, wait=False)
         for component in ELECTED:
@@ -114,7 +118,7 @@ def restart_running(context: Context) -> None:
 
 
 def start_containerd(context: Context, found: Host) -> None:
-    """containerd as this machine needs it, running."""
+    """Configure and start containerd. Restart it if its configuration changed."""
     kubernetes = context.machine.kubernetes
     files = {
         containerd.CONFIGURATION: containerd.render(found, images=images.brought(context)),

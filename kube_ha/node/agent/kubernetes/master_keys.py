@@ -1,4 +1,4 @@
-"""The keys of a master, from the cloud's secrets to where kubeadm and the API server look for them."""
+"""Copy a control plane node's keys from the cloud's secret store to the paths that kubeadm and the API server use."""
 
 import json
 import time
@@ -19,18 +19,18 @@ ETCD_CLIENT: Final = Request(common_name="kube-apiserver-etcd-client", client=Tr
 
 
 LEAVES: Final = ("apiserver", "apiserver-kubelet-client", "front-proxy-client")
-"""Those that kubeadm issues, all together."""
+"""Leaf certificates that kubeadm issues together."""
 
 
 class SecretError(ValueError):
-    """A secret does not hold what it should. The message does not hold the secret."""
+    """A secret has invalid content. The message never includes the content."""
 
 
 def secret(context: Context, name: str, *fields: str) -> dict[str, str]:
-    """A JSON secret, which has at least these fields.
+    """Read a secret as a JSON object.
 
     Raises:
-        SecretError: it is not an object with these fields.
+        SecretError: The secret is not a JSON object with all of `fields`.
     """
     try:
         document: Any = json.loads(context.cloud.secret(name))
@@ -42,18 +42,18 @@ def secret(context: Context, name: str, *fields: str) -> dict[str, str]:
 
 
 def write_authorities(context: Context) -> None:
-    """Certificate authorities and service-account keys, as kubeadm names them; what is there is not made anew.
+    """Write the CAs and service account keys under kubeadm's file names, so that kubeadm does not generate its own.
 
-    kubeadm and the agent sign with the first certificate in `ca.crt` and let all be trusted.
+    kubeadm and the agent sign with the first certificate in `ca.crt` and trust all certificates in that file.
     """
     pki = context.paths.root / PKI
     for name, base in (("kubernetes-ca", "ca"), ("front-proxy-ca", "front-proxy-ca")):
         pair = authority(context.cloud.secret(name), name)
         if may_follow(pair, pki / f"{base}.crt"):
             _write_pair(pki, base, pair)
-    # The controller manager takes no more than one certificate to sign with.
+    # The controller manager accepts only one signing certificate.
     write(pki / Path(SIGNING_AUTHORITY).name, signing((pki / "ca.crt").read_bytes()), mode=0o644)
-    # A running machine keeps those too until it is replaced.
+    # A running machine also keeps its service account keys until it is replaced.
     if not (pki / "sa.pub").is_file():
         accounts = secret(context, "service-account", "public", "key")
         write(pki / "sa.key", accounts["key"].encode())
@@ -61,41 +61,44 @@ def write_authorities(context: Context) -> None:
 
 
 def encryption_configuration(context: Context, *, every: bool = False) -> dict[str, Any]:
-    """The API server's EncryptionConfiguration: the key that encrypts, then those that only read.
+    """Return the API server's EncryptionConfiguration, with the write key first and then the read-only keys.
 
-    Keys that a rotation has retired are among them unless nothing is left that they have encrypted, as there is after a
-    restore of a snapshot of their time; and for `every`.
+    Retired keys are included if `every` is set, or if etcd may still hold data that they encrypted, as after the
+    restore of an old snapshot.
     """
     known = encryption.named(secret(context, "encryption-at-rest", "key"))
     keys = context.machine.keys
-    wanted = [encryption.name(number) for number in sorted(keys.trusted, key=lambda number: number != keys.signing)]
-    if missing := ", ".join(name for name in wanted if name not in known):
-        raise SecretError(f"secret encryption-at-rest: {missing} missing, which this machine is to use")
-    retired = [name for name in known if name not in wanted]
-    if retired and (every or _encrypted_with(context) not in wanted):
-        wanted += retired
-    return encryption.render({name: known[name] for name in wanted})
+    key_names = [encryption.name(number) for number in sorted(keys.trusted, key=lambda number: number != keys.signing)]
+    if missing := ", ".join(name for name in key_names if name not in known):
+        raise SecretError(
+            f"secret encryption-at-rest does not contain {missing}, which this machine is configured to use"
+        )
+    retired = [name for name in known if name not in key_names]
+    if retired and (every or _encrypted_with(context) not in key_names):
+        key_names += retired
+    return encryption.render({name: known[name] for name in key_names})
 
 
 def write_encryption_configuration(context: Context) -> None:
-    """To where the API server reads it when it starts."""
+    """Write the EncryptionConfiguration. The API server reads it at startup."""
     path = context.paths.root / ENCRYPTION_FILE.lstrip("/")
     write(path, json.dumps(encryption_configuration(context)).encode())
 
 
 def _encrypted_with(context: Context) -> str | None:
-    """The key with which everything in etcd is encrypted; None where that is not known."""
+    """Return the name of the key that encrypts all data in etcd, or None if unknown."""
     try:
-        found = read_encrypted(context.cloud, context.machine.uid)
+        record = read_encrypted(context.cloud, context.machine.uid)
     except CloudError:
         return None
-    return found.key if found else None
+    return record.key if record else None
 
 
 def keep_etcd_client(context: Context) -> bool:
-    """Make the API server's etcd client certificate good; whether it was issued anew.
+    """Issue the API server's etcd client certificate if needed, and return whether a new one was issued.
 
-    kubeadm issues none with external etcd. The API server reads it at each TLS handshake: no restart.
+    kubeadm does not issue this certificate for external etcd. The API server reads it at each TLS handshake, so no
+    restart is needed.
     """
     issuer = authority(context.cloud.secret("etcd-client-ca"), "etcd-client-ca")
     pki = context.paths.root / PKI
@@ -112,7 +115,7 @@ def keep_etcd_client(context: Context) -> bool:
 
 
 def due(pki: Path) -> bool:
-    """Whether one of kubeadm's leaf certificates is past two thirds of its life. All are renewed together."""
+    """Return whether any of kubeadm's leaf certificates is past two thirds of its lifetime. All are renewed together."""
     return any(renewal_time((pki / f"{leaf}.crt").read_bytes()).timestamp() < time.time() for leaf in LEAVES)
 
 

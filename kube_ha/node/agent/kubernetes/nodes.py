@@ -1,4 +1,4 @@
-"""This machine's Node, and the Nodes of machines that will not come back."""
+"""Helpers that read Node objects and find the Nodes of lost machines."""
 
 from collections.abc import Iterable, Mapping
 from datetime import datetime
@@ -12,70 +12,67 @@ Node = Mapping[str, Any]
 
 
 def name(node: Node) -> str:
-    """The Node's name."""
     return str(node["metadata"]["name"])
 
 
 def instance(node: Node) -> str:
-    """The machine that it is of, as its cloud calls it; empty where the Node does not say."""
+    """Return the cloud's ID of the Node's machine, or "" if the Node has no provider ID."""
     return str(node["spec"].get("providerID", "")).rpartition("/")[2]
 
 
 def pod_cidr(node: Node) -> str | None:
-    """The part of the pod network that the controller manager gave it; None before."""
+    """Return the Node's pod CIDR, or None if the controller manager has not assigned one yet."""
     cidr = node.get("spec", {}).get("podCIDR")
     return None if cidr is None else str(cidr)
 
 
 def address(node: Node) -> str | None:
-    """Its machine's address; None before its kubelet has reported one."""
+    """Return the Node's internal IP address, or None if the kubelet has not reported one yet."""
     addresses = node.get("status", {}).get("addresses", ())
     return next((str(entry["address"]) for entry in addresses if entry["type"] == "InternalIP"), None)
 
 
 def of_another_machine(node: Node, provider_id: str) -> bool:
-    """Whether it is the Node of the machine that had this name before: what a Node says of its machine is for good.
+    """Return whether the Node belongs to a previous machine with the same name. A Node's provider ID is immutable.
 
-    `provider_id`: of the machine; empty where no cloud controller asks for it.
+    `provider_id` is this machine's ID, or "" on platforms without a cloud controller manager.
     """
     return bool(provider_id) and node.get("spec", {}).get("providerID") != provider_id
 
 
 def has_agent(node: Node) -> bool:
-    """Whether an agent looks after its pod network: a master's; a worker joins without one."""
+    """Return whether this is a control plane Node, whose agent manages its pod network. Workers have no agent."""
     return CONTROL_PLANE in node["metadata"].get("labels", {})
 
 
 def version(node: Node) -> str:
-    """Of its kubelet, such as v1.37.2."""
+    """Return the kubelet version, such as v1.37.2."""
     return str(node["status"]["nodeInfo"]["kubeletVersion"])
 
 
 def versions(found: Iterable[Node]) -> set[str]:
-    """Of their kubelets."""
     return {version(node) for node in found}
 
 
 def ready(node: Node) -> bool:
-    """Whether its kubelet says that pods can run."""
     return _condition(node).get("status") == "True"
 
 
 def why_not_ready(node: Node) -> str:
-    """The kubelet's own words."""
-    return str(_condition(node).get("message", "its kubelet has not reported"))
+    """Return the message of the Node's Ready condition."""
+    return str(_condition(node).get("message", "the kubelet has not reported its status"))
 
 
 def lacks_network(node: Node) -> bool:
-    """Whether its kubelet reports, and waits for a network plugin."""
+    """Return whether the kubelet is waiting for a network plugin."""
     return "NetworkPluginNotReady" in why_not_ready(node)
 
 
 def gone(found: Iterable[Node], keep: Iterable[str], now: datetime) -> list[str]:
-    """Names of masters' Nodes that have been silent for so long that their machine is taken for gone.
+    """Return the names of control plane Nodes that have been unreachable for more than `NODE_GONE_SECONDS`.
 
-    `keep`: names that a replacement takes over, whose Node is left for it with its pod CIDR. A machine that comes back
-    after all finds its Node missing and registers anew.
+    Nodes in `keep` are excluded, because a replacement machine reuses the Node and its pod CIDR. If a machine does come
+    back, it finds its Node missing and registers again.
     """
     kept = set(keep)
     return [
@@ -91,12 +88,12 @@ def _condition(node: Node) -> Mapping[str, Any]:
 
 
 def _silent_seconds(node: Node, now: datetime) -> float:
-    # The node controller sets Unknown, and when, once the kubelet's lease is not renewed any more.
+    # The node controller sets the status to Unknown, with a timestamp, when the kubelet stops renewing its lease.
     return unready_seconds(node, now) if _condition(node).get("status") == "Unknown" else 0
 
 
 def unready_seconds(node: Node, now: datetime) -> float:
-    """How long it has not been ready; 0 for one that has never reported."""
+    """Return how long the Node has been NotReady, or 0 if it has never reported."""
     condition = _condition(node)
     if not condition or ready(node):
         return 0

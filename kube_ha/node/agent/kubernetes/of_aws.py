@@ -1,4 +1,4 @@
-"""Optional add-ons on AWS: roles for pods, load balancers for Services, groups of workers that grow."""
+"""Optional add-ons on AWS: IAM roles for pods, load balancers for Services, and the cluster autoscaler."""
 
 from kube_ha.node.agent.base.kubectl import Changes, Kubectl
 from kube_ha.node.boot.machine import Machine
@@ -8,7 +8,7 @@ from kube_ha.node.kubernetes.workloads import Document
 
 
 def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
-    """Whether the stack wants it, and the objects that make it. By the first one it is known."""
+    """Return `(enabled, objects)` for each add-on. The first object is used to detect an installed add-on."""
     if machine.cloud != "aws":
         return []
     kubernetes = machine.kubernetes
@@ -20,13 +20,13 @@ def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
 
 
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
-    """The changes towards the stack's settings. Pods keep their tokens, and Services their load balancers."""
-    found = offered(machine)
-    made = [one for wanted, objects in found if wanted for one in objects]
+    """Return the objects to apply and delete. Existing pod tokens and load balancers are not removed."""
+    addons = offered(machine)
+    to_apply = [obj for enabled, objects in addons if enabled for obj in objects]
     if machine.kubernetes.load_balancers:
-        made += service_balancers.waiting(kubectl.items("services", "--all-namespaces"))
-    unwanted = [objects for wanted, objects in found if not wanted]
-    kinds, here = "mutatingadmissionpolicies,deployments", f"--namespace={NAMESPACE}"
-    there = kubectl.items(kinds, here) if unwanted else []
-    names = {one["metadata"]["name"] for one in there}
-    return made, [one for objects in unwanted if objects[0]["metadata"]["name"] in names for one in objects]
+        to_apply += service_balancers.waiting(kubectl.items("services", "--all-namespaces"))
+    disabled = [objects for enabled, objects in addons if not enabled]
+    kinds, namespace_flag = "mutatingadmissionpolicies,deployments", f"--namespace={NAMESPACE}"
+    installed = kubectl.items(kinds, namespace_flag) if disabled else []
+    names = {obj["metadata"]["name"] for obj in installed}
+    return to_apply, [obj for objects in disabled if objects[0]["metadata"]["name"] in names for obj in objects]

@@ -1,4 +1,4 @@
-"""kubeadm's phases on this master, run when what they depend on changes."""
+"""Run kubeadm's phases on this node when their inputs change."""
 
 import hashlib
 import json
@@ -15,12 +15,12 @@ from kube_ha.node.kubernetes import audit, authentication, kubeadm, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 
 LOCAL: Final = (("certs", "all"), ("kubeconfig", "all"), ("control-plane", "all"), ("kubelet-start",))
-"""From keys to a running kubelet; each takes about 50 ms."""
+"""Phases that lead from the keys to a running kubelet. Each takes about 50 ms."""
 TIMEOUT_SECONDS: Final = 120
 
 KUBECONFIGS: Final = ("admin", "super-admin", "kubelet", "controller-manager", "scheduler")
 
-# Files that kubeadm keeps if they exist, and refuses when they no longer fit the configuration.
+# kubeadm keeps these files if they exist, and fails if they no longer match the configuration.
 _LEAVES: Final = (
     *(f"{PKI}/{name}.{end}" for name in ("apiserver", "apiserver-kubelet-client", "front-proxy-client")
       for end in ("crt", "key")),
@@ -29,11 +29,13 @@ _LEAVES: Final = (
 
 
 class KubeadmError(Exception):
-    """A phase failed; what kubeadm said."""
+    """A kubeadm phase failed. The message includes kubeadm's error output."""
 
 
 def files(context: Context, host: Host) -> Mapping[str, str]:
-    """Path → content of everything that kubeadm and the API server read, besides keys."""
+    """Return the content, by path, of all files that kubeadm and the API server read, except certificates and their
+    keys.
+    """
     machine = context.machine
     path, patch = kubeadm.VERIFYING_KUBELETS
     return {
@@ -47,74 +49,78 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
 
 
 def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
-    """A hash of the phases' inputs: configuration and CAs. The API server reads the keys of Secrets."""
+    """Return a hash of the phases' inputs: configuration and CAs. Encryption keys are excluded, as only the API server
+    reads them.
+    """
     contents = {path: content for path, content in contents.items() if path != kubeadm.ENCRYPTION_FILE}
     pki = context.paths.root / PKI
-    authorities = {name: (pki / name).read_text() for name in ("ca.crt", "front-proxy-ca.crt", "etcd/ca.crt", "sa.pub")}
-    return hashlib.sha256(json.dumps([contents, authorities], sort_keys=True).encode()).hexdigest()
+    cas = {name: (pki / name).read_text() for name in ("ca.crt", "front-proxy-ca.crt", "etcd/ca.crt", "sa.pub")}
+    return hashlib.sha256(json.dumps([contents, cas], sort_keys=True).encode()).hexdigest()
 
 
 def mark_of(context: Context) -> Path:
-    """The file that says for which fingerprint the local phases ran."""
+    """Return the file that stores the fingerprint of the last successful run of the local phases."""
     return context.paths.state / "kubeadm.sha256"
 
 
 def run_local(context: Context, host: Host) -> bool:
-    """Write the files and run the local phases, unless they ran for the same; whether they ran.
+    """Write the files, run the local phases if their inputs changed, and return whether they ran.
 
-    Also where a certificate is due: on a machine that was off for so long that it has ended, no API server would start
-    that could renew it.
+    The phases also run if a certificate is due for renewal. On a machine that was off until its certificates expired,
+    the API server could not start otherwise.
 
     Raises:
-        KubeadmError: a phase failed.
+        KubeadmError: A phase failed.
     """
     contents = files(context, host)
     for path, content in contents.items():
-        # Only root reads them: one holds the encryption key.
+        # Only root may read these files, because one contains the encryption key.
         write(context.paths.root / path.lstrip("/"), content.encode())
-    mark, wanted = mark_of(context), fingerprint(context, contents)
-    if mark.is_file() and mark.read_text() == wanted and not due(context.paths.root / PKI):
+    marker, expected = mark_of(context), fingerprint(context, contents)
+    if marker.is_file() and marker.read_text() == expected and not due(context.paths.root / PKI):
         return False
-    mark.unlink(missing_ok=True)
+    marker.unlink(missing_ok=True)
     for leaf in _LEAVES:
         (context.paths.root / leaf).unlink(missing_ok=True)
     for phase in LOCAL:
         kubeadm_init(context, phase)
         if phase[0] == "kubeconfig":
             trust_every_generation(context)
-    # kubeadm lets everybody read it.
+    # kubeadm creates this file world-readable.
     (context.paths.root / kubelet.CONFIGURATION.lstrip("/")).chmod(0o600)
-    write(mark, wanted.encode())
+    write(marker, expected.encode())
     return True
 
 
 def trust_every_generation(context: Context) -> None:
-    """In kubeconfigs too: kubeadm writes the signing CA into them alone, but they also meet masters whose
-    certificate another generation signed."""
+    """Add all trusted CAs to the kubeconfigs.
+
+    kubeadm writes only the signing CA, but other nodes may have certificates from another CA generation.
+    """
     for name in KUBECONFIGS:
         path = context.paths.root / f"etc/kubernetes/{name}.conf"
-        authorities = f"--certificate-authority={context.paths.authority}"
-        target = (f"--kubeconfig={path}", authorities, "--embed-certs=true")
+        ca_flag = f"--certificate-authority={context.paths.authority}"
+        target = (f"--kubeconfig={path}", ca_flag, "--embed-certs=true")
         _run(context, "kubectl", "config", "set-cluster", context.machine.cluster, *target)
 
 
 def kubeadm_init(context: Context, phase: Iterable[str], configuration: Path | None = None) -> None:
-    """`kubeadm init phase …` with this machine's configuration, or another one."""
+    """Run `kubeadm init phase`, by default with this machine's configuration file."""
     path = configuration or context.paths.root / kubeadm.CONFIGURATION.lstrip("/")
     run_kubeadm(context, "init", "phase", *phase, f"--config={path}")
 
 
 def run_kubeadm(context: Context, *arguments: str) -> str:
-    """kubeadm's output; its stderr is in the error. Raises `KubeadmError`."""
+    """Run kubeadm and return its stdout. Raise `KubeadmError` with its stderr on failure."""
     return _run(context, "kubeadm", *arguments)
 
 
 def _run(context: Context, name: str, *arguments: str) -> str:
     command = [str(context.paths.binaries / name), *arguments]
     try:
-        answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:
-        raise KubeadmError(f"{name} {' '.join(arguments)}: no end within {TIMEOUT_SECONDS} s") from None
-    if answer.returncode != 0:
-        raise KubeadmError(f"{name} {' '.join(arguments)}: {answer.stderr.strip()}")
-    return answer.stdout
+        raise KubeadmError(f"{name} {' '.join(arguments)}: timed out after {TIMEOUT_SECONDS} s") from None
+    if result.returncode != 0:
+        raise KubeadmError(f"{name} {' '.join(arguments)}: {result.stderr.strip()}")
+    return result.stdout

@@ -1,4 +1,4 @@
-"""The pod network on this machine: plugins configured, and the cloud's route to it."""
+"""Configure this machine's CNI plugins and the cloud route to its pods."""
 
 import json
 import subprocess
@@ -11,28 +11,28 @@ from kube_ha.node.kubernetes import cni
 
 
 def configure(context: Context, node_cidr: str) -> None:
-    """Make pods of this node reachable with addresses of `node_cidr`."""
+    """Write the CNI configuration for `node_cidr` and route that range to this machine."""
     pod_cidr = context.machine.kubernetes.pod_cidr
     conflist = context.paths.root / cni.CONFIGURATION.lstrip("/")
     existed = conflist.is_file()
     changed = write(conflist, json.dumps(cni.render(node_cidr, pod_cidr), indent=2).encode())
     if changed and existed:
-        # The bridge keeps its old address beside the new one, and pods would be told either as their gateway.
+        # The bridge would keep its old address next to the new one, and pods could get either as their gateway.
         subprocess.run(["ip", "link", "delete", cni.BRIDGE], check=False, capture_output=True)
     context.cloud.route(node_cidr)
 
 
 def resume(context: Context) -> None:
-    """Configure it before this machine's API server is up, if the machine replaces one that had a Node.
+    """Configure the pod network before the local API server starts, if this machine takes over an existing Node.
 
-    The kubelet looks for a pod network every 5 s only: its Node is Ready that much sooner.
+    The kubelet checks for a pod network only every 5 s, so this makes the Node Ready up to 5 s sooner.
     """
     if not context.machine.kubernetes.pod_network or (context.paths.root / cni.CONFIGURATION.lstrip("/")).is_file():
         return
     try:
         node = others(context).get("node", context.machine.name)
     except KubectlError:
-        # The first master of a cluster has nobody to ask; the step `addons` waits for its Node.
+        # The first node of a cluster has no other API server to query. The `addons` step waits for its Node.
         return
     if node is None or nodes.of_another_machine(node, context.machine.provider_id):
         return

@@ -1,4 +1,4 @@
-"""kubeadm's certificates on this master, renewed long before they end, without taking the master down."""
+"""Renew kubeadm's certificates on this node well before they expire, without downtime."""
 
 import time
 from typing import Final
@@ -12,14 +12,14 @@ from kube_ha.node.kubernetes import kubelet
 
 CHECK_SECONDS: Final = 3600.0
 RESTART_SECONDS: Final = 60.0
-"""Between two components that restart: the first has its lease back by then."""
+"""Delay between component restarts, long enough for the first component to regain its lease."""
 
 END_SECONDS: Final = 2.0
-"""How long one is waited for, to give back the lease that it keeps."""
+"""Time to wait for a component to exit before its lease can be released."""
 
 
 class Renewal:
-    """Called at every tick; does something once an hour."""
+    """Certificate renewal that is called on every tick and checks once an hour."""
 
     def __init__(self) -> None:
         self._checked = time.monotonic()
@@ -27,7 +27,7 @@ class Renewal:
         self._pending: list[str] = []
 
     def tick(self, context: Context) -> None:
-        """Renew what is due; restart one component at a time."""
+        """Renew certificates that are due, and restart components one at a time."""
         now = time.monotonic()
         if self._pending and now - self._restarted > RESTART_SECONDS:
             restart(context, self._pending.pop(0))
@@ -36,32 +36,34 @@ class Renewal:
             return
         self._checked = now
         if keep_etcd_client(context):
-            context.log("kubernetes", "certificate of the API server for etcd renewed")
+            context.log("kubernetes", "renewed the API server's etcd client certificate")
         if due(context.paths.root / PKI):
             run_kubeadm(context, "certs", "renew", "all")
             trust_every_generation(context)
-            # The API server reads its files again by itself; these have their certificate inside their kubeconfig.
+            # The API server reloads its files. These components embed their certificate in a kubeconfig and need a
+            # restart.
             self._pending = list(ELECTED)
-            context.log("kubernetes", "kubeadm's certificates renewed")
+            context.log("kubernetes", "renewed kubeadm's certificates")
         self._rotate_kubelet(context)
 
     @staticmethod
     def _rotate_kubelet(context: Context) -> None:
-        # From then on the kubelet renews its own. Not at the start: it restarts the kubelet.
+        # After this phase the kubelet renews its own certificate. The phase restarts the kubelet, so it does not run at
+        # boot.
         configuration = context.paths.root / "etc/kubernetes/kubelet.conf"
         rotated = context.paths.root / "var/lib/kubelet/pki/kubelet-client-current.pem"
         if rotated.exists() and rotated.name not in configuration.read_text():
             kubeadm_init(context, ("kubelet-finalize", "all"))
-            context.log("kubernetes", f"{kubelet.UNIT} rotates its certificate from now on")
+            context.log("kubernetes", f"enabled certificate rotation for {kubelet.UNIT}")
 
 
 def restart(context: Context, component: str) -> None:
-    """End a component, which the kubelet starts again, without leaving the cluster uncontrolled for its lease."""
-    old, end = set(processes(component)), time.monotonic() + END_SECONDS
+    """Stop a component so that the kubelet restarts it, and release its lease so that a new leader is elected quickly."""
+    old_pids, deadline = set(processes(component)), time.monotonic() + END_SECONDS
     terminate(component)
     if (lease := HELD.get(component)) is None:
         return
-    while old.intersection(processes(component)) and time.monotonic() < end:
+    while old_pids.intersection(processes(component)) and time.monotonic() < deadline:
         time.sleep(0.1)
-    if not old.intersection(processes(component)):
+    if not old_pids.intersection(processes(component)):
         context.log("kubernetes", give_back(lease))

@@ -1,7 +1,7 @@
-"""The step `routes`: the network's routes to pods of Nodes without an agent, as a cloud's route controller keeps them.
+"""The `routes` step: maintain the network routes to worker pods, like a cloud route controller.
 
-Every master does it, without an election: it lists the routes before the Nodes. A route that it saw was then made for a
-Node that was there before it asked for the Nodes, so one whose Node is not in its list has lost it.
+Every control plane node runs this step without leader election. This is safe because routes are listed before Nodes.
+Every listed route was created for a Node that already existed, so a route without a listed Node is stale.
 """
 
 import ipaddress
@@ -19,26 +19,26 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import cni
 
 ROUND_SECONDS: Final = 10.0
-"""How long a new worker's pods may wait for their route; the kubelet needs about as long to say that it is Ready."""
+"""Maximum time that a new worker's pods wait for their route. The kubelet takes about as long to report Ready."""
 
 
 @dataclass(frozen=True)
 class Changes:
-    """The route changes that match the Nodes: CIDR → address of the machine."""
+    """Routes to create and delete, each as a map from CIDR to machine address."""
 
     make: Mapping[str, str]
     end: Mapping[str, str]
     refused: Sequence[str]
-    """The routes that Nodes may not have, in words."""
+    """Error messages for Nodes whose pod CIDR cannot be routed."""
 
 
 def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: str) -> Changes:
-    """Routes to make and to end; those outside the pod network are not ours.
+    """Return the routes to create and delete. Routes outside the pod network are ignored.
 
-    A Node with an agent keeps its own route: its machine may have moved before its Node says so. One that several Nodes
-    claim stays where it is: one of them took it from the other.
+    Control plane nodes manage their own routes, because a machine's address can change before its Node is updated. If
+    several Nodes claim a CIDR, its route is left unchanged, because one claim is illegitimate.
     """
-    pods, make, refused = ipaddress.ip_network(pod_cidr), {}, []
+    pods, to_create, refused = ipaddress.ip_network(pod_cidr), {}, []
     claims = defaultdict(list)
     for node in found:
         if (cidr := nodes.pod_cidr(node)) is not None:
@@ -54,13 +54,15 @@ def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: st
             continue
         address = nodes.address(claimants[0])
         if not nodes.has_agent(claimants[0]) and address is not None and routes.get(cidr) != address:
-            make[cidr] = address
-    ours = {cidr: via for cidr, via in routes.items() if pods.supernet_of(ipaddress.ip_network(cidr))}  # type: ignore[arg-type]
-    return Changes(make=make, end={cidr: via for cidr, via in ours.items() if cidr not in claims}, refused=refused)
+            to_create[cidr] = address
+    managed = {cidr: via for cidr, via in routes.items() if pods.supernet_of(ipaddress.ip_network(cidr))}  # type: ignore[arg-type]
+    return Changes(
+        make=to_create, end={cidr: via for cidr, via in managed.items() if cidr not in claims}, refused=refused
+    )
 
 
 class Routes(Step):
-    """In the background: neither a silent API server nor a silent cloud may keep the loop from etcd."""
+    """Step that runs in the background, so that a slow API server or cloud cannot delay the agent's etcd work."""
 
     name = "routes"
 
@@ -78,27 +80,27 @@ class Routes(Step):
 
 
 def nodes_of(context: Context) -> list[nodes.Node]:
-    """All Nodes, as etcd's quorum has them."""
+    """Return all Nodes, using a quorum read."""
     return list(local(context).items("nodes"))
 
 
 def keep(context: Context, found: Callable[[], list[nodes.Node]]) -> None:
-    """One round, with the Nodes that `found` asks for.
+    """Reconcile the routes once. `list_nodes` is called after the routes are listed.
 
     Raises:
-        StepError: the network refused some, or a Node may not have its own; the others are made.
+        StepError: The cloud rejected a route, or a Node has an invalid pod CIDR. All other routes are still created.
     """
     routes = context.cloud.routes()
-    wanted = changes(routes, found(), context.machine.kubernetes.pod_cidr)
-    failed = list(wanted.refused)
-    for cidr, via in wanted.make.items():
+    plan = changes(routes, found(), context.machine.kubernetes.pod_cidr)
+    failed = list(plan.refused)
+    for cidr, via in plan.make.items():
         try:
             context.cloud.route(cidr, via)
-            context.log(Routes.name, f"pods of {cidr} are at {via}")
+            context.log(Routes.name, f"created route {cidr} via {via}")
         except CloudError as error:
             failed.append(f"{cidr} via {via}: {error}")
-    for cidr, via in wanted.end.items():
+    for cidr, via in plan.end.items():
         context.cloud.unroute(cidr, via)
-        context.log(Routes.name, f"no Node has {cidr} any more: its route to {via} is ended")
+        context.log(Routes.name, f"deleted route {cidr} via {via}: no Node has this pod CIDR")
     if failed:
         raise StepError("; ".join(failed))

@@ -1,8 +1,8 @@
-"""The step `service-addresses`: a Service of type LoadBalancer is reached at the workers' own addresses, where no cloud
-gives it another.
+"""The `service-addresses` step: expose LoadBalancer Services on the workers' addresses on platforms without load
+balancers.
 
-Each node's kube-proxy answers for the addresses that a Service's status names. Two Services cannot share a port there:
-the older one has it, and the other stays `<pending>`.
+kube-proxy on each node serves the addresses in a Service's status. Two Services cannot share a port: the older Service
+gets the port, and the other stays `<pending>`.
 """
 
 import json
@@ -20,32 +20,34 @@ from kube_ha.node.boot.machine import Machine
 Service = Mapping[str, Any]
 
 GIVEN: Final = "kube-ha/addresses"
-"""Annotation with what this step wrote last: other addresses are somebody else's, such as MetalLB's."""
+"""Annotation with the addresses that this step last wrote. Other addresses belong to another controller, such as
+MetalLB.
+"""
 NODES_OWN: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
-"""The ports of a worker itself: SSH, kube-proxy and the kubelet."""
+"""Ports that the worker itself uses for SSH, kube-proxy and the kubelet."""
 
 
 def wrong(services: Iterable[Service], found: Iterable[nodes.Node]) -> Iterator[tuple[Service, list[str]]]:
-    """Services whose status does not name the addresses that are due to them, and these."""
+    """Yield each Service whose status has the wrong addresses, together with the correct addresses."""
     workers = (node for node in found if nodes.ready(node) and not nodes.has_agent(node))
-    due = sorted(address for node in workers if (address := nodes.address(node)))
+    worker_addresses = sorted(address for node in workers if (address := nodes.address(node)))
     taken = set(NODES_OWN)
-    for service in sorted(services, key=lambda one: (one["metadata"]["creationTimestamp"], one["metadata"]["uid"])):
+    for service in sorted(services, key=lambda item: (item["metadata"]["creationTimestamp"], item["metadata"]["uid"])):
         spec, metadata = service["spec"], service["metadata"]
         if spec["type"] != "LoadBalancer" or spec.get("loadBalancerClass"):
             continue
-        has = [entry.get("ip", "") for entry in service["status"].get("loadBalancer", {}).get("ingress", ())]
-        if has and " ".join(has) != metadata.get("annotations", {}).get(GIVEN):
+        current = [entry.get("ip", "") for entry in service["status"].get("loadBalancer", {}).get("ingress", ())]
+        if current and " ".join(current) != metadata.get("annotations", {}).get(GIVEN):
             continue
         ports = {(port["protocol"], port["port"]) for port in spec["ports"]}
-        wanted = [] if ports & taken else due
+        desired = [] if ports & taken else worker_addresses
         taken |= ports
-        if has != wanted:
-            yield service, wanted
+        if current != desired:
+            yield service, desired
 
 
 class ServiceAddresses(Looking):
-    """Each control plane node looks, without an election: a change that comes second changes nothing."""
+    """Step that runs on every control plane node without leader election, because the patches are idempotent."""
 
     name = "service-addresses"
     pause_seconds = 4.0
@@ -54,11 +56,11 @@ class ServiceAddresses(Looking):
         return super().applies(machine) and machine.platform.routes_service_addresses
 
     def look(self, context: Context) -> None:
-        # While this machine's API server does not answer, others look.
+        # If the local API server is unreachable, the other nodes do this work.
         with suppress(ReadError):
             reader = Reader(context)
             services = reader.items("/api/v1/services")
-            if not any(one["spec"]["type"] == "LoadBalancer" for one in services):
+            if not any(item["spec"]["type"] == "LoadBalancer" for item in services):
                 return
             for service, addresses in wrong(services, reader.items("/api/v1/nodes")):
                 name, namespace = service["metadata"]["name"], service["metadata"]["namespace"]
@@ -70,5 +72,5 @@ class ServiceAddresses(Looking):
                 )
                 options = (f"--namespace={namespace}", "--subresource=status", "--type=merge", f"--patch={patch}")
                 local(context)("patch", "service", name, *options)
-                said = ", ".join(addresses) or "none: another Service has its port, or no worker is ready"
-                context.log(self.name, f"{namespace}/{name}: {said}")
+                summary = ", ".join(addresses) or "no address: another Service uses its port, or no worker is Ready"
+                context.log(self.name, f"{namespace}/{name}: {summary}")

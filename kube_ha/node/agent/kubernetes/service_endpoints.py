@@ -1,6 +1,7 @@
-"""Takes the pods of a machine that leaves out of their Services.
+"""Remove the pods of a stopping machine from their Services.
 
-Kubernetes does so after 50 s of the kubelet's silence. Until then whoever asks CoreDNS may ask one that is gone.
+Kubernetes does this only 50 s after the kubelet stops reporting. Until then, DNS queries can go to a CoreDNS pod that
+no longer runs.
 """
 
 import json
@@ -13,15 +14,15 @@ NOT_READY: Final = {"type": "Ready", "status": "False", "reason": "MachineLeaves
 
 
 def withdraw(kubectl: Kubectl, node: str) -> None:
-    """Have nobody sent to them any more. Its kubelet, which must have ended, says anew how they are when it is back.
+    """Mark the node's pods as not ready. The kubelet must be stopped first, and resets their status when it restarts.
 
     Raises:
-        KubectlError: the API server refused or did not answer.
+        KubectlError: The API server rejected the request or did not respond.
     """
-    found = kubectl.items("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")
+    node_pods = kubectl.items("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")
     names = defaultdict(list)
-    for pod in found:
-        # A pod with the machine's address is asked there, as the API server is, and not through a Service.
+    for pod in node_pods:
+        # Host network pods, such as the API server, are reached directly and not through a Service.
         if not pod["spec"].get("hostNetwork"):
             names[pod["metadata"]["namespace"]].append(pod["metadata"]["name"])
     patch = f"--patch={json.dumps({'status': {'conditions': [NOT_READY]}})}"
