@@ -1,7 +1,8 @@
-"""Pulls an image from a registry into an archive that containerd imports, checked by digest down to the last layer.
+"""Pull an image from a registry into an archive that containerd can import.
 
-The digest is that of the image's index, which names the manifest of each architecture, which names the configuration
-and the layers: whoever knows it knows all of them. Pulled by a tag, the index is whatever the registry serves.
+The pinned digest identifies the image index. The index lists the digest of each architecture's manifest, and a manifest
+lists the digests of the configuration and layers, so one digest verifies the whole image. When an image is pulled by
+tag, the index itself is not verified.
 """
 
 import json
@@ -24,67 +25,69 @@ MANIFESTS: Final = ", ".join(
 UNAUTHORIZED: Final = 401
 
 Described = Mapping[str, Any]
-"""A blob as manifests name it: media type, digest, size."""
+"""An OCI descriptor: the media type, digest and size of a blob."""
 
 
 class Registry:
-    """A registry that anybody may read, such as registry.k8s.io: it sends clients to the storage nearest to them."""
+    """A registry that allows anonymous pulls, such as registry.k8s.io, which redirects clients to nearby storage."""
 
     def __init__(self, address: str, fetcher: Fetcher) -> None:
         self.address = address
         self.fetcher = fetcher
 
     def pull(self, reference: str, digest: str, architecture: str, archive: Path) -> None:
-        """Write the image for Linux on an architecture to `archive`, under the name `reference`.
+        """Write the Linux image for `architecture` to `archive`, under the name `reference`.
 
         `digest` may be a tag.
 
         Raises:
-            WayError: the registry has it not, or something else under its digest.
+            InstallMethodError: The image is not found, or its content does not match the digest.
         """
         self.fetcher.reach_official(self.address)
         repository = reference.partition("/")[2].rpartition(":")[0]
         with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
-            chosen = self.manifest(repository, {"digest": digest}, architecture, Path(folder))
+            manifest_descriptor = self.manifest(repository, {"digest": digest}, architecture, Path(folder))
             content = (Path(folder) / "manifest").read_bytes()
             manifest = json.loads(content)
             with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:
-                media_type = manifest.get("mediaType") or chosen.get("mediaType", oci.MANIFEST)
+                media_type = manifest.get("mediaType") or manifest_descriptor.get("mediaType", oci.MANIFEST)
                 oci.add(tar, "oci-layout", oci.encoded({"imageLayoutVersion": "1.0.0"}))
                 oci.add(tar, "index.json", oci.encoded(oci.index(reference, content, media_type)))
                 oci.add(tar, oci.blob(oci.digest(content)), content)
-                for blob in {one["digest"]: one for one in (manifest["config"], *manifest["layers"])}.values():
+                for blob in {
+                    descriptor["digest"]: descriptor for descriptor in (manifest["config"], *manifest["layers"])
+                }.values():
                     path = self.fetch(repository, "blobs", blob, Path(folder) / "blob")
                     entry = tarfile.TarInfo(oci.blob(blob["digest"]))
                     entry.size = path.stat().st_size
-                    with path.open("rb") as opened:
-                        tar.addfile(entry, opened)
+                    with path.open("rb") as file:
+                        tar.addfile(entry, file)
 
     def manifest(self, repository: str, described: Described, architecture: str, folder: Path) -> Described:
-        """Fetch the manifest of an architecture, through the index where there is one; how it was described."""
+        """Download the manifest for `architecture`, following the index if there is one. Return its descriptor."""
         path = self.fetch(repository, "manifests", described, folder / "manifest")
         entries = json.loads(path.read_bytes()).get("manifests")
         if entries is None:
             return described
-        wanted = {"os": "linux", "architecture": architecture}
+        platform = {"os": "linux", "architecture": architecture}
         for entry in entries:
-            if wanted.items() <= entry.get("platform", {}).items():
+            if platform.items() <= entry.get("platform", {}).items():
                 return self.manifest(repository, entry, architecture, folder)
         raise WayError(f"{self.address}/{repository} has no image for linux/{architecture}")
 
     def fetch(self, repository: str, kind: str, described: Described, path: Path) -> Path:
-        """Write a blob or a manifest to `path`, if its content is what its digest says."""
+        """Download a blob or manifest to `path` and verify its digest."""
         digest = described["digest"]
         url = f"{self.address}/v2/{repository}/{kind}/{digest}"
         headers = {"Accept": MANIFESTS} if kind == "manifests" else {}
-        found = self.save(url, path, headers)
-        # A tag has no colon, and says nothing of the content.
-        if ":" in digest and f"sha256:{found}" != digest:
-            raise ChecksumError(url, found, digest.removeprefix("sha256:"))
+        checksum = self.save(url, path, headers)
+        # A tag has no colon and cannot be used to verify the content.
+        if ":" in digest and f"sha256:{checksum}" != digest:
+            raise ChecksumError(url, checksum, digest.removeprefix("sha256:"))
         return path
 
     def save(self, url: str, path: Path, headers: Mapping[str, str]) -> str:
-        """Write a file, with a token where the registry asks for one; its sha256."""
+        """Download a file and return its SHA-256. Request a token if the registry requires one."""
         try:
             return self.fetcher.save(url, path, headers)
         except RefusedError as error:
@@ -95,14 +98,14 @@ class Registry:
             return self.fetcher.save(error.url, path, {**headers, **token})
 
     def token(self, refusal: RefusedError) -> str:
-        """The token for anybody, from where the refusal says that there are some.
+        """Request an anonymous token from the URL in the registry's authentication challenge.
 
         Raises:
-            WayError: it does not say.
+            InstallMethodError: The challenge has no realm.
         """
-        asked = dict(re.findall(r'(\w+)="([^"]*)"', refusal.challenge))
-        if "realm" not in asked:
+        challenge = dict(re.findall(r'(\w+)="([^"]*)"', refusal.challenge))
+        if "realm" not in challenge:
             raise refusal
-        query = urllib.parse.urlencode({name: asked[name] for name in ("service", "scope") if name in asked})
-        answer = json.loads(self.fetcher.read(f"{asked['realm']}?{query}"))
-        return str(answer.get("token") or answer["access_token"])
+        query = urllib.parse.urlencode({name: challenge[name] for name in ("service", "scope") if name in challenge})
+        response = json.loads(self.fetcher.read(f"{challenge['realm']}?{query}"))
+        return str(response.get("token") or response["access_token"])

@@ -1,4 +1,4 @@
-"""How to get the tools of a release of Kubernetes and etcd. Their versions are in kube_ha/releases.py."""
+"""Tools whose version depends on the Kubernetes or etcd release. The versions are in kube_ha/releases.py."""
 
 from dataclasses import replace
 from functools import cache
@@ -12,15 +12,20 @@ KUBERNETES_BINARIES: Final = (
     "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
 )  # fmt: skip
 KUBERNETES_DOWNLOAD: Final = Download(url="https://dl.k8s.io/release/v{version}/bin/{os}/{arch}/{name}")
-"""One file per binary."""
 
 
 def kubernetes(name: str, release: Release) -> Tool:
-    """A binary of Kubernetes that runs in machines."""
     minor = release.minor.removeprefix("1.")
-    # Without these kubeadm reads its own version as v0.0.0-master and refuses to go on.
-    stamp = {"gitVersion": f"v{release.kubernetes}", "gitMajor": "1", "gitMinor": minor, "gitTreeState": "clean"}
-    ldflags = " ".join(["-s -w", *(f"-X k8s.io/component-base/version.{key}={value}" for key, value in stamp.items())])
+    # Without these flags, kubeadm reports its version as v0.0.0-master and refuses to run.
+    version_fields = {
+        "gitVersion": f"v{release.kubernetes}",
+        "gitMajor": "1",
+        "gitMinor": minor,
+        "gitTreeState": "clean",
+    }
+    ldflags = " ".join(
+        ["-s -w", *(f"-X k8s.io/component-base/version.{key}={value}" for key, value in version_fields.items())]
+    )
     return Tool(
         name=name,
         version=release.kubernetes,
@@ -38,7 +43,6 @@ def kubernetes(name: str, release: Release) -> Tool:
 
 
 def coredns(release: Release) -> Tool:
-    """The cluster's DNS."""
     return Tool(
         name="coredns",
         version=release.coredns,
@@ -55,7 +59,6 @@ def coredns(release: Release) -> Tool:
 
 
 def aws_cloud_controller_manager(release: Release) -> Tool:
-    """AWS's controllers for Nodes."""
     name = "aws-cloud-controller-manager"
     version = release.aws_cloud_controller_manager
     build = GoModules(
@@ -64,7 +67,7 @@ def aws_cloud_controller_manager(release: Release) -> Tool:
         ldflags=f"-s -w -X k8s.io/component-base/version.gitVersion=v{version}",
         unoptimized=("github.com/aws/...",),
     )
-    # Only needed for a home-made image, where the official image cannot be pulled.
+    # Needed only to build a substitute image when the official image cannot be pulled.
     return Tool(
         name=name,
         version=version,
@@ -77,7 +80,6 @@ def aws_cloud_controller_manager(release: Release) -> Tool:
 
 
 def etcd(release: Release) -> Tool:
-    """The database, and what reads it."""
     return Tool(
         name="etcd",
         version=ETCD[release.etcd],
@@ -103,15 +105,15 @@ def etcd(release: Release) -> Tool:
 
 @cache
 def of_release(release: Release) -> tuple[Tool, ...]:
-    """The tools that depend on the version of Kubernetes or of etcd."""
-    found = (
+    """Return the tools that depend on the Kubernetes or etcd version."""
+    tools = (
         *(kubernetes(name, release) for name in KUBERNETES_BINARIES),
         coredns(release),
         aws_cloud_controller_manager(release),
         etcd(release),
     )
     if release == NEWEST:
-        return found
-    # PATH has the newest: others are for machines alone.
-    desks = of_release(NEWEST)
-    return tuple(tool if tool in desks else replace(tool, machines=here()) for tool in found)
+        return tools
+    # The newest version is on PATH. Other versions are installed only for machines.
+    workstation_tools = of_release(NEWEST)
+    return tuple(tool if tool in workstation_tools else replace(tool, machines=here()) for tool in tools)

@@ -1,4 +1,4 @@
-"""The cache on disk: complete folders, their receipts, links, and the lock that one installing run holds."""
+"""The tool cache on disk: tool directories, receipts, symbolic links and the installation lock."""
 
 import fcntl
 import json
@@ -17,15 +17,15 @@ RECEIPT = "receipt.json"
 
 @dataclass(frozen=True)
 class Receipt:
-    """The origin of a tool in the cache."""
+    """A record of where a cached tool came from."""
 
     source: str
     seconds: float
-    """How long it took."""
+    """Duration of the installation."""
 
 
 def receipt(tool: Tool) -> Receipt | None:
-    """The cached tool's origin; None: it is not in the cache."""
+    """Return the tool's receipt, or None if the tool is not cached."""
     try:
         return Receipt(**json.loads((cache.folder(tool) / RECEIPT).read_text()))
     except FileNotFoundError:
@@ -34,9 +34,9 @@ def receipt(tool: Tool) -> Receipt | None:
 
 @contextmanager
 def partial(tool: Tool) -> Iterator[Path]:
-    """An empty folder to make a tool in; gone afterwards unless it was published."""
+    """Yield an empty directory to install a tool in. Delete the directory afterwards unless it was published."""
     path = cache.folder(tool).with_name(f".{tool.name}-{tool.version}.partial")
-    # Leftovers of an interrupted run; the lock is ours, so nobody is at work in it.
+    # Delete files left by an interrupted run. This process holds the lock, so no other process is using them.
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
     try:
@@ -46,14 +46,14 @@ def partial(tool: Tool) -> Iterator[Path]:
 
 
 def publish(tool: Tool, made: Path, what: Receipt) -> None:
-    """Put a complete folder in its place at once; its receipt is written before the rename."""
+    """Write the receipt, then move the finished directory into the cache with an atomic rename."""
     (made / RECEIPT).write_text(json.dumps(asdict(what)))
     shutil.rmtree(cache.folder(tool), ignore_errors=True)
     made.rename(cache.folder(tool))
 
 
 def link(tool: Tool, binaries: Mapping[str, Path]) -> None:
-    """Point the cache's links at a tool's binaries, each replaced in one step."""
+    """Point the cache's symbolic links at the tool's binaries. Each link is replaced atomically."""
     links = cache.root() / tool.links
     links.mkdir(parents=True, exist_ok=True)
     for name, target in binaries.items():
@@ -61,20 +61,20 @@ def link(tool: Tool, binaries: Mapping[str, Path]) -> None:
 
 
 def replace_link(path: Path, target: Path) -> None:
-    """Make `path` a link to `target` in one step, unless it is that already."""
+    """Atomically make `path` a symbolic link to `target`."""
     if path.is_symlink() and path.readlink() == target:
         return
-    fresh = path.with_name(f".{path.name}.{os.getpid()}")
-    fresh.unlink(missing_ok=True)
-    fresh.symlink_to(target)
-    fresh.replace(path)
+    temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    temporary.unlink(missing_ok=True)
+    temporary.symlink_to(target)
+    temporary.replace(path)
 
 
 @contextmanager
 def lock(waiting: Callable[[str], None]) -> Iterator[None]:
-    """Hold the cache for this process; `waiting` is told who holds it if that is somebody else.
+    """Lock the cache. If another process holds the lock, call `on_wait` with a description of that process.
 
-    The kernel releases it when the process ends, however it ends.
+    The kernel releases the lock when the process exits, even after a crash.
     """
     cache.root().mkdir(parents=True, exist_ok=True)
     with (cache.root() / "lock").open("a+") as file:

@@ -1,7 +1,7 @@
-"""The rule for substitutes: source builds, home-made images and mock providers in place of official downloads.
+"""Policy for substitutes: source builds, locally built images and mock providers that replace official downloads.
 
 A substitute is used only if the official host is unreachable, and only for a local stack, an emulated run, or a cloud
-stack that sets `allowSubstitutes`. The run says so in one line.
+stack that sets `allowSubstitutes`. The run then prints a one-line warning.
 """
 
 from typing import Final
@@ -14,7 +14,7 @@ SETTING: Final = "allowSubstitutes"
 
 
 class Substitutes:
-    """Decides whether a run may use substitutes, and records the hosts that made them necessary."""
+    """The substitute policy of one run, and the unreachable hosts that made substitutes necessary."""
 
     def __init__(self, *, allowed: bool) -> None:
         self.allowed = allowed
@@ -23,7 +23,7 @@ class Substitutes:
         self._announced = False
 
     def permit(self, what: str, error: UnreachableError) -> None:
-        """Record that `what` is substituted, or raise `WayError` if this run may not do that."""
+        """Record that `download` is substituted. Raise `InstallMethodError` if this run does not allow substitutes."""
         if not self.allowed:
             raise WayError(
                 f"cannot download {what}: {error}. Check your connection and HTTPS_PROXY. A cloud stack uses only"
@@ -32,7 +32,7 @@ class Substitutes:
         self.origins.add(error.origin)
 
     def announce(self) -> None:
-        """Print the one line about substitutes, if any are used and it was not printed yet."""
+        """Print a warning, at most once, if any substitute is used."""
         if self.origins and not self._announced:
             self._announced = True
             warn(

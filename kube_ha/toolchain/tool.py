@@ -1,4 +1,4 @@
-"""The rows of the table of versions: a tool, what is good enough on PATH, and the ways to get it."""
+"""Types that describe a tool: its version, which versions on PATH are acceptable, and how to install it."""
 
 import re
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ DOCKER_HUB: Final = "https://registry-1.docker.io"
 
 
 class Match(StrEnum):
-    """Which version found on PATH is good enough."""
+    """The rule that decides whether a version found on PATH is acceptable."""
 
     AT_LEAST = "at least, within the same major version"
     ANY = "any version"
@@ -23,15 +23,15 @@ class Match(StrEnum):
 
 @dataclass(frozen=True, kw_only=True)
 class Download:
-    """The project's own release, checked against the sha256 of checksums.py.
+    """The project's official release, verified against the SHA-256 in checksums.py.
 
-    In `url` and `members`, `{name}` and `{version}` are the tool's, `{os}` is linux or darwin, `{arch}`
-    amd64 or arm64, `{x64}` x64 or arm64, `{x86_64}` x86_64 or aarch_64.
+    `url` and `members` can contain the tool's `{name}` and `{version}`, and these placeholders: `{os}` (linux or
+    darwin), `{arch}` (amd64 or arm64), `{x64}` (x64 or arm64) and `{x86_64}` (x86_64 or aarch_64).
     """
 
     url: str
     members: tuple[str, ...] = ()
-    """Shell patterns of what to unpack from the archive. Empty: the download is the executable itself."""
+    """Glob patterns of the archive members to extract. Empty if the download is the executable itself."""
     strip: int = 0
     """Leading path components to drop from members."""
 
@@ -43,9 +43,9 @@ class ImageFile:
     """A statically linked program inside a container image."""
 
     image: str
-    """Reference with registry and tag."""
+    """Image reference, including registry and tag."""
     digest: str
-    """sha256 of the image's index, which covers all architectures."""
+    """SHA-256 of the image index, which covers all architectures."""
     path: str
 
 
@@ -54,16 +54,16 @@ class ImageFiles:
     """Programs taken from the project's official container images."""
 
     url: str
-    """Address of the registry's API."""
+    """Base URL of the registry API."""
     files: Mapping[str, ImageFile]
-    """Source of each binary."""
+    """Image and path of each binary, by binary name."""
 
     label = "official image"
 
 
 @dataclass(frozen=True, kw_only=True)
 class GoModules:
-    """A build of the module in `kube_ha/offline/tools/go/<module>`, whose go.sum pins every source by hash."""
+    """A build of the module in `kube_ha/offline/tools/go/<module>`. Its go.sum pins every source by hash."""
 
     module: str
     packages: Mapping[str, str]
@@ -72,39 +72,39 @@ class GoModules:
     tags: str = ""
     cgo: bool = False
     headers: str = ""
-    """Debian package with the headers that its C part is compiled with."""
+    """Debian package that provides the C headers for cgo."""
     patched: str = ""
-    """Module in which the files below `_patch`, beside `go.mod`, replace the originals."""
+    """Go module to patch. The files in the `_patch` directory next to `go.mod` replace the originals."""
     unoptimized: tuple[str, ...] = ()
-    """Patterns of packages whose speed does not matter. They compile faster without optimization."""
+    """Patterns of packages that are not performance-critical. They compile faster without optimization."""
     files: tuple[tuple[str, str], ...] = ()
-    """Module and path of each source file that is copied beside the binaries."""
+    """Module and path of each source file to copy next to the binaries."""
 
     label = "build from Go modules"
 
 
 @dataclass(frozen=True, kw_only=True)
 class PythonPackage:
-    """A binary that a wheel on the Python package index carries."""
+    """Binaries taken from a wheel on PyPI."""
 
     requirement: str
     sha256: tuple[str, ...]
-    """Of the wheels that may be used, one per architecture."""
+    """Checksums of the accepted wheels, one per architecture."""
     files: Mapping[str, str]
-    """Each binary's path, relative to the folder that the wheel is installed in."""
+    """Path of each binary, relative to the directory that the wheel is installed in."""
     identical: bool = False
-    """Whether the binary is the official download, byte for byte. The installation checks its pinned sha256."""
+    """Whether the binary is byte-identical to the official download. If so, its pinned SHA-256 is verified."""
 
     label = "Python package"
 
 
 @dataclass(frozen=True, kw_only=True)
 class DebianPackage:
-    """A package of the system's own, installed with apt-get. It lands on PATH, not in the cache."""
+    """A system package installed with apt-get. Its binaries are on PATH, not in the cache."""
 
     package: str
     service: str = ""
-    """Unit that the package would start: we want the program, not a service on the user's machine."""
+    """systemd unit that the package would start. Only the program is needed, so the unit must not start."""
 
     label = "Debian package"
 
@@ -114,69 +114,68 @@ Way = Download | ImageFiles | GoModules | PythonPackage | DebianPackage
 
 @dataclass(frozen=True, kw_only=True)
 class Tool:
-    """One line of the table."""
+    """A tool with its pinned version and installation methods."""
 
     name: str
     version: str
     revision: int = 1
-    """Counts up when a version is built differently, so that what caches hold is not taken for it."""
+    """Build number. Increase it when the same version is built differently, to invalidate cached builds."""
     binaries: Mapping[str, str]
-    """Executables, and where each is in the tool's folder of the cache."""
+    """Path of each executable in the tool's cache directory, by name."""
     match: Match
     asks: tuple[str, ...] = ("--version",)
     """Arguments that make the first binary print its version."""
     beside: tuple[str, ...] = ()
-    """Executables that must lie beside the one found on PATH."""
+    """Executables that must be in the same directory as the binary found on PATH."""
     ways: tuple[Way, ...] = field(default=())
-    """The preferred way, and optionally a fallback for when its host is unreachable."""
+    """The preferred installation method, and an optional fallback for when its host is unreachable."""
     links: str = "bin"
-    """Folder of links in the cache."""
+    """Cache subdirectory that holds the symbolic links to the binaries."""
     on_demand: bool = False
-    """Whether it is only fetched when something else asks for it: a build, a cloud's machines."""
-    command: str = "make tools"
-    """The command that gets it."""
+    """Whether the tool is installed only when needed, for example by a build or for a cloud's machines."""
+    command: str = "kube-ha tools"
+    """Command that installs the tool, shown in error messages."""
     machines: Platform | None = None
-    """The machines that it is made for, which run exactly this version; None: the desk that Pulumi runs on."""
+    """Platform of the machines that run exactly this version. None if the tool runs on the workstation."""
 
     @property
     def target(self) -> Platform:
-        """The platform that it runs on."""
+        """Platform that the tool runs on."""
         return self.machines or here()
 
     @property
     def official_url(self) -> str:
-        """A URL on the host of the official download; empty if the tool has none."""
-        return next((way.url for way in self.ways if isinstance(way, Download | ImageFiles)), "")
+        """A URL on the host of the official download, or an empty string if the tool has no official download."""
+        return next((method.url for method in self.ways if isinstance(method, Download | ImageFiles)), "")
 
 
 def cloud_tools(cloud: str) -> str:
-    """The command that makes what the machines of a cloud fetch beside what local ones have."""
-    return f"make cloud-tools CLOUD={cloud}"
+    """Return the command that installs the additional tools for a cloud's machines."""
+    return f"kube-ha cloud-tools --cloud {cloud}"
 
 
 def version_in(text: str) -> str | None:
-    """The first dotted version in what a program printed, without a leading v."""
-    found = re.search(r"(?<![\w.])v?(\d+(?:\.\d+)+)", text)
-    # go prints "go1.26.6", the only one that glues its name to the number.
-    found = found or re.search(r"\bgo(\d+(?:\.\d+)+)", text)
-    return found.group(1) if found else None
+    """Return the first dotted version in a program's output, without a leading "v"."""
+    match = re.search(r"(?<![\w.])v?(\d+(?:\.\d+)+)", text)
+    # Go is the only tool that joins its name to the number, as in "go1.26.6".
+    match = match or re.search(r"\bgo(\d+(?:\.\d+)+)", text)
+    return match.group(1) if match else None
 
 
 def good_enough(tool: Tool, found: str | None) -> bool:
-    """Whether a version found on PATH may be used for `tool`. None: no version could be read."""
+    """Return whether a version found on PATH is acceptable for `tool`. None means that the version is unknown."""
     if tool.match is Match.ANY:
         return True
     if tool.match is Match.NEVER or found is None:
         return False
-    have, want = numbers(found), numbers(tool.version)
-    return have[0] == want[0] and have >= want
+    actual, required = numbers(found), numbers(tool.version)
+    return actual[0] == required[0] and actual >= required
 
 
 def flat(*binaries: str) -> dict[str, str]:
-    """Executables that lie at the top of the tool's folder."""
+    """Return a `Tool.binaries` mapping for executables at the top level of the tool's directory."""
     return {binary: binary for binary in binaries}
 
 
 def numbers(version: str) -> tuple[int, ...]:
-    """A dotted version as numbers, to compare by."""
     return tuple(int(part) for part in version.split("."))

@@ -1,7 +1,7 @@
-"""The one table of versions: every tool, what is good enough on PATH, and how to get it otherwise.
+"""The table of all tools: pinned versions, acceptable versions on PATH, and installation methods.
 
-To take a new version, change it here; the Go modules under kube_ha/offline/tools/go pin the same versions with their
-hashes, and a test compares the two.
+To update a tool, change its version here. The Go modules in kube_ha/offline/tools/go pin the same versions by hash, and
+a test checks that both agree.
 """
 
 from collections.abc import Iterator
@@ -29,27 +29,28 @@ from kube_ha.toolchain.tool import (
 )
 
 KUBERNETES: Final = NEWEST.kubernetes
-"""The desk's kubectl, and what a new stack gets; `chosen` is that of the stack at hand."""
+"""Version of the workstation's kubectl, and the default for new stacks. See `selected_release` for the current stack.
+"""
 CONTAINERD: Final = "2.4.2"
 RUNC: Final = "1.5.2"
 CNI_PLUGINS: Final = "1.9.1"
 ENVOY: Final = "1.40.2"
 VICTORIA_METRICS: Final = "1.151.0"
-"""The last that Go 1.26 builds."""
+"""The last version that builds with Go 1.26."""
 PULUMI: Final = "3.259.0"
-"""Equal to the Python SDK's version in requirements.lock: the two speak one protocol."""
+"""CLI version. It must equal the Python SDK version in requirements.lock, because both use the same protocol."""
 
 ENVOY_RELEASE: Final = Download(
     url=GITHUB + "/envoyproxy/envoy/releases/download/v{version}/envoy-{version}-linux-{x86_64}"
 )
 
 chosen: Final[ContextVar[Release]] = ContextVar("release", default=NEWEST)
-"""The Kubernetes, and the etcd beside it, that tools are asked for."""
+"""The Kubernetes and etcd release that tool lookups use."""
 
 
 @contextmanager
 def of(kubernetes: str, etcd: str = NEWEST_ETCD) -> Iterator[None]:
-    """Within it, tools and images are those of this version of Kubernetes and this minor version of etcd."""
+    """Select the tools and images for this Kubernetes version and etcd minor version while the block runs."""
     token = chosen.set(releases.release(kubernetes, etcd))
     try:
         yield
@@ -58,7 +59,7 @@ def of(kubernetes: str, etcd: str = NEWEST_ETCD) -> Iterator[None]:
 
 
 def system(name: str, *binaries: str, package: str, service: str = "", on_demand: bool = False) -> Tool:
-    """Describe a tool of the operating system. Any version will do."""
+    """Describe a tool from an operating system package. Any version is accepted."""
     return Tool(
         name=name,
         version="any",
@@ -74,7 +75,7 @@ PULUMI_ARCHIVE: Final = "https://get.pulumi.com/releases/sdk/pulumi-v{version}-{
 PULUMI_WAYS: Final[tuple[Way, ...]] = (
     Download(
         url=PULUMI_ARCHIVE,
-        # The whole archive: Pulumi never downloads the language hosts that it bundles.
+        # Extract the whole archive, because Pulumi never downloads the language hosts that it bundles.
         members=("pulumi/*",),
         strip=1,
     ),
@@ -166,7 +167,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
         match=Match.NEVER,
         ways=(
             Download(
-                # The static flavour: what is fetched on this machine runs in machines with another C library.
+                # Use the static build, because the machines may have a different C library than this host.
                 url=GITHUB + "/containerd/containerd/releases/download/v{version}"
                 "/containerd-static-{version}-linux-{arch}.tar.gz",
                 members=("bin/containerd", "bin/ctr", "bin/containerd-shim-runc-v2"),
@@ -192,8 +193,8 @@ TOOLS: Final[tuple[Tool, ...]] = (
             Download(
                 url=GITHUB + "/opencontainers/runc/releases/download/v{version}/runc.{arch}",
             ),
-            # runc enters namespaces in C before Go's runtime starts.
-            # Without seccomp it refuses every pod of kubeadm's: they ask for the runtime's default profile.
+            # runc needs cgo, because it enters namespaces in C before the Go runtime starts. It needs seccomp, because
+            # kubeadm's pods request the runtime's default profile.
             GoModules(
                 module="runc",
                 packages={"runc": "github.com/opencontainers/runc"},
@@ -227,7 +228,7 @@ TOOLS: Final[tuple[Tool, ...]] = (
                 },
             ),
         ),
-        # iproute2 has a `bridge` of its own: these must not be on PATH.
+        # Keep the plugins off PATH, because iproute2 also has a command named `bridge`.
         links="cni",
     ),
     *add_ons.TOOLS,
@@ -260,12 +261,12 @@ TOOLS: Final[tuple[Tool, ...]] = (
             ),
         ),
         on_demand=True,
-        command="make monitor",
+        command="kube-ha monitor",
     ),
     Tool(
         name="envoy",
         version=ENVOY,
-        # The wheel has a folder called envoy.
+        # The name `envoy` is taken by a directory in the wheel.
         binaries={"envoy": "envoy-linux"},
         match=Match.NEVER,
         ways=(
@@ -282,13 +283,13 @@ TOOLS: Final[tuple[Tool, ...]] = (
             ),
         ),
         on_demand=True,
-        command="make up",
+        command="kube-ha up",
     ),
-    # Judges the alert rules in tests.
+    # Tests use promtool to check the alert rules.
     system("promtool", "promtool", package="prometheus", service="prometheus.service", on_demand=True),
-    # Judges in tests what `make balancer` writes for it.
+    # Tests use nginx to check the configuration that `kube-ha balancer` generates.
     system("nginx", "nginx", package="libnginx-mod-stream", service="nginx.service", on_demand=True),
-    # Serves images in the tests of the download path.
+    # Tests of image downloads use this registry.
     system(
         "docker-registry",
         "docker-registry",
@@ -307,7 +308,8 @@ TOOLS: Final[tuple[Tool, ...]] = (
     system("nftables", "nft", package="nftables"),
     system("iptables", "iptables", package="iptables"),
     system("e2fsprogs", "mkfs.ext4", "blkid", package="e2fsprogs"),
-    # Names and addresses of the emulated region that machines boot in: `python -m kube_ha.toolchain tools dnsmasq`.
+    # dnsmasq provides names and addresses to machines that boot in the emulated region. Install it with `python -m
+    # kube_ha.toolchain tools dnsmasq`.
     system("dnsmasq", "dnsmasq", package="dnsmasq-base", on_demand=True),
     system("util-linux", "nsenter", "unshare", "setpriv", "losetup", "mount", package="util-linux"),
 )
@@ -317,23 +319,23 @@ FOR_TESTS: Final = ("haproxy", "keepalived", "iptables")
 
 
 def tools() -> tuple[Tool, ...]:
-    """The table with what the chosen versions of Kubernetes and etcd have of their own."""
-    own = {tool.name: tool for tool in of_release(chosen.get())}
-    return tuple(own.get(tool.name, tool) for tool in TOOLS)
+    """Return all tools, with the versions of the selected Kubernetes and etcd release."""
+    overrides = {tool.name: tool for tool in of_release(chosen.get())}
+    return tuple(overrides.get(tool.name, tool) for tool in TOOLS)
 
 
 def command(binary: str) -> str:
-    """The command that gets an executable."""
+    """Return the command that installs `binary`."""
     return next((tool.command for tool in TOOLS if binary in tool.binaries), Tool.command)
 
 
 def tool(name: str) -> Tool:
-    """The line of the table called `name`.
+    """Return the tool with this name.
 
     Raises:
-        KeyError: the table has no such tool; the message lists what it has.
+        KeyError: The tool is unknown. The message lists the known tools.
     """
-    found = next((tool for tool in tools() if tool.name == name), None)
-    if found is None:
-        raise KeyError(f"{name}: no such tool; the table has {', '.join(tool.name for tool in TOOLS)}")
-    return found
+    entry = next((tool for tool in tools() if tool.name == name), None)
+    if entry is None:
+        raise KeyError(f"unknown tool {name}. Expected one of: {', '.join(tool.name for tool in TOOLS)}")
+    return entry

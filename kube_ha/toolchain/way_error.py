@@ -1,4 +1,4 @@
-"""How a way to get a tool fails."""
+"""The error type and the subprocess helper that all installation methods share."""
 
 import os
 import subprocess
@@ -6,25 +6,25 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 TAIL_LINES = 8
-"""How much of a failed command's output a message carries."""
+"""Number of output lines of a failed command to include in the error message."""
 
 DEFAULTS = {"UV_SYSTEM_CERTS": "true"}
-"""uv trusts only the CAs that it brings: that of a company's proxy is in the system's store."""
+"""Default environment. uv trusts only its bundled CAs by default, but a corporate proxy's CA is in the system store."""
 
 
 class WayError(Exception):
-    """A way to get a tool did not work; the message is the reason that the user reads."""
+    """An installation method failed. The message is shown to the user."""
 
 
 def run(command: Sequence[str | Path], *, cwd: Path | None = None, env: Mapping[str, str] | None = None) -> str:
-    """Run a command of a way, with `env` added to the environment; what it printed.
+    """Run a command with `env` added to the environment and return its output.
 
     Raises:
-        WayError: it is not there, or it failed; with the end of what it printed.
+        InstallMethodError: The command is not found or failed. The message includes the last lines of output.
     """
-    shown = " ".join(str(part) for part in command[:3])
+    command_prefix = " ".join(str(part) for part in command[:3])
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             command,
             cwd=cwd,
             env={**DEFAULTS, **os.environ, **(env or {})},
@@ -36,8 +36,8 @@ def run(command: Sequence[str | Path], *, cwd: Path | None = None, env: Mapping[
             check=False,
         )
     except OSError as error:
-        raise WayError(f"{shown}: {error.strerror}") from error
-    if done.returncode != 0:
-        tail = " | ".join(done.stdout.strip().splitlines()[-TAIL_LINES:])
-        raise WayError(f"{shown} … ended with {done.returncode}: {tail}")
-    return done.stdout
+        raise WayError(f"{command_prefix}: {error.strerror}") from error
+    if result.returncode != 0:
+        tail = " | ".join(result.stdout.strip().splitlines()[-TAIL_LINES:])
+        raise WayError(f"{command_prefix} … exited with status {result.returncode}: {tail}")
+    return result.stdout

@@ -1,5 +1,4 @@
-"""Command line: `python -m kube_ha.toolchain.image` builds the machine image and the artifacts, if anything has
-changed."""
+"""`python -m kube_ha.toolchain.image`: build the machine image and the artifacts if their inputs changed."""
 
 import signal
 import sys
@@ -12,7 +11,6 @@ from kube_ha.toolchain.way_error import WayError
 
 
 def main() -> int:
-    """Build; the exit status."""
     signal.signal(signal.SIGTERM, end)
     try:
         built = build()
@@ -20,14 +18,14 @@ def main() -> int:
         console.print(f"machine image: {error}", style="red", soft_wrap=True)
         return 1
     except KeyboardInterrupt:
-        console.print("machine image: interrupted; the next run goes on where this one stopped", style="red")
+        console.print("machine image: interrupted. The next run resumes the build.", style="red")
         return 130
     print(f"machine image: {built.image}, {len(built.artifacts)} artifacts")
     return 0
 
 
 def end(number: int, frame: FrameType | None) -> None:
-    """Let a termination unwind as Ctrl-C does, so that partial results are removed."""
+    """Handle SIGTERM like Ctrl-C, so that partial results are deleted."""
     raise KeyboardInterrupt
 
 

@@ -1,24 +1,24 @@
-"""How a machine of the local cloud boots: what is left out, so that the agent starts within half a second.
+"""Boot configuration of local machines, reduced so that the agent starts within half a second.
 
-Measured on two cores, from systemd-nspawn's start to the first command of the user data: 3.1 s as Debian comes, 0.5 s
-so. Most of it is cloud-init: four Python processes instead of one.
+On two cores, the time from starting systemd-nspawn to the first user data command is 3.1 s with Debian's defaults and
+0.5 s with this configuration. Most of the gain comes from running cloud-init as one Python process instead of four.
 """
 
 from typing import Final
 
 MASKED: Final = "/dev/null"
-"""The link target by which systemd masks a unit."""
+"""Link target that masks a systemd unit."""
 
 CLOUD_INIT: Final = "cloud-init-all-stages.service"
 
 UNITS_LEFT_OUT: Final = (
-    # Their four stages run in one process instead.
+    # All four cloud-init stages run in one process instead.
     "cloud-config.service",
     "cloud-final.service",
     "cloud-init-hotplugd.socket",
     "cloud-init-local.service",
     "cloud-init.service",
-    # The cloud sets addresses, routes and names before the machine boots.
+    # The local cloud sets addresses, routes and host names before the machine boots.
     "systemd-networkd.service",
     "systemd-networkd.socket",
     "systemd-networkd-wait-online.service",
@@ -30,7 +30,7 @@ UNITS_LEFT_OUT: Final = (
     "sys-kernel-tracing.mount",
     "systemd-modules-load.service",
     "systemd-pstore.service",
-    # Nobody logs in.
+    # There are no interactive logins.
     "getty.target",
     "systemd-ask-password-console.path",
     "systemd-ask-password-wall.path",
@@ -39,9 +39,9 @@ UNITS_LEFT_OUT: Final = (
     "systemd-update-utmp-runlevel.service",
     "systemd-update-utmp.service",
     "systemd-user-sessions.service",
-    # Done once, when the image is built.
+    # This runs once, when the image is built.
     "systemd-sysusers.service",
-    # The journal lives in memory; a machine's disk is gone with it anyway.
+    # The journal is kept in memory, because a machine's disk is deleted with the machine anyway.
     "systemd-journal-flush.service",
     "systemd-tmpfiles-clean.timer",
 )
@@ -66,8 +66,8 @@ enable {CLOUD_INIT}
 disable *
 """
 
-# Only what the user data uses: write_files, and runcmd, which scripts-user runs. It replaces Debian's configuration and
-# is as short as can be, since cloud-init parses it fifteen times in a boot. Warnings go to the machine's console.
+# Enable only the modules that the user data needs: write_files, and runcmd (run by scripts-user). This replaces
+# Debian's configuration. Keep it short, because cloud-init parses it 15 times per boot. Warnings go to the console.
 CLOUD_CONFIG: Final = """\
 datasource_list: [NoCloud]
 datasource: {NoCloud: {fs_label: null}}
@@ -106,7 +106,7 @@ log_cfgs:
   format=%(asctime)s %(filename)s[%(levelname)s]: %(message)s
 """
 
-# As `cloud-init --all-stages` of cloud-init 24.3 and later; Debian 12 has 22.4.
+# This is the equivalent of `cloud-init --all-stages`, which needs cloud-init 24.3. Debian 12 has 22.4.
 ALL_STAGES: Final = """\
 #!/usr/bin/python3
 import sys
@@ -117,7 +117,7 @@ STAGES = (["init", "--local"], ["init"], ["modules", "--mode=config"], ["modules
 sys.exit(any([main(["cloud-init", *stage]) for stage in STAGES]))
 """
 
-# After multi-user.target, as cloud-final.service: a command of the user data may wait for any unit of the boot.
+# Run after multi-user.target, like cloud-final.service, because a user data command may wait for any boot unit.
 ALL_STAGES_UNIT: Final = """\
 [Unit]
 Description=cloud-init, all stages in one process
@@ -153,7 +153,7 @@ FILES: Final = {
 
 REMOVED: Final = (
     "etc/cloud/cloud.cfg.d/05_logging.cfg",
-    # Those of the machine that built the image; the cloud writes each machine's own.
+    # These files come from the build host. The local cloud writes new ones for each machine.
     "etc/hostname",
     "etc/resolv.conf",
 )

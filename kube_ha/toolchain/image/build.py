@@ -1,4 +1,4 @@
-"""Builds the machine image and the artifacts, each step only when what goes into it has changed."""
+"""Build the machine image and the artifacts. Each stage runs only if its inputs changed."""
 
 import os
 import platform
@@ -29,24 +29,24 @@ ARCHITECTURES: Final = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def build() -> Artifacts:
-    """Build what is missing and describe it in `<cache>/artifacts.json`.
+    """Build the missing stages and record the result in `<cache>/artifacts.json`.
 
     Raises:
-        WayError: no root, or a step failed.
-        MissingToolError: the toolchain has not been installed.
+        InstallMethodError: The user is not root, or a stage failed.
+        MissingToolError: The toolchain is not installed.
     """
     if built := there():
         return built
     check_root()
-    with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds {cache.root()}")):
+    with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds the lock on {cache.root()}")):
         return stages()
 
 
 def provide() -> Artifacts:
-    """As `build`, with the tools of the chosen versions of Kubernetes and etcd, which are got first.
+    """Install the tools for the selected Kubernetes and etcd versions, then build like `build`.
 
     Raises:
-        WayError: no root, a tool can be had in no way, or a step failed.
+        InstallMethodError: The user is not root, a tool cannot be installed, or a stage failed.
     """
     if built := there():
         return built
@@ -60,7 +60,7 @@ def provide() -> Artifacts:
 
 
 def there() -> Artifacts | None:
-    """The build of today's versions, if it is complete; a running build is not waited for."""
+    """Return the finished build for the current inputs, or None. Do not wait for a running build."""
     token = stage.looking.set(True)
     try:
         return stages()
@@ -71,55 +71,51 @@ def there() -> Artifacts | None:
 
 
 def check_root() -> None:
-    """Say early that whoever runs this can neither build an image nor run machines of it.
-
-    Raises:
-        ImageError: it is not root.
-    """
+    """Raise ImageError unless the user is root. Building the image and running machines both require root."""
     if os.geteuid() != 0:
         raise ImageError(
-            "the machines of a local stack and their image need root (file systems, namespaces, mounts): run as root,"
-            " or with sudo"
+            "local machines and their image require root for file systems, namespaces and mounts. Run the"
+            " command as root or with sudo"
         )
 
 
 def stages() -> Artifacts:
-    """All stages, each built if it is not there."""
-    bare = bare_debian()
-    archives = image_archives(bare)
+    """Build each stage that is not cached, and delete outdated stages."""
+    debian_root = bare_debian()
+    archives = image_archives(debian_root)
     dependencies = agent_libraries()
 
     def contents() -> list[Artifact]:
         return [
             *catalogue.binaries(),
-            *catalogue.images(components(bare), archives),
+            *catalogue.images(components(debian_root), archives),
             catalogue.libraries(dependencies / libraries.ARCHIVE),
         ]
 
-    image = machine(bare, archives, dependencies, contents)
+    image = machine(debian_root, archives, dependencies, contents)
     built = described(image, contents)
     if not stage.looking.get():
         artifacts.forget()
-        stage.remove(stage.outdated((bare.parent, archives, dependencies, image), stage.uses()))
+        stage.remove(stage.outdated((debian_root.parent, archives, dependencies, image), stage.uses()))
     return built
 
 
 def described(image: Path, contents: Callable[[], Sequence[Artifact]]) -> Artifacts:
-    """The description of `image`, written unless it is there: checksums of a gigabyte take seconds."""
+    """Return the artifact list for `image`. Reuse the saved list, because checksums of a gigabyte take seconds."""
     try:
-        found = artifacts.load()
+        saved = artifacts.load()
     except artifacts.MissingArtifactsError:
-        found = None
-    if found is None or found.image != image:
+        saved = None
+    if saved is None or saved.image != image:
         if stage.looking.get():
             raise stage.NotBuiltError("description")
-        found = Artifacts(image=image, artifacts=tuple(contents()))
-        artifacts.save(found)
-    return found
+        saved = Artifacts(image=image, artifacts=tuple(contents()))
+        artifacts.save(saved)
+    return saved
 
 
 def bare_debian() -> Path:
-    """Debian with its packages, as they come."""
+    """Return the root file system of an unmodified Debian installation."""
     inputs = {"machine": platform.machine(), "recipe": recipe(debian)}
 
     def bootstrap(folder: Path) -> None:
@@ -129,7 +125,7 @@ def bare_debian() -> Path:
 
 
 def image_archives(bare: Path) -> Path:
-    """A folder with an archive per container image."""
+    """Return a directory with one archive per container image."""
     inputs = {
         "debian": bare.parent.name,
         "binaries": [stage.identity(path) for path in (*container_images.sources(), cache.binary("kubeadm"))],
@@ -144,55 +140,52 @@ def image_archives(bare: Path) -> Path:
 
 
 def components(bare: Path) -> list[Component]:
-    """The inputs of the container images."""
     references = [*container_images.asked_by_kubeadm(), *container_images.ADD_ONS]
-    made = container_images.components(bare, references, netfilter.content(bare), architecture())
-    return [*made, local_path.component(bare, architecture())]
+    built = container_images.components(bare, references, netfilter.content(bare), architecture())
+    return [*built, local_path.component(bare, architecture())]
 
 
 def agent_libraries() -> Path:
-    """A folder with the archive of the agent's dependencies."""
+    """Return a directory with the archive of the agent's Python dependencies."""
     requirements = libraries.locked(LOCK_FILE.read_text())
     inputs = {"requirements": requirements, "platform": libraries.PLATFORM, "recipe": recipe(libraries)}
     return stage.cached(
         "libraries",
-        "machine image: libraries of the agent",
+        "machine image: agent libraries",
         inputs,
         lambda folder: libraries.write(requirements, folder / libraries.ARCHIVE),
     )
 
 
 def machine(bare: Path, archives: Path, dependencies: Path, contents: Callable[[], Sequence[Artifact]]) -> Path:
-    """The image's folder: the furnished root and containerd's store."""
+    """Return the image directory, which holds the root file system and the containerd image store."""
     inputs = {
         "stages": [bare.parent.name, archives.name, dependencies.name],
         "binaries": [stage.identity(path) for path in catalogue.sources()],
-        "releases": [[one.kubernetes, one.coredns] for one in RELEASES],
+        "releases": [[release.kubernetes, release.coredns] for release in RELEASES],
         "recipe": recipe(boot, catalogue, machine_root, image_store),
     }
 
-    def furnish(folder: Path) -> None:
+    def build_root(folder: Path) -> None:
         aliases = container_images.aliases(container_images.asked_by_kubeadm())
         image_store.fill(folder / "containerd", sorted(archives.glob("*.tar")), aliases)
         machine_root.furnish(folder / "root", bare, contents())
 
-    return stage.cached("machine", "machine image: root file system and image store", inputs, furnish)
+    return stage.cached("machine", "machine image: root file system and image store", inputs, build_root)
 
 
 def recipe(*modules: ModuleType) -> list[str]:
-    """How something is made, as far as these modules say: comments, and where other modules are, change nothing."""
+    """Return the modules' source for use in a cache key, without comments and imports."""
     return [IMPORTS.sub("", bare(Path(str(module.__file__)).read_text())) for module in modules]
 
 
 def architecture() -> str:
-    """This machine's, as OCI calls it.
+    """Return the OCI name of the host's architecture.
 
     Raises:
-        ImageError: none that is supported.
+        ImageError: The architecture is not supported.
     """
-    found = ARCHITECTURES.get(platform.machine())
-    if found is None:
-        raise ImageError(
-            f"{platform.machine()}: no such machine architecture; {', '.join(ARCHITECTURES)} are supported"
-        )
-    return found
+    name = ARCHITECTURES.get(platform.machine())
+    if name is None:
+        raise ImageError(f"unsupported architecture {platform.machine()}. Expected one of: {', '.join(ARCHITECTURES)}")
+    return name

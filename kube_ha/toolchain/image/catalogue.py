@@ -1,4 +1,4 @@
-"""Which files machines need, where each goes and which roles need it."""
+"""The files that machines need, with the path of each file and the roles that need it."""
 
 import hashlib
 from collections.abc import Callable, Iterable
@@ -17,7 +17,7 @@ LIBRARIES: Final = "/opt/kube-ha/libraries"
 
 MASTER: Final = ("master",)
 ETCD: Final = ("master", "member")
-"""A stacked member lives on a master."""
+"""Roles that run etcd. With stacked etcd, members run on control plane nodes."""
 EVERY: Final = ("master", "member", "balancer")
 
 ROLES: Final = {
@@ -28,14 +28,14 @@ ROLES: Final = {
     "containerd": MASTER,
     "runc": MASTER,
 }
-"""Tools of the table of versions whose binaries run on machines, and where."""
+"""Machine roles that need each tool, by tool name."""
 
 PROGRAMS: Final = {"api-failover": failover, "worker-drain": draining}
-"""Ours for workers, each the module that has its source and its path: user data is too short for them."""
+"""kube-ha programs for workers, each as the module that holds its source and path. They are too large for user data."""
 WORKER_IMAGES: Final = (
     "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",
 )  # fmt: skip
-"""Of our pods that are not kept to control plane nodes."""
+"""Images of the system pods that can run on workers."""
 FOR_WORKERS: Final = {
     **{
         name: f"{BINARIES}/{name}"
@@ -46,14 +46,14 @@ FOR_WORKERS: Final = {
     **{f"image-{name}": f"{IMAGES}/{name}.tar" for name in WORKER_IMAGES},
     **{name: program.PROGRAM for name, program in PROGRAMS.items()},
 }
-"""Artifact → where a worker has it."""
+"""Path of each artifact on a worker, by artifact name."""
 
 
 def binaries(where: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
-    """The binaries of all tools that run on machines; `where` says where one is.
+    """Return the binaries of all tools that run on machines. `locate` returns the host path of a binary.
 
     Raises:
-        MissingToolError: one has not been installed.
+        MissingToolError: A binary is not installed.
     """
     return [
         *(
@@ -69,28 +69,25 @@ def binaries(where: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
 
 
 def binary(artifact: str, version: str, path: str, source: Path, roles: tuple[str, ...]) -> Artifact:
-    """One executable."""
     return Artifact(
         name=artifact, version=version, source=source, sha256=sha256(source), path=path, executable=True, roles=roles
     )
 
 
 def sources() -> list[Path]:
-    """The binaries' paths on this machine.
+    """Return the host paths of the binaries.
 
     Raises:
-        MissingToolError: one has not been installed.
+        MissingToolError: A binary is not installed.
     """
     return [cache.pinned(name) for tool in (*ROLES, "cni-plugins") for name in versions.tool(tool).binaries]
 
 
 def images(components: Iterable[Component], archives: Path) -> list[Artifact]:
-    """The archives of the container images."""
     return [image(component, archives / f"{component.name}.tar") for component in components]
 
 
 def image(component: Component, archive: Path) -> Artifact:
-    """One archive."""
     return Artifact(
         name=f"image-{component.name}",
         version=component.version,
@@ -103,7 +100,6 @@ def image(component: Component, archive: Path) -> Artifact:
 
 
 def libraries(archive: Path) -> Artifact:
-    """The agent's Python dependencies."""
     digest = sha256(archive)
     return Artifact(
         name=AGENT_LIBRARIES,
@@ -117,6 +113,5 @@ def libraries(archive: Path) -> Artifact:
 
 
 def sha256(path: Path) -> str:
-    """The content's checksum."""
-    with path.open("rb") as opened:
-        return hashlib.file_digest(opened, "sha256").hexdigest()
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

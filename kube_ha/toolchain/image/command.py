@@ -1,4 +1,4 @@
-"""Runs the programs that build an image."""
+"""Run the programs that build an image."""
 
 import subprocess
 from collections.abc import Sequence
@@ -8,29 +8,29 @@ from typing import Final
 from kube_ha.toolchain.way_error import WayError
 
 LAST_LINES: Final = 20
-"""How much of a failed program's output an error shows."""
+"""Number of output lines of a failed program to include in the error message."""
 
 ENDS_WITH_US: Final = ("setpriv", "--pdeathsig", "KILL")
-"""Put before a program, makes the kernel end it when this process ends, however that does."""
+"""Command prefix that makes the kernel kill the program when this process exits, even after a crash."""
 
 
 class ImageError(WayError):
-    """The image could not be built; the message says which step failed and the last it said."""
+    """The image build failed. The message names the failed step and includes its last output."""
 
 
 def run(*command: str | Path, feed: str = "") -> str:
-    """Run a program to its end and give back what it wrote; `feed` is its standard input.
+    """Run a program and return its output.
 
-    It gets a mount and a process namespace of its own and ends when we do: whatever happens to it or to us, the kernel
-    removes every mount and every process that it left.
+    The program runs in its own mount and PID namespaces and is killed when this process exits. The kernel therefore
+    removes all of the program's mounts and child processes, even after a crash.
 
     Raises:
-        ImageError: it is not installed, or it failed.
+        ImageError: The program is not installed or failed.
     """
-    words = [str(word) for word in command]
+    argv = [str(argument) for argument in command]
     try:
-        done = subprocess.run(
-            [*ENDS_WITH_US, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--", *words],
+        result = subprocess.run(
+            [*ENDS_WITH_US, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--", *argv],
             input=feed,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -38,17 +38,15 @@ def run(*command: str | Path, feed: str = "") -> str:
             check=False,
         )
     except FileNotFoundError as error:
-        raise ImageError("setpriv (package util-linux) is not installed") from error
-    if done.returncode:
-        raise ImageError(f"{' '.join(words[:3])} … failed with status {done.returncode}:\n{ending(done.stdout)}")
-    return done.stdout
+        raise ImageError("setpriv is not installed. Install the util-linux package") from error
+    if result.returncode:
+        raise ImageError(f"{' '.join(argv[:3])} … failed with status {result.returncode}:\n{ending(result.stdout)}")
+    return result.stdout
 
 
 def ending(output: str) -> str:
-    """The last lines, where programs say why they ended."""
     return "\n".join(output.splitlines()[-LAST_LINES:])
 
 
 def within(root: Path, *command: str | Path) -> Sequence[str | Path]:
-    """The command line that runs `command` with `root` as its root directory."""
     return ("chroot", root, *command)

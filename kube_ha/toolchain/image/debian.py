@@ -1,4 +1,4 @@
-"""The operating system of machines: Debian 12 and what Kubernetes, etcd and the balancers need from it."""
+"""The machines' operating system: Debian 12 with the packages that Kubernetes, etcd and the load balancers need."""
 
 import shutil
 import subprocess
@@ -14,7 +14,7 @@ SUITE: Final = "bookworm"
 
 PACKAGES: Final = (
     "ca-certificates",
-    "catatonit",  # the process of pod sandboxes, see container_images.py
+    "catatonit",  # Runs as the pause process of pod sandboxes. See container_images.py.
     "cloud-init",
     "conntrack",
     "curl",
@@ -38,13 +38,13 @@ PACKAGES: Final = (
 )
 
 UNREAD: Final = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/info/*", "/usr/share/locale/*")
-"""Files that nobody reads on a machine without people."""
+"""Documentation and translations, which machines do not need."""
 
 CARRIED: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
-"""This machine's apt settings that decide whether a mirror can be reached: proxies, certificates, clock checks."""
+"""Prefixes of the host's apt settings that affect access to mirrors: proxies, certificates and date checks."""
 
 KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-"""The keys of Debian's archive. On Ubuntu, no other package installs them."""
+"""Signing keys of the Debian archive. On Ubuntu, no other package installs them as a dependency."""
 
 TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONENT)"
 
@@ -58,7 +58,7 @@ def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterab
         WayError: mmdebstrap or the keyring is missing, or mmdebstrap failed.
     """
     if not shutil.which("mmdebstrap"):
-        raise ImageError("mmdebstrap is not installed: apt-get install mmdebstrap, or run `make tools`")
+        raise ImageError("mmdebstrap is not installed. Run `apt-get install mmdebstrap` or `kube-ha tools`")
     if not KEYRING.exists():
         Apt().obtain(DebianPackage(package="debian-archive-keyring"))
     sources = mirrors(asked("apt-get", "indextargets", "--format", TARGET_FORMAT))
@@ -77,35 +77,35 @@ def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterab
         *(["-"] if sources else []),
         feed="\n".join(sources),
     )
-    # A machine is not this machine: neither its proxies nor its clock are the machine's own.
+    # The host's proxy and date check settings do not apply to machines.
     (folder / "etc/apt/apt.conf.d/99mmdebstrap").unlink(missing_ok=True)
 
 
 def asked(*command: str) -> str:
-    """The output of a program of apt; empty if there is no apt."""
+    """Return the output of an apt command, or an empty string if apt is not installed."""
     if not shutil.which(command[0]):
         return ""
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
 def mirrors(targets: str) -> list[str]:
-    """Return sources.list lines for Debian's own suite, updates and security fixes, from lines in `TARGET_FORMAT`.
+    """Return sources.list lines for Debian's suite, updates and security fixes, given lines in `TARGET_FORMAT`.
 
-    Vendors such as Docker also publish a suite called bookworm, signed with their own keys. They are left out. If the
-    host has no mirror of the suite itself, the result is empty.
+    Vendors such as Docker also publish a suite called bookworm, signed with their own keys. These suites are skipped.
+    The result is empty if the host has no mirror of Debian's main suite.
     """
-    wanted = (SUITE, f"{SUITE}-updates", f"{SUITE}-security")
-    found = {
+    suites = (SUITE, f"{SUITE}-updates", f"{SUITE}-security")
+    sources = {
         (address, release, component)
         for created_by, origin, address, release, component in (
             words for words in map(str.split, targets.splitlines()) if len(words) == 5
         )
-        if (created_by, origin) == ("Packages", "Debian") and release in wanted
+        if (created_by, origin) == ("Packages", "Debian") and release in suites
     }
-    complete = any((release, component) == (SUITE, "main") for _, release, component in found)
-    return sorted(f"deb {' '.join(source)}" for source in found) if complete else []
+    has_main_suite = any((release, component) == (SUITE, "main") for _, release, component in sources)
+    return sorted(f"deb {' '.join(source)}" for source in sources) if has_main_suite else []
 
 
 def carried(configuration: str) -> Iterable[str]:
-    """The settings of this machine's apt that the build needs too, from `apt-config dump`."""
+    """Return the settings from `apt-config dump` that the build inherits from the host."""
     return [line.removesuffix(";") for line in configuration.splitlines() if line.startswith(CARRIED)]

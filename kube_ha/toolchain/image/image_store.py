@@ -1,6 +1,6 @@
-"""containerd's folder with every image imported and unpacked: what a machine has as /var/lib/containerd.
+"""Build a machine's /var/lib/containerd directory, with every image imported and unpacked.
 
-Unpacking six images takes seconds; a machine that gets the folder by hard links has them at once.
+Unpacking six images takes seconds. A machine gets this directory through hard links and can use the images immediately.
 """
 
 import subprocess
@@ -15,7 +15,7 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.image.command import ENDS_WITH_US, ImageError, ending, run
 
 NAMESPACE: Final = "k8s.io"
-"""The kubelet's, in containerd."""
+"""The containerd namespace that the kubelet uses."""
 
 START_SECONDS: Final = 30.0
 
@@ -32,15 +32,15 @@ address = "{state}/containerd.sock.ttrpc"
 
 
 def fill(folder: Path, archives: Iterable[Path], aliases: Mapping[str, str]) -> None:
-    """Make `folder` containerd's, with the images of `archives`; `aliases` maps further names to theirs.
+    """Import `archives` into a containerd root at `folder`. `aliases` maps additional image names to imported names.
 
     Raises:
-        ImageError: containerd does not start, or refuses an archive.
+        ImageError: containerd did not start or rejected an archive.
     """
     with running(folder) as address:
         images = (cache.binary("ctr"), "--address", address, "--namespace", NAMESPACE, "images")
         for archive in archives:
-            # Without --local containerd 2.4 lists the image but does not unpack it, and the kubelet asks a registry.
+            # Without --local, containerd 2.4 lists the image but does not unpack it, so the kubelet tries to pull it.
             run(*images, "import", "--local", archive)
         for alias, name in aliases.items():
             run(*images, "tag", "--local", name, alias)
@@ -48,14 +48,14 @@ def fill(folder: Path, archives: Iterable[Path], aliases: Mapping[str, str]) -> 
 
 @contextmanager
 def running(folder: Path) -> Iterator[Path]:
-    """A containerd on `folder`, without the part that runs pods; its address."""
-    # A socket's path may have 108 bytes at most, so it is not in the cache.
-    with tempfile.TemporaryDirectory(prefix="kube-ha-", dir="/run") as short:
-        state = Path(short)
+    """Run containerd on `folder` with the CRI plugins disabled, and yield its socket path."""
+    # A socket path is limited to 108 bytes, so the socket cannot be in the cache directory.
+    with tempfile.TemporaryDirectory(prefix="kube-ha-", dir="/run") as state_directory:
+        state = Path(state_directory)
         config, log = state / "config.toml", state / "log"
         config.write_text(CONFIG.format(root=folder, state=state))
         with log.open("w") as output:
-            # In a mount namespace of its own: nothing stays mounted, whatever happens.
+            # A separate mount namespace ensures that no mounts are left behind.
             containerd = subprocess.Popen(
                 [*ENDS_WITH_US, "unshare", "--mount", cache.binary("containerd"), "--config", config],
                 stdout=output,
@@ -71,11 +71,10 @@ def running(folder: Path) -> Iterator[Path]:
 
 
 def wait(containerd: subprocess.Popen[bytes], address: Path, log: Path) -> None:
-    """Return when containerd answers."""
     deadline = time.monotonic() + START_SECONDS
     while containerd.poll() is None and time.monotonic() < deadline:
         if address.exists():
             run(cache.binary("ctr"), "--address", address, "version")
             return
         time.sleep(0.05)
-    raise ImageError(f"containerd does not start:\n{ending(log.read_text())}")
+    raise ImageError(f"containerd did not start:\n{ending(log.read_text())}")

@@ -1,4 +1,4 @@
-"""The agent's Python dependencies, as one archive for the machines' Python."""
+"""Pack the agent's Python dependencies into one archive for the machines' Python version."""
 
 import hashlib
 import platform
@@ -12,13 +12,13 @@ from typing import Final
 from kube_ha.toolchain.way_error import run
 
 REQUIRED: Final = ("cryptography", "pydantic")
-"""The libraries that kube_ha/node imports; the architecture document says what it may."""
+"""Libraries that kube_ha/node imports. The architecture document lists the allowed libraries."""
 
 PYTHON: Final = "3.11"
-"""Debian 12's."""
+"""Python version of Debian 12."""
 
 PLATFORM: Final = f"{platform.machine()}-manylinux_2_28"
-"""Wheels for a C library as old as this or older; Debian 12 has 2.36."""
+"""Wheel platform. It selects wheels for glibc 2.28 or older. Debian 12 has glibc 2.36."""
 
 MODIFIED: Final = 0
 
@@ -26,44 +26,44 @@ ARCHIVE: Final = "libraries.tar"
 
 
 def locked(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
-    """The part of a requirements file with hashes that `required` and everything they need make up.
+    """Return the entries of a hashed requirements file for `required` and all their dependencies.
 
-    Each requirement says in its `# via` comment who needs it.
+    Dependencies are read from the `# via` comments.
 
     Raises:
-        ValueError: one that is required is not in the file.
+        ValueError: A required package is not in the file.
     """
     blocks = {block.split("==")[0]: block for block in re.findall(r"^[\w.-]+==(?:.*\n)(?:[ \t]+.*\n?)*", lock, re.M)}
     if absent := sorted(set(required) - blocks.keys()):
-        raise ValueError(f"requirements.lock: {', '.join(absent)} not in it; it has {', '.join(blocks)}")
+        raise ValueError(f"{', '.join(absent)} not found in requirements.lock, which lists: {', '.join(blocks)}")
     needed_by = {name: set(re.findall(r"#(?: +via)? +([\w.-]+)\b", block)) for name, block in blocks.items()}
     chosen = set(required)
-    while more := {name for name, by in needed_by.items() if by & chosen} - chosen:
-        chosen |= more
+    while added := {name for name, dependents in needed_by.items() if dependents & chosen} - chosen:
+        chosen |= added
     return "".join(blocks[name] for name in sorted(chosen))
 
 
 def write(requirements: str, archive: Path, wheels: str = PLATFORM) -> None:
-    """Install `requirements` and write them as a tar to `archive`; any desk does it for any machine.
+    """Install `requirements` into the tar file `archive`. This works on any workstation for any machine platform.
 
     Raises:
-        WayError: uv failed.
+        InstallMethodError: uv failed.
     """
     with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
-        listed = Path(folder) / "requirements.txt"
-        listed.write_text(requirements)
+        requirements_file = Path(folder) / "requirements.txt"
+        requirements_file.write_text(requirements)
         target = Path(folder) / "libraries"
         install: list[str | Path] = [
             sys.executable, "-m", "uv", "pip", "install", "--quiet", "--no-deps", "--require-hashes",
             "--target", target, "--python-version", PYTHON, "--python-platform", wheels, "--only-binary", ":all:",
-            "--link-mode", "copy", "--requirements", listed,
+            "--link-mode", "copy", "--requirements", requirements_file,
         ]  # fmt: skip
         run(install)
         pack(target, archive)
 
 
 def pack(folder: Path, archive: Path) -> None:
-    """Write a tar that depends only on the files. It is not compressed, because zlib and zlib-ng give other bytes."""
+    """Write a reproducible tar file. It is not compressed, because zlib and zlib-ng produce different bytes."""
     files = sorted(path for path in folder.rglob("*") if path.is_file() and belongs(path.relative_to(folder)))
     with tarfile.open(archive, mode="w", format=tarfile.PAX_FORMAT) as tar:
         for path in files:
@@ -76,7 +76,7 @@ def pack(folder: Path, archive: Path) -> None:
 
 
 def belongs(path: Path) -> bool:
-    """Whether a file that the installation wrote is part of the libraries: not its caches, scripts and notes."""
+    """Return whether an installed file is part of a library, and not a cache, script or installer record."""
     return not (
         path.parts[0] in {"bin", ".lock"}
         or "__pycache__" in path.parts
@@ -85,6 +85,6 @@ def belongs(path: Path) -> bool:
 
 
 def fingerprint(archive: Path) -> str:
-    """sha256 of the archive: its name on machines."""
-    with archive.open("rb") as opened:
-        return hashlib.file_digest(opened, "sha256").hexdigest()
+    """Return the SHA-256 of the archive, which machines use as its name."""
+    with archive.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -1,4 +1,4 @@
-"""The root file system of machines: Debian, how it boots, and every artifact at its place."""
+"""Build the machines' root file system from Debian, the boot configuration and the artifacts."""
 
 import os
 import shutil
@@ -13,7 +13,6 @@ from kube_ha.toolchain.image.command import run, within
 from kube_ha.toolchain.image.libraries import PYTHON
 
 FOLDERS: Final = ("etc/kube-ha", "lib/modules", "var/lib/containerd", "var/lib/etcd", "var/lib/kubelet")
-"""The mount points."""
 
 SELF_TEST: Final = {
     "containerd": ("--version",),
@@ -22,14 +21,14 @@ SELF_TEST: Final = {
     "kubelet": ("--version",),
     "runc": ("--version",),
 }
-"""Binaries that must start on the machine, one of each build: here they may have been linked with newer libraries."""
+"""One binary of each build, run inside the image to detect binaries that need newer libraries than the image has."""
 
 
 def furnish(root: Path, debian: Path, artifacts: Iterable[Artifact]) -> None:
-    """Make `root` from the bare `debian`, of which it shares the files.
+    """Create `root` as a hard-linked copy of `debian`, then add the boot configuration and the artifacts.
 
     Raises:
-        ImageError: a program does not run in it.
+        ImageError: A program does not run in the new root.
     """
     run("cp", "--archive", "--link", debian, root)
     configure(root)
@@ -41,7 +40,6 @@ def furnish(root: Path, debian: Path, artifacts: Iterable[Artifact]) -> None:
 
 
 def configure(root: Path) -> None:
-    """Write how it boots."""
     for folder in FOLDERS:
         (root / folder).mkdir(parents=True, exist_ok=True)
     for path, content in {**boot.FILES, **boot.PROGRAMS}.items():
@@ -55,34 +53,34 @@ def configure(root: Path) -> None:
 
 
 def write(path: Path, content: str, mode: int) -> None:
-    """A file of its own: what is there may be shared with the bare Debian."""
+    """Write `path` as a new file, because the existing file may be a hard link into the base Debian tree."""
     clear(path)
     path.write_text(content)
     path.chmod(mode)
 
 
 def clear(path: Path) -> None:
-    """Make way for a file, in a folder that there may not be yet."""
+    """Create the parent directories of `path` and delete any existing file at `path`."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.unlink(missing_ok=True)
 
 
 def install(root: Path, artifact: Artifact) -> None:
-    """Put an artifact where machines look for it: a binary as it is, an archive of libraries unpacked.
+    """Install a binary or unpack the library archive at the artifact's path.
 
-    Archives of container images stay out: containerd's store has them.
+    Container image archives are skipped, because the containerd store already contains the images.
     """
     path = root / artifact.path.removeprefix("/")
     if artifact.executable:
         place(artifact.source, path)
     elif artifact.name == AGENT_LIBRARIES:
         path.mkdir(parents=True)
-        # As machines of a cloud do. Python's tarfile does it safely from 3.11.4 on, and Debian 12 has 3.11.2.
+        # Use tar, as cloud machines do. Python's tarfile is safe only from 3.11.4, and Debian 12 has 3.11.2.
         run("tar", "--extract", "--no-same-owner", "--file", artifact.source, "--directory", path)
 
 
 def place(source: Path, path: Path) -> None:
-    """The same file under another name; a copy where they are on different file systems."""
+    """Hard-link `source` to `path`, or copy it if the paths are on different file systems."""
     path.parent.mkdir(parents=True, exist_ok=True)
     try:
         os.link(source, path)
@@ -92,5 +90,5 @@ def place(source: Path, path: Path) -> None:
 
 
 def compile_libraries(root: Path) -> None:
-    """Compile the agent's libraries, so that no machine has to at its first start."""
+    """Compile the agent's libraries to bytecode, so that machines do not do it at first boot."""
     run(*within(root, f"/usr/bin/python{PYTHON}", "-m", "compileall", "-q", LIBRARIES))

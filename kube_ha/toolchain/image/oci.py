@@ -1,4 +1,4 @@
-"""Writes an OCI image archive of one layer: the same files give the same bytes."""
+"""Write single-layer OCI image archives. The same files always produce the same bytes."""
 
 import hashlib
 import io
@@ -12,48 +12,41 @@ from typing import Any, Final
 MANIFEST: Final = "application/vnd.oci.image.manifest.v1+json"
 CONFIG: Final = "application/vnd.oci.image.config.v1+json"
 LAYER: Final = "application/vnd.oci.image.layer.v1.tar"
-"""Not compressed: unpacking a compressed layer takes a booting machine longer than reading the larger file."""
+"""Layers are not compressed, because decompression takes a booting machine longer than reading the larger file."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class File:
-    """A regular file of an image."""
-
     path: str
-    """Relative to the image's root."""
+    """Path relative to the image root."""
     source: Path
     executable: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
 class Link:
-    """A symbolic link of an image."""
-
     path: str
     target: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class Image:
-    """An image's name, entry point and content."""
-
     reference: str
-    """Name and tag: `registry.k8s.io/kube-proxy:v1.37.2`."""
+    """Name and tag, such as `registry.k8s.io/kube-proxy:v1.37.2`."""
     architecture: str
-    """As Go and OCI call it: amd64, arm64."""
+    """OCI architecture name: amd64 or arm64."""
     entrypoint: tuple[str, ...]
     content: tuple[File | Link, ...]
     user: str = ""
-    """`uid:gid`; empty is root."""
+    """User as `uid:gid`. An empty string means root."""
 
 
 def write(image: Image, archive: Path) -> None:
-    """Write `image` to the file `archive`."""
     layer = archive.with_name(f".{archive.name}.layer")
     try:
         write_layer(image.content, layer)
-        with layer.open("rb") as opened:
-            layer_digest = hashlib.file_digest(opened, "sha256").hexdigest()
+        with layer.open("rb") as file:
+            layer_digest = hashlib.file_digest(file, "sha256").hexdigest()
         config = encoded(configuration(image, layer_digest))
         manifest = encoded(
             {
@@ -68,16 +61,15 @@ def write(image: Image, archive: Path) -> None:
             add(tar, "index.json", encoded(index(image.reference, manifest)))
             add(tar, blob(digest(manifest)), manifest)
             add(tar, blob(digest(config)), config)
-            with layer.open("rb") as opened:
+            with layer.open("rb") as file:
                 entry = tarfile.TarInfo(blob(f"sha256:{layer_digest}"))
                 entry.size = layer.stat().st_size
-                tar.addfile(entry, opened)
+                tar.addfile(entry, file)
     finally:
         layer.unlink(missing_ok=True)
 
 
 def configuration(image: Image, layer_digest: str) -> dict[str, Any]:
-    """The image's configuration."""
     process: dict[str, Any] = {
         "Entrypoint": list(image.entrypoint),
         "Env": ["PATH=/usr/local/bin:/usr/bin:/usr/sbin"],
@@ -94,7 +86,7 @@ def configuration(image: Image, layer_digest: str) -> dict[str, Any]:
 
 
 def index(reference: str, manifest: bytes, media_type: str = MANIFEST) -> dict[str, Any]:
-    """The archive's index: one image, under the name that containerd gives it on import."""
+    """Return an index with one image, annotated with the name that containerd gives the image on import."""
     return {
         "schemaVersion": 2,
         "manifests": [
@@ -109,7 +101,7 @@ def index(reference: str, manifest: bytes, media_type: str = MANIFEST) -> dict[s
 
 
 def write_layer(content: Iterable[File | Link], path: Path) -> None:
-    """A tar of the content and the folders above it, owned by root, without times."""
+    """Write a tar file of the content and its parent directories, owned by root and without timestamps."""
     entries = sorted(content, key=lambda entry: entry.path)
     with tarfile.open(path, "w", format=tarfile.PAX_FORMAT) as tar:
         for folder in folders(entry.path for entry in entries):
@@ -124,32 +116,29 @@ def write_layer(content: Iterable[File | Link], path: Path) -> None:
                 continue
             member.size = entry.source.stat().st_size
             member.mode = 0o755 if entry.executable else 0o644
-            with entry.source.open("rb") as opened:
-                tar.addfile(member, opened)
+            with entry.source.open("rb") as file:
+                tar.addfile(member, file)
 
 
 def folders(paths: Iterable[str]) -> list[str]:
-    """Every folder above the paths, outer ones first."""
+    """Return all parent directories of the paths, outermost first."""
     return sorted({str(parent) for path in paths for parent in Path(path).parents if str(parent) != "."})
 
 
 def add(tar: tarfile.TarFile, path: str, content: bytes) -> None:
-    """Add a small file."""
     entry = tarfile.TarInfo(path)
     entry.size = len(content)
     tar.addfile(entry, io.BytesIO(content))
 
 
 def encoded(content: Mapping[str, Any]) -> bytes:
-    """JSON, always the same for the same content."""
+    """Encode `content` as deterministic JSON."""
     return json.dumps(content, sort_keys=True).encode()
 
 
 def digest(content: bytes) -> str:
-    """The content's name in OCI's terms."""
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
 
 
 def blob(digest: str) -> str:
-    """A blob's path in an archive."""
     return f"blobs/{digest.replace(':', '/')}"
