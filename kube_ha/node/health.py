@@ -1,7 +1,7 @@
-"""The numbers of health: how often is checked, when something counts as dead, how long a planned end may take.
+"""Health check intervals, failure thresholds and shutdown timeouts.
 
-The one place for them: rendering, the program's load balancers, policy and tests read the same constants.
-"Measured" means on three masters and three members on one machine, 100 ms probes, faults of 20 s.
+Rendered configuration, cloud load balancers, policies and tests all use these constants. "Measured" values come from
+three control plane nodes and three etcd members on one host, with probes every 100 ms and faults of 20 s.
 """
 
 from collections.abc import Mapping
@@ -11,37 +11,37 @@ from typing import Final
 from kube_ha.node import platforms
 
 API_PORT: Final = 6443
-"""The port of API servers, and of load balancers in front of them."""
+"""Port of the API servers and of their load balancers."""
 
 READINESS_PATH: Final = "/readyz"
-"""The path of every load balancer's check: unlike a TCP connect it fails while a node cannot serve."""
+"""Health check path for all load balancers. Unlike a TCP check, it fails while a node cannot serve requests."""
 
 AGENT_PORT: Final = 9900
-"""The port of an agent's status."""
+"""Port of the agent's status endpoint."""
 
 LEADER_PORT: Final = 2383
-"""The port on which a node says whether balancers should leave it out, since etcd has no leader there."""
+"""Port on which a node reports whether load balancers should skip it because its etcd has no leader."""
 
 LEADER_CHECK_MILLISECONDS: Final = 200
-"""How often balancers ask there."""
+"""Interval at which load balancers query `LEADER_PORT`."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Check:
-    """A health check: seconds between checks, and how many in a row change the verdict."""
+    """Health check interval, and the number of consecutive results that change a target's state."""
 
     interval_seconds: float
     threshold: int
 
     @property
     def detection_seconds(self) -> float:
-        """After how long at most a target that stopped answering gets no new connections."""
+        """Maximum time until an unresponsive target stops receiving new connections."""
         return self.interval_seconds * self.threshold
 
 
 @dataclass(frozen=True, kw_only=True)
 class Haproxy:
-    """HAProxy's timings, all in milliseconds; names as in its configuration."""
+    """HAProxy health check settings, named as in its configuration. All times are in milliseconds."""
 
     inter: int
     fastinter: int
@@ -52,30 +52,32 @@ class Haproxy:
     timeout_connect: int
     retries: int
     errors: int | None = None
-    """Connections in a row that fail before a server is down at once, without waiting for a check. None: never."""
+    """Consecutive failed connections that mark a server down without waiting for a check. None disables this."""
 
 
 FRONT: Final = Haproxy(
     inter=500, fastinter=200, downinter=500, rise=2, fall=3,
-    # A check timeout of 500 ms marked healthy masters down under CPU load (measured). `/readyz` answers within
-    # ETCD_READY_SECONDS, whatever etcd does; an API server that hangs in the middle of a check is out 0.6 s after this
-    # (measured with 2500: requests failed for 3.0 s, in one run of four).
+    # A 500 ms timeout marks healthy nodes down under CPU load (measured). `/readyz` responds within ETCD_READY_SECONDS
+    # even if etcd does not. An API server that hangs during a check is removed 0.6 s after this timeout (measured: with
+    # 2500, requests failed for up to 3.0 s).
     timeout_check=1500,
-    # With `redispatch 1` each retry goes to another master: a new connection is late by this much, not lost. Zones are
-    # a few milliseconds apart, and it is the kernel that answers, however busy the master is. Not so to a check, whose
-    # TLS handshake counts as connecting: three in a row that take longer take a master out (not seen in any drill).
+    # With `redispatch 1`, each retry goes to another node, so a new connection is delayed by this timeout but not lost.
+    # Zones are a few milliseconds apart, and the kernel accepts connections however busy the node is. For a check, the
+    # timeout also covers the TLS handshake, so three slow handshakes in a row remove a node.
     timeout_connect=100,
     retries=5,
-    # Before a check finds out: who had a connection to a master that is gone is told so after 0.5 instead of 1.5 s.
+    # This detects a dead node before a check does, so its clients are disconnected after 0.5 s instead of 1.5 s.
     errors=3,
 )  # fmt: skip
-"""Balancer to masters, `GET /readyz`."""
+"""Checks from the load balancer to the control plane nodes, using `GET /readyz`."""
 
 PASSTHROUGH: Final = Haproxy(
     inter=300, fastinter=150, downinter=300, rise=3, fall=2, timeout_check=250, timeout_connect=250, retries=3
 )
-"""Each master to etcd's members, by a local read: the last failed request about 1 s after a fault, instead of 10 s
-with all members in `--etcd-servers` (measured)."""
+"""Checks from each local etcd proxy to the etcd members, using a serializable read.
+
+Requests fail for about 1 s after a fault, compared with 10 s when `--etcd-servers` lists all members (measured).
+"""
 
 LOAD_BALANCER: Final[Mapping[str, Check]] = {
     "local": Check(interval_seconds=FRONT.inter / 1000, threshold=FRONT.fall),
@@ -84,59 +86,69 @@ LOAD_BALANCER: Final[Mapping[str, Check]] = {
         for cloud, platform in platforms.PLATFORMS.items()
         if platform.health_check
     },
-    # A standard load balancer's smallest interval.
+    # This is the shortest interval that a Standard Load Balancer allows.
     "azure": Check(interval_seconds=5, threshold=2),
     "gcp": Check(interval_seconds=2, threshold=2),
 }
-"""How each cloud's load balancer asks masters for `/readyz`."""
+"""`/readyz` check of each cloud's load balancer."""
 
 PROBE: Final = Check(interval_seconds=5, threshold=2)
-"""How often a master runs the user's own probe, and how long one may take."""
+"""Check settings for the user's probe. The interval is also the probe's timeout."""
 
 VRRP_ADVERTISEMENT_SECONDS: Final = 0.15
-"""A silent balancer is replaced after three of them and a skew, small at a high priority: 0.46 s. One second each costs
-3 to 4 s."""
+"""VRRP advertisement interval. Failover takes three intervals plus a skew that is small at high priority: 0.46 s in
+total. An interval of 1 s would take 3 to 4 s.
+"""
 
 DRAIN_SECONDS: Final = 60
-"""Longest request that a master which ends finishes: the API server's own `--request-timeout` default."""
+"""Time that a stopping API server allows for requests in progress: its default `--request-timeout`."""
 
 STOPPED_API_SERVER_SECONDS: Final = 10
-"""How long after its delay an API server may still be there when the system goes down: 2 s after its last request it
-ends (measured). A request that takes longer is lost, as it is to a cloud that waits no longer than this."""
+"""Time that a system shutdown waits for the API server after its shutdown delay.
+
+The API server exits 2 s after its last request (measured). Longer requests are lost, as they are on clouds that wait no
+longer than this.
+"""
 
 ETCD_READY_SECONDS: Final = 1
-"""How long an API server's `/readyz` waits for etcd; an election takes less. With Kubernetes' own 2 s, and as long
-again for its check `etcd`, a master whose member was cut from the others was in service for up to 10 s (measured)."""
+"""Time that an API server's `/readyz` waits for etcd. A leader election takes less.
+
+With the default of 2 s, plus 2 s for the `etcd` check, a node with a partitioned etcd member stays in service for up to
+10 s (measured).
+"""
 
 START_SECONDS: Final = 240
-"""How long a component of the control plane may take to start before the kubelet starts it again."""
+"""Time that a control plane component may take to start before the kubelet restarts it."""
 
 HTTP2_IDLE_SECONDS: Final = 5
-"""How long an HTTP/2 connection of a client that we start is silent before it is pinged, and how long the answer may
-take: the other side is given up after 10 s. With Kubernetes' own 30 and 15 s a kubelet noticed after 45 s that nobody
-is behind its connection, and its Node is taken for dead after 50 s."""
+"""HTTP/2 idle time before a ping, and also the ping timeout, so that a dead peer is detected after 10 s.
+
+With the defaults of 30 s and 15 s, a kubelet needs 45 s to detect a dead API server, and its Node is marked NotReady
+after 50 s.
+"""
 
 NODE_SILENT_SECONDS: Final = 20
-"""How long a Node is silent before Services leave its pods out. A kubelet says four times in it that it is there, and
-twice as long after its API server has vanished (`HTTP2_IDLE_SECONDS`). With Kubernetes' own 50 s half the new
-connections to two pods failed for 45 s when one's machine went silent (measured)."""
+"""Time without a heartbeat before a Node's pods are removed from Services.
+
+This covers four kubelet heartbeats, and twice the time to detect a dead API server (`HTTP2_IDLE_SECONDS`). With the
+default of 50 s, half of the new connections to a two-pod Service fail for 45 s after one machine is lost (measured).
+"""
 
 NODE_GONE_SECONDS: Final = 3600
-"""How long a master's Node is silent before it is taken for one whose machine will not come back."""
+"""Time without a heartbeat before a control plane Node's machine is considered permanently lost."""
 
 
 def shutdown_delay_seconds(cloud: str) -> int:
-    """How long an API server that ends keeps serving while `/readyz` says no: until no load balancer sends it
-    anything new, and 5 s more.
+    """Return how long a stopping API server keeps serving with a failing `/readyz`: the detection time plus 5 s.
 
     Raises:
-        ValueError: no load balancer of that cloud is known.
+        ValueError: The cloud has no known load balancer check.
     """
     if cloud not in LOAD_BALANCER:
-        raise ValueError(f"cloud: {cloud!r} has no load balancer check; it is one of {', '.join(LOAD_BALANCER)}")
+        raise ValueError(f"cloud: {cloud!r} has no load balancer check; expected one of {', '.join(LOAD_BALANCER)}")
     return round(LOAD_BALANCER[cloud].detection_seconds + 5 + 0.49)
 
 
 def grace_period_seconds(cloud: str) -> int:
-    """The static pod's grace period: the kubelet's default of 30 s would kill the API server in its delay."""
+    """Return the API server pod's grace period. The default of 30 s would kill the server during its shutdown delay."""
     return shutdown_delay_seconds(cloud) + DRAIN_SECONDS

@@ -1,7 +1,7 @@
-"""Takes this master out of service, before etcd and passthrough are stopped: by the agent when the master is replaced,
-by a unit when its system goes down.
+"""Take this control plane node out of service before etcd and the local etcd proxy stop.
 
-Only the standard library: nothing may keep a machine from going down.
+The agent calls this module when the node is replaced, and a systemd unit runs it at shutdown. It uses only the standard
+library, so that a broken dependency cannot block a shutdown.
 
     python -m kube_ha.node.agent.kubernetes.shutdown <seconds>
 """
@@ -28,44 +28,44 @@ KUBELET_SECONDS: Final = 2.0
 
 
 def main(seconds: str) -> None:
-    """Entry point of the unit's ExecStop; the API server is waited for `seconds` at most."""
+    """Run as the unit's ExecStop, and wait at most `seconds` for the API server to exit."""
     if going_down():
         print(leave(float(seconds)))
     else:
-        print("the system stays up: nothing to do")
+        print("the system is not shutting down: nothing to do")
 
 
 def going_down() -> bool:
-    """Whether systemd stops the whole system, and not this unit alone."""
-    answer = subprocess.run(["systemctl", "is-system-running"], capture_output=True, text=True, check=False, timeout=10)
-    return answer.stdout.strip() == "stopping"
+    """Return whether systemd is stopping the whole system, not only this unit."""
+    result = subprocess.run(["systemctl", "is-system-running"], capture_output=True, text=True, check=False, timeout=10)
+    return result.stdout.strip() == "stopping"
 
 
 def leave(seconds: float) -> str:
-    """End the control plane without a client's notice, then all other pods; what happened, in words.
+    """Stop the control plane gracefully, then stop all other pods. Return a log message.
 
-    The API server says that it is not ready, serves until no load balancer sends it anything, and ends. Meanwhile the
-    leases of the controllers are given back by way of it.
+    The API server reports not ready, serves until the load balancers stop sending traffic, and exits. The controllers'
+    leases are released through the API server during that time.
     """
-    begun = time.monotonic()
-    # It would start again what is ended here; one that hangs starts nothing.
+    started = time.monotonic()
+    # A running kubelet would restart the stopped components. A hung kubelet restarts nothing, so a timeout is ignored.
     with contextlib.suppress(StopError):
         await_end(KUBELET, KUBELET_SECONDS)
-    holding = [component for component in HELD if processes(component)]
-    for component in dict.fromkeys((API_SERVER, *ELECTED, *holding)):
+    lease_holders = [component for component in HELD if processes(component)]
+    for component in dict.fromkeys((API_SERVER, *ELECTED, *lease_holders)):
         terminate(component)
-    said = []
-    for component in holding:
+    messages = []
+    for component in lease_holders:
         with contextlib.suppress(StopError):
             await_end(component, KUBELET_SECONDS)
-            said.append(give_back(HELD[component]))
+            messages.append(give_back(HELD[component]))
     try:
-        await_end(API_SERVER, max(0, seconds - (time.monotonic() - begun)))
-        said.append(f"{API_SERVER} drained and ended in {time.monotonic() - begun:.1f} s")
+        await_end(API_SERVER, max(0, seconds - (time.monotonic() - started)))
+        messages.append(f"{API_SERVER} drained and exited in {time.monotonic() - started:.1f} s")
     except StopError as error:
-        said.append(str(error))
+        messages.append(str(error))
     end_pods()
-    return "; ".join(said)
+    return "; ".join(messages)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
-"""The step `unready-workers`: a worker whose machine runs and whose Node is not ready is replaced by its group.
+"""The `unready-workers` step: replace a worker whose machine is running but whose Node stays NotReady.
 
-Clouds replace a machine that is dead; one whose kubelet or disk has failed is well to them, for ever. The first of the
-control plane nodes that are ready does it, one worker at a time, and none while many are unready: that has a cause
-which new machines would share.
+Clouds replace dead machines, but consider a machine with a failed kubelet or disk healthy. The first Ready control
+plane node replaces one worker at a time. Nothing is replaced while many workers are NotReady, because new machines
+would probably have the same problem.
 """
 
 from collections.abc import Sequence
@@ -18,38 +18,39 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 PATIENCE_SECONDS: Final = 600.0
-"""A machine that restarts, or a kubelet that is upgraded by hand, is back before."""
+"""Time that a Node may be NotReady, long enough for a reboot or a manual kubelet upgrade."""
 MOST_SHARE: Final = 0.2
-"""Of a cluster's workers. One may always be unready."""
+"""Largest fraction of NotReady workers at which replacement continues. One NotReady worker is always allowed."""
 
 
 def due(found: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
-    """The worker that is to be replaced: of a group, unready for too long, and not cordoned by whoever looks at it.
+    """Return the next worker to replace: it belongs to a group, has been NotReady for too long and is not cordoned.
 
-    `own_plugin`: the user installs the network plugin, for which a new machine would wait too.
+    `own_plugin` means that the user installs the network plugin. A Node that waits for the plugin is then kept, because
+    a new machine would wait too.
     """
     workers = [node for node in found if GROUP_LABEL in node["metadata"].get("labels", {})]
     unready = [node for node in workers if not nodes.ready(node)]
     if len(unready) > max(1, MOST_SHARE * len(workers)):
         return None
-    waiting = {nodes.name(node): nodes.unready_seconds(node, now) for node in unready}
-    over = [
+    unready_for = {nodes.name(node): nodes.unready_seconds(node, now) for node in unready}
+    overdue = [
         node
         for node in unready
-        if waiting[nodes.name(node)] > PATIENCE_SECONDS
+        if unready_for[nodes.name(node)] > PATIENCE_SECONDS
         and not node["spec"].get("unschedulable")
         and not (own_plugin and nodes.lacks_network(node))
     ]
-    return max(over, key=lambda node: waiting[nodes.name(node)], default=None)
+    return max(overdue, key=lambda node: unready_for[nodes.name(node)], default=None)
 
 
 def acting(found: Sequence[nodes.Node]) -> str | None:
-    """The control plane node that replaces workers now."""
+    """Return the name of the control plane node that is currently responsible for workers."""
     return min((nodes.name(node) for node in found if nodes.has_agent(node) and nodes.ready(node)), default=None)
 
 
 class UnreadyWorkers(Looking):
-    """Asks for each machine once: it may take minutes to end."""
+    """Step that requests each replacement only once, because a machine can take minutes to terminate."""
 
     name = "unready-workers"
     pause_seconds = 30.0
@@ -63,12 +64,12 @@ class UnreadyWorkers(Looking):
 
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, WorkerGroups)  # noqa: S101 - by `applies`
-        found = Reader(context).items("/api/v1/nodes")
-        if acting(found) != context.machine.name:
+        all_nodes = Reader(context).items("/api/v1/nodes")
+        if acting(all_nodes) != context.machine.name:
             return
-        node = due(found, datetime.now(UTC), own_plugin=not context.machine.kubernetes.pod_network)
+        node = due(all_nodes, datetime.now(UTC), own_plugin=not context.machine.kubernetes.pod_network)
         if node is None or (instance := nodes.instance(node)) in self._asked:
             return
         context.cloud.replace_worker(instance)
         self._asked.add(instance)
-        context.log(self.name, f"{nodes.name(node)} is replaced: {nodes.why_not_ready(node)}")
+        context.log(self.name, f"replacing {nodes.name(node)}: {nodes.why_not_ready(node)}")

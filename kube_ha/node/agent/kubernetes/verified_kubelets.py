@@ -1,7 +1,7 @@
-"""Whether API servers insist that a kubelet has a certificate of the cluster's CA.
+"""Decide whether API servers require kubelet certificates signed by the cluster CA.
 
-They do where each kubelet has one: from the start in a new cluster, and in one whose machines joined before masters
-approved any, as soon as the last of those is gone. An API server learns it when its machine boots.
+Verification is enabled once every kubelet has such a certificate. In a new cluster that is immediately. In an older
+cluster it is after the last machine without one is gone. An API server picks up the setting when its machine boots.
 """
 
 import http.client
@@ -22,9 +22,9 @@ TIMEOUT_SECONDS: Final = 3
 
 
 def insists(context: Context) -> bool:
-    """Whether this machine's API server does; once it does, it goes on."""
-    mark = context.paths.state / "kubelets-verified"
-    if not mark.is_file():
+    """Return whether this machine's API server verifies kubelets. Once enabled, verification stays enabled."""
+    marker = context.paths.state / "kubelets-verified"
+    if not marker.is_file():
         try:
             if not known(context):
                 if has_nodes(context):
@@ -32,12 +32,12 @@ def insists(context: Context) -> bool:
                 tell(context)
         except CloudError:
             return False
-        write(mark, b"")
+        write(marker, b"")
     return True
 
 
 def known(context: Context) -> bool:
-    """Whether a master has found that all kubelets have one. Raises `CloudError`."""
+    """Return whether the bucket records that all kubelets have a signed certificate. Raises `CloudError`."""
     try:
         context.cloud.get(_key(context))
     except NotFoundError:
@@ -46,12 +46,12 @@ def known(context: Context) -> bool:
 
 
 def tell(context: Context) -> None:
-    """Have the next API servers insist on it. Raises `CloudError`."""
+    """Record in the bucket that new API servers must verify kubelets. Raises `CloudError`."""
     context.cloud.put(_key(context), b"{}")
 
 
 def has_nodes(context: Context) -> bool:
-    """Whether a Node has ever registered, as etcd says while no API server runs yet; also where it does not answer."""
+    """Return whether etcd holds any Node. This works without an API server, and returns True if etcd does not respond."""
     pki = context.paths.root / PKI
     etcdctl = Etcdctl(
         context.paths.binaries / "etcdctl",
@@ -66,10 +66,10 @@ def has_nodes(context: Context) -> bool:
 
 
 def unverified(context: Context, reader: Reader) -> list[str]:
-    """Nodes whose kubelet has no certificate of the CA, or does not answer."""
-    trusting = ssl.create_default_context(cafile=str(context.paths.authority))
+    """Return the names of Nodes whose kubelet is unreachable or has no certificate from the cluster CA."""
+    tls_context = ssl.create_default_context(cafile=str(context.paths.authority))
     nodes = reader.items("/api/v1/nodes")
-    return [node["metadata"]["name"] for node in nodes if not _verified(address(node), trusting)]
+    return [node["metadata"]["name"] for node in nodes if not _verified(address(node), tls_context)]
 
 
 def _verified(host: str | None, trusting: ssl.SSLContext) -> bool:

@@ -1,6 +1,7 @@
-"""The step `worker-token`: a bootstrap token in the cloud's secret store, for workers that read it as they boot.
+"""The `worker-token` step: keep a valid bootstrap token in the cloud's secret store, where workers read it at boot.
 
-Every master does it, without an election: two that renew it at once leave one good token more for a day.
+Every control plane node runs this step without leader election. A concurrent renewal only leaves one extra valid token
+for a day.
 """
 
 from datetime import UTC, datetime
@@ -18,7 +19,7 @@ ROUND_SECONDS: Final = 300.0
 
 
 class WorkerToken(Step):
-    """In the background: neither a silent API server nor a silent cloud may keep the loop from etcd."""
+    """Step that runs in the background, so that a slow API server or cloud cannot delay the agent's etcd work."""
 
     name = "worker-token"
 
@@ -30,24 +31,24 @@ class WorkerToken(Step):
 
     def run(self, context: Context) -> None:
         assert isinstance(context.cloud, SecretKeeper), context.machine.cloud  # noqa: S101 - by `applies`
-        keeper = context.cloud
+        secret_store = context.cloud
         self._background = self._background or Background(
-            context, self.name, lambda: self._round(context, keeper), ROUND_SECONDS
+            context, self.name, lambda: self._round(context, secret_store), ROUND_SECONDS
         )
         self._background.start()
 
     def _round(self, context: Context, keeper: SecretKeeper) -> None:
         if renew(keeper, local(context), datetime.now(UTC)):
-            context.log(self.name, f"renewed, good for {bootstrap_token.LIFE}")
+            context.log(self.name, f"renewed the bootstrap token, valid for {bootstrap_token.LIFE}")
 
 
 def renew(keeper: SecretKeeper, kubectl: Kubectl, now: datetime) -> bool:
-    """Put a new token into the store unless the one there is good for long enough; whether it did.
+    """Store a new token unless the current token is valid for long enough. Return whether a token was stored.
 
-    The API server is asked, not the token's age: after a restore it may not know it any more.
+    Validity is checked against the API server, because a restore can remove a token that has not expired.
     """
-    kept = stored(keeper)
-    if kept is not None and bootstrap_token.lasts(kept, known(kubectl, kept), now):
+    current = stored(keeper)
+    if current is not None and bootstrap_token.lasts(current, known(kubectl, current), now):
         return False
     token = bootstrap_token.make()
     kubectl.apply([bootstrap_token.manifest(token, now + bootstrap_token.LIFE)])
@@ -56,7 +57,7 @@ def renew(keeper: SecretKeeper, kubectl: Kubectl, now: datetime) -> bool:
 
 
 def stored(keeper: SecretKeeper) -> str | None:
-    """The token in the store; None before the first."""
+    """Return the token in the secret store, or None if there is none yet."""
     try:
         return keeper.secret(SECRET).decode()
     except NotFoundError:
@@ -64,5 +65,5 @@ def stored(keeper: SecretKeeper) -> str | None:
 
 
 def known(kubectl: Kubectl, token: str) -> dict[str, object] | None:
-    """The Secret of a token, if the API server has it."""
+    """Return the token's Secret, or None if the API server does not have it."""
     return kubectl.get("secret", bootstrap_token.name(token), f"--namespace={bootstrap_token.NAMESPACE}")

@@ -1,4 +1,4 @@
-"""Files of known content: what the document names is at its path with its sha256 before anything uses it."""
+"""The `artifacts` step: download the files listed in the machine document and verify their SHA-256 before use."""
 
 import json
 from pathlib import Path
@@ -12,27 +12,27 @@ from kube_ha.node.kubernetes import cni
 
 
 class Artifacts(Step):
-    """Downloads what is missing or of another version."""
+    """Step that downloads missing and outdated artifacts."""
 
     name = "artifacts"
 
     def run(self, context: Context) -> None:
-        ledger = Ledger(context.paths.state / "artifacts.json")
+        checksums = Ledger(context.paths.state / "artifacts.json")
         for artifact in context.machine.artifacts:
             path = context.paths.root / artifact.path.lstrip("/")
             if not context.machine.kubernetes.pod_network and cni.replaceable(artifact.path) and path.is_file():
                 continue
-            if not ledger.vouches(path, artifact.sha256):
+            if not checksums.vouches(path, artifact.sha256):
                 fetch(context.cloud, artifact, path)
-                ledger.enter(path, artifact.sha256)
-                context.log(self.name, f"{artifact.name} at {path}")
-        ledger.save()
+                checksums.enter(path, artifact.sha256)
+                context.log(self.name, f"downloaded {artifact.name} to {path}")
+        checksums.save()
 
 
 class Ledger:
-    """The verified files, by size and modification time: hashing 600 MB at every start would take seconds.
+    """Cache of verified files, by size and modification time. Hashing 600 MB at every start would take seconds.
 
-    The machine image brings one along for what it has in it. A file that is not in it is hashed once.
+    The machine image includes a cache for its preinstalled files. Any other file is hashed once.
     """
 
     def __init__(self, path: Path) -> None:
@@ -40,7 +40,7 @@ class Ledger:
         self._entries: dict[str, dict[str, Any]] = json.loads(path.read_text()) if path.is_file() else {}
 
     def vouches(self, path: Path, sha256: str) -> bool:
-        """Whether the file at `path` has this sha256."""
+        """Return whether the file has this SHA-256, hashing it only if it is not cached."""
         if not path.is_file():
             return False
         if self._entries.get(str(path)) == _entry(path, sha256):
@@ -51,26 +51,25 @@ class Ledger:
         return True
 
     def enter(self, path: Path, sha256: str) -> None:
-        """Remember that `path` was verified."""
+        """Record that the file was verified."""
         self._entries[str(path)] = _entry(path, sha256)
 
     def save(self) -> None:
-        """Keep it for the next start."""
         write(self._path, json.dumps(self._entries, sort_keys=True).encode(), mode=0o644)
 
 
 def fetch(cloud: Cloud, artifact: Artifact, path: Path) -> None:
-    """Download an artifact and put it in place when its sha256 is right.
+    """Download an artifact, and move it to `path` if its SHA-256 matches.
 
     Raises:
-        StepError: it is not; nothing was put in place.
+        StepError: The SHA-256 does not match. `path` is unchanged.
     """
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.download")
     try:
         cloud.download(artifact.key, str(temporary))
         if (digest := sha256_of(temporary)) != artifact.sha256:
-            raise StepError(f"{artifact.key}: sha256 is {digest}, the machine document says {artifact.sha256}")
+            raise StepError(f"{artifact.key}: sha256 is {digest}, but the machine document expects {artifact.sha256}")
         temporary.chmod(0o755 if artifact.executable else 0o644)
         temporary.replace(path)
     except CloudError as error:

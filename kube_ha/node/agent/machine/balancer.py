@@ -1,4 +1,4 @@
-"""A balancer: HAProxy, Nginx or Envoy in front of the masters, and the virtual address while this balancer has it."""
+"""The `balancer` step: run HAProxy, Nginx or Envoy in front of the control plane, and Keepalived for the virtual IP."""
 
 import time
 from collections.abc import Collection
@@ -13,29 +13,28 @@ from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
 
 LISTENING_SECONDS: Final = 2.0
-"""How long a Keepalived that was just started is waited for within one round of the agent."""
+"""Time that one run waits for a newly started Keepalived."""
 
 POLL_SECONDS: Final = 0.05
 
 
 class Front(Protocol):
-    """The program that balances."""
+    """Load balancing proxy in front of the control plane nodes."""
 
     def run(self) -> None:
-        """Have it run with what is written now."""
+        """Write the configuration, and start or reload the proxy."""
 
     def up(self) -> Collection[str]:
-        """The masters that get connections. Raises `OSError` where it does not answer."""
+        """Return the control plane nodes that receive connections. Raise `OSError` if the proxy does not respond."""
 
 
 class Haproxy:
-    """Asks masters itself whether they are ready."""
+    """HAProxy, which runs its own health checks."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
 
     def run(self) -> None:
-        """See `Front`."""
         context = self._context
         script = context.paths.root / dead_sessions.SCRIPT.lstrip("/")
         changed = write(script, dead_sessions.render(haproxy.BACKEND).encode(), mode=0o644)
@@ -45,12 +44,11 @@ class Haproxy:
         start(context, haproxy.UNIT, changed=changed, restart=restart)
 
     def up(self) -> Collection[str]:
-        """See `Front`."""
         return haproxy.up_servers(ask("show stat"))
 
 
 def front(context: Context) -> Front:
-    """The one that the machine's document names."""
+    """Return the proxy that the machine document selects."""
     balancing = context.machine.balancing
     if balancing and balancing.proxy is Proxy.NGINX:
         return Nginx(context, balancing.masters)
@@ -60,7 +58,7 @@ def front(context: Context) -> Front:
 
 
 class Balancer(Step):
-    """Ready when at least one master is, and the other balancer can give the address to this one."""
+    """Step that is ready when a control plane node is healthy and this load balancer can take over the virtual IP."""
 
     name = "balancer"
 
@@ -78,9 +76,9 @@ class Balancer(Step):
         changed = install(context, keepalived.CONFIGURATION, keepalived.render(machine), ("keepalived", "-t", "-f"))
         restart = services.install(keepalived.UNIT, keepalived.service(machine))
         start(context, keepalived.UNIT, changed=changed, restart=restart)
-        # Within this round: until this balancer is ready, the other one must not leave.
-        until = time.monotonic() + LISTENING_SECONDS
-        while not self._stands_by(context) and time.monotonic() < until:
+        # Wait within this run, because the other load balancer must not stop until this one is ready.
+        deadline = time.monotonic() + LISTENING_SECONDS
+        while not self._stands_by(context) and time.monotonic() < deadline:
             time.sleep(POLL_SECONDS)
         if (reason := self.tick(context)) is not None:
             raise NotYetError(reason)
@@ -91,26 +89,29 @@ class Balancer(Step):
         try:
             up = self._before(context).up()
         except OSError as error:
-            return f"balancer does not answer: {error}"
+            return f"load balancer does not respond: {error}"
         context.metrics.set("balancer_masters_up", len(up))
         write(context.paths.root / keepalived.REACHES_NONE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
         if not up:
             return "no control plane node is ready"
-        return None if stands_by else "Keepalived does not run, or not for long enough to be given the address"
+        return (
+            None if stands_by else "Keepalived is not running, or has not run long enough to take over the virtual IP"
+        )
 
     def leave(self, context: Context) -> None:
-        # As systemd does it: the address leaves while this balancer still serves.
+        # Use systemd's order: release the virtual IP while this load balancer still serves.
         context.services.stop(keepalived.UNIT)
         context.services.stop(haproxy.UNIT)
 
     def _before(self, context: Context) -> Front:
-        """The load balancer in front of the control plane nodes."""
         self._front = self._front or front(context)
         return self._front
 
     def _stands_by(self, context: Context) -> bool:
-        """Whether Keepalived has listened for so long that it has heard the other balancer, or has the address."""
-        now, found = time.monotonic(), keepalived.listening((context.paths.root / keepalived.RAW_SOCKETS).read_text())
-        if found != self._sockets:
-            self._sockets, self._listening_since = found, now
-        return bool(found) and now - self._listening_since >= keepalived.TAKEOVER_SECONDS
+        """Return whether Keepalived has listened long enough to have heard the other load balancer or taken the virtual
+        IP.
+        """
+        now, sockets = time.monotonic(), keepalived.listening((context.paths.root / keepalived.RAW_SOCKETS).read_text())
+        if sockets != self._sockets:
+            self._sockets, self._listening_since = sockets, now
+        return bool(sockets) and now - self._listening_since >= keepalived.TAKEOVER_SECONDS

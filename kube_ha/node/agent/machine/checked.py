@@ -1,4 +1,4 @@
-"""A proxy whose health checks are the agent's: it asks the masters, and has the proxy lead to those that are up."""
+"""Base class for proxies without suitable health checks. The agent checks the nodes and updates the proxy's backends."""
 
 import socket
 import ssl
@@ -21,17 +21,19 @@ from kube_ha.node.health import API_PORT, FRONT, LEADER_CHECK_MILLISECONDS, LEAD
 SUBJECT: Final = "balancer-checks"
 ROUND_SECONDS: Final = 0.05
 FIRST_ANSWERS_SECONDS: Final = 2.0
-"""How long the first answers are waited for. Without them a restarted agent would lead clients to every master."""
+"""Time to wait for the first check results. Without them, a restarted agent would route clients to every node."""
 LEADER_PAUSE_SECONDS: Final = LEADER_CHECK_MILLISECONDS / 1000
 
 HANDSHAKE_SECONDS: Final = 0.25
-"""One that hangs takes connections and no more. HAProxy's checks have 0.1 s for both; the agent may be slower."""
+"""TLS handshake timeout. A hung server accepts connections but never responds. HAProxy's checks allow 0.1 s for
+connection and handshake together, but the agent can be slower.
+"""
 
 QUESTION: Final = b"GET /readyz?exclude=etcd HTTP/1.0\r\n\r\n"
 
 
 class Checked(ABC):
-    """Running before the masters that are up."""
+    """Proxy that routes to the control plane nodes that pass the agent's health checks."""
 
     name: ClassVar[str]
 
@@ -43,9 +45,9 @@ class Checked(ABC):
         self._leads_to: Collection[str] | None = None
         self._lock = threading.Lock()
         self._questions = [
-            question
+            check
             for master in masters
-            for question in (
+            for check in (
                 Background(context, f"readiness of {master.name}", self._asker(master), 0),
                 Background(context, f"leader of {master.name}", self._agents_asker(master), LEADER_PAUSE_SECONDS),
             )
@@ -53,27 +55,27 @@ class Checked(ABC):
         self._background = Background(context, SUBJECT, self.once, ROUND_SECONDS)
 
     def run(self) -> None:
-        """Make it so. Raises `StepError`."""
-        for question in self._questions:
-            question.start()
-        until = time.monotonic() + FIRST_ANSWERS_SECONDS
-        while time.monotonic() < until and not all(verdict.known for verdict in self._verdicts.values()):
+        """Start the health checks and the proxy. Raises `StepError`."""
+        for check in self._questions:
+            check.start()
+        deadline = time.monotonic() + FIRST_ANSWERS_SECONDS
+        while time.monotonic() < deadline and not all(verdict.known for verdict in self._verdicts.values()):
             time.sleep(ROUND_SECONDS)
         with self._lock:
             self._apply(self._start, self._up())
         self._background.start()
 
     def up(self) -> Collection[str]:
-        """The masters that get connections. Raises `OSError` where the proxy does not answer."""
+        """Return the control plane nodes that receive connections. Raise `OSError` if the proxy does not respond."""
         self._ping()
         up = self._up()
         self._measure(up)
         return up
 
     def once(self) -> None:
-        """One look at the verdicts: the proxy leads elsewhere, and connections to masters that are down end."""
+        """Update the backends from the latest check results, and close connections to unhealthy nodes."""
         up = self._up()
-        # In this order: whose connection has ended comes anew at once, and would meet the same master again.
+        # Update the backends first. A disconnected client reconnects immediately and could reach the same node again.
         with self._lock:
             if up != self._leads_to:
                 self._apply(self._lead, up)
@@ -83,25 +85,25 @@ class Checked(ABC):
 
     @abstractmethod
     def _start(self, up: Collection[str]) -> None:
-        """Have its unit installed and running before these masters."""
+        """Install and start the proxy's unit with these nodes as backends."""
 
     @abstractmethod
     def _lead(self, up: Collection[str]) -> None:
-        """Send new connections to these masters, or to all where there is none; open connections stay."""
+        """Route new connections to these nodes, or to all nodes if `up` is empty. Open connections are kept."""
 
     @abstractmethod
     def _ping(self) -> None:
-        """Raises `OSError` where it does not answer."""
+        """Raise `OSError` if the proxy does not respond."""
 
     def _up(self) -> Collection[str]:
         return [name for name, verdict in self._verdicts.items() if verdict.up]
 
     def _measure(self, up: Collection[str]) -> None:
-        """Say of each master whether it gets connections, and how many it has."""
+        """Export each node's backend state and connection count as metrics."""
         for name in self._addresses:
             self._context.metrics.set("balancer_server_up", name in up, {"server": name})
-        with suppress(OSError):  # Not every kernel says.
-            connections = Counter(one.peer for one in sock_diag.established(API_PORT))
+        with suppress(OSError):  # Not every kernel supports sock_diag.
+            connections = Counter(tcp_socket.peer for tcp_socket in sock_diag.established(API_PORT))
             for name, address in self._addresses.items():
                 self._context.metrics.set("balancer_connections", connections[address], {"server": name})
 
@@ -112,39 +114,49 @@ class Checked(ABC):
             self._leads_to = None
             raise
         self._leads_to = up
-        self._context.log.changed(SUBJECT, f"{self.name} leads to {', '.join(up) or 'all nodes: none is ready'}")
+        self._context.log.changed(SUBJECT, f"{self.name} routes to {', '.join(up) or 'all nodes: none is ready'}")
 
     def _end(self, addresses: Collection[str]) -> None:
-        if sock_diag.end(lambda: [one for one in sock_diag.established(API_PORT) if one.peer in addresses]) is None:
-            words = "this kernel ends no connections: those to a silent node last until their clients give up"
-            self._context.log.changed("balancer-endings", words)
+        if (
+            sock_diag.end(
+                lambda: [tcp_socket for tcp_socket in sock_diag.established(API_PORT) if tcp_socket.peer in addresses]
+            )
+            is None
+        ):
+            message = (
+                "this kernel cannot close connections: connections to an unreachable node stay open until"
+                " clients time out"
+            )
+            self._context.log.changed("balancer-endings", message)
 
     def _asker(self, master: Peer) -> Callable[[], None]:
         verdict = self._verdicts[master.name]
 
-        def ask() -> None:
+        def probe() -> None:
             verdict.hear(ready(master.address))
             time.sleep(verdict.pause_seconds)
 
-        return ask
+        return probe
 
     def _agents_asker(self, master: Peer) -> Callable[[], None]:
         verdict = self._verdicts[master.name]
 
-        def ask() -> None:
-            # If no agent answers, nothing changes.
+        def probe() -> None:
+            # If the node's agent does not respond, the previous result is kept.
             with (
                 suppress(OSError),
                 socket.create_connection((master.address, LEADER_PORT), LEADER_PAUSE_SECONDS) as connection,
             ):
                 verdict.leaderless = connection.recv(16).startswith(b"down")
 
-        return ask
+        return probe
 
 
 def ready(address: str) -> bool | None:
-    """Whether an API server says so; None where it takes no connection. Its certificate is for clients to verify."""
-    until = time.monotonic() + FRONT.timeout_check / 1000
+    """Return whether the API server is ready, or None if connecting fails. Verifying its certificate is left to
+    clients.
+    """
+    deadline = time.monotonic() + FRONT.timeout_check / 1000
     try:
         plain = socket.create_connection((address, API_PORT), FRONT.timeout_connect / 1000)
     except OSError:
@@ -153,7 +165,7 @@ def ready(address: str) -> bool | None:
         with plain:
             plain.settimeout(HANDSHAKE_SECONDS)
             with trusting().wrap_socket(plain) as connection:
-                connection.settimeout(max(until - time.monotonic(), 0.001))
+                connection.settimeout(max(deadline - time.monotonic(), 0.001))
                 connection.sendall(QUESTION)
                 return connection.recv(64).split()[1:2] == [b"200"]
     except OSError:
@@ -162,7 +174,7 @@ def ready(address: str) -> bool | None:
 
 @cache
 def trusting() -> ssl.SSLContext:
-    """TLS with whatever certificate the other side has."""
-    made = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    made.check_hostname, made.verify_mode = False, ssl.CERT_NONE
-    return made
+    """Return a TLS context that accepts any certificate."""
+    tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls_context.check_hostname, tls_context.verify_mode = False, ssl.CERT_NONE
+    return tls_context

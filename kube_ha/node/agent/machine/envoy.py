@@ -1,7 +1,7 @@
-"""Envoy on a balancer.
+"""Envoy on a load balancer machine.
 
-Its own health checks know nothing of etcd's leader, and end a busy master's connections each time that it is late
-(`dead_sessions` says what comes of that). So the agent asks, as it does for Nginx.
+The agent runs the health checks, as it does for Nginx. Envoy's own checks ignore etcd's leader, and close a busy node's
+connections whenever it responds late. See `dead_sessions` for the consequences.
 """
 
 import socket
@@ -15,13 +15,13 @@ from kube_ha.node.balancers.haproxy import METRICS_PORT, UNIT
 
 
 class Envoy(Checked):
-    """A change of masters is a new file of endpoints, which the running process reads."""
+    """Envoy, which reloads its backends from an endpoints file without a restart."""
 
     name = "Envoy"
 
     def _start(self, up: Collection[str]) -> None:
         context = self._context
-        # First: Envoy refuses a configuration whose file of endpoints is missing.
+        # Write the endpoints file first, because Envoy rejects a configuration whose endpoints file is missing.
         self._lead(up)
         configuration = envoy.render(context.machine, context.paths.root)
         changed = install(context, envoy.CONFIGURATION, configuration, envoy.JUDGE)

@@ -1,4 +1,4 @@
-"""How long this machine's certificates last. All renew themselves; what nobody renews, somebody has to hear of."""
+"""Report when this machine's certificates expire, so that a failed automatic renewal is noticed."""
 
 import time
 from collections.abc import Mapping
@@ -14,27 +14,30 @@ PATTERNS: Final = (
     "etc/kube-ha/etcd/*.crt",
     "var/lib/kubelet/pki/kubelet-client-current.pem",
 )
-"""Leaves and CAs. Of those inside kubeconfigs kubeadm renews each with the leaves."""
+"""Leaf certificates and CAs. Certificates inside kubeconfigs are omitted, because kubeadm renews them with the leaves.
+"""
 
 DAY: Final = 86400
 
 
 def ends(root: Path) -> Mapping[str, float]:
-    """Path below `root` → Unix time at which the certificate there ends. A file that holds none is left out."""
-    found = {}
+    """Return each certificate's expiry as Unix time, by path relative to `root`. Unreadable files are skipped."""
+    expiries = {}
     for path in (path for pattern in PATTERNS for path in sorted(root.glob(pattern))):
         try:
             certificates = x509.load_pem_x509_certificates(path.read_bytes())
         except (OSError, ValueError):
-            # Being renewed.
+            # The certificate is being renewed.
             continue
-        found[str(path.relative_to(root))] = min(one.not_valid_after_utc.timestamp() for one in certificates)
-    return found
+        expiries[str(path.relative_to(root))] = min(
+            certificate.not_valid_after_utc.timestamp() for certificate in certificates
+        )
+    return expiries
 
 
 def days_left(root: Path, metrics: Metrics) -> float | None:
-    """Days until the first certificate ends, each of them a metric too; None where there is no certificate yet."""
-    found = ends(root)
-    for path, end in found.items():
-        metrics.set("certificate_end_timestamp_seconds", end, {"file": path})
-    return (min(found.values()) - time.time()) / DAY if found else None
+    """Export each expiry as a metric. Return the days until the first expiry, or None if there are no certificates."""
+    expiries = ends(root)
+    for path, expiry in expiries.items():
+        metrics.set("certificate_end_timestamp_seconds", expiry, {"file": path})
+    return (min(expiries.values()) - time.time()) / DAY if expiries else None

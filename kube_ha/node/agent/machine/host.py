@@ -1,4 +1,4 @@
-"""The machine under everything: what kind it is, and the kernel's settings that pods need."""
+"""Detect the host's properties, and apply the kernel settings that pods need."""
 
 import pwd
 import subprocess
@@ -13,7 +13,7 @@ from kube_ha.node.kubernetes.kubelet import Host
 
 
 class Kernel(Step):
-    """Comes before everything that sets a kernel parameter of its own, as etcd's unit does."""
+    """Step that must run before anything else that sets kernel parameters, such as etcd's unit."""
 
     name = "kernel"
 
@@ -23,10 +23,10 @@ class Kernel(Step):
 
 
 def detect(root: Path = Path("/")) -> Host:
-    """This machine's properties, from systemd and the kernel."""
+    """Detect this machine's properties from systemd and the kernel."""
     swaps = root / "proc/swaps"
     return Host(
-        # systemd writes it where it is the init of a container.
+        # systemd creates this file when it runs as a container's init process.
         container=(root / "run/systemd/container").exists(),
         cgroup_v1=not (root / "sys/fs/cgroup/cgroup.controllers").exists(),
         swap=swaps.is_file() and len(swaps.read_text().splitlines()) > 1,
@@ -34,12 +34,12 @@ def detect(root: Path = Path("/")) -> Host:
 
 
 def container() -> Host:
-    """The properties within a container of this machine: a machine of the local cloud."""
+    """Return the properties of a local cloud machine, which is a container on this host."""
     return Host(container=True, cgroup_v1=detect().cgroup_v1, swap=False)
 
 
 def prepare(host: Host, log: Log) -> None:
-    """Make the kernel's settings be there, and in a container the mounts writable that kubelet and runc write to."""
+    """Apply the kernel settings. In a container, also remount the paths that the kubelet and runc write to."""
     if host.container:
         _unlock(Path("/proc/self/mounts").read_text())
     for module in MODULES:
@@ -48,7 +48,7 @@ def prepare(host: Host, log: Log) -> None:
     for name, value in SYSCTLS.items():
         file = Path("/proc/sys") / name.replace(".", "/")
         if not file.exists():
-            log("host", f"the kernel has no {name}")
+            log("host", f"the kernel does not support {name}")
             continue
         lines.append(f"{name} = {value}\n")
         if file.read_text().strip() != value:
@@ -57,7 +57,7 @@ def prepare(host: Host, log: Log) -> None:
 
 
 def make_user(name: str) -> None:
-    """A user for a service, and a group of the same name."""
+    """Create a system user and a group with the same name, unless the user exists."""
     try:
         pwd.getpwnam(name)
     except KeyError:
@@ -68,19 +68,19 @@ def make_user(name: str) -> None:
 
 
 def read_only(mounts: str) -> list[str]:
-    """Mount points that runc and the kubelet write to and that are read-only, from /proc/self/mounts."""
-    wanted = []
+    """Return the read-only mount points in /proc/self/mounts that runc and the kubelet must write to."""
+    points = []
     for line in mounts.splitlines():
         _, point, _, options, *_ = line.split(" ")
         inside = point in {"/sys", "/proc/sys"} or point.startswith("/sys/fs/cgroup")
         if inside and "ro" in options.split(","):
-            wanted.append(point)
-    return wanted
+            points.append(point)
+    return points
 
 
 def _unlock(mounts: str) -> None:
     for point in read_only(mounts):
-        # A plain remount asks the superblock, which is the host's: busy.
+        # A plain remount would change the host's superblock and fail with EBUSY.
         subprocess.run(["mount", "-o", "remount,bind,rw", point], check=True, capture_output=True)
-    # Volumes that a pod mounts must be seen by the kubelet.
+    # The kubelet must see the volumes that pods mount.
     subprocess.run(["mount", "--make-rshared", "/"], check=True, capture_output=True)

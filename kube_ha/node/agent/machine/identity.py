@@ -1,4 +1,4 @@
-"""Which machine this is: the document, completed by what the cloud says, and the address that belongs to it."""
+"""The `identity` step: complete the machine document with instance metadata, and assign the machine's address."""
 
 import dataclasses
 import json
@@ -13,11 +13,11 @@ from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine
 
 OUTSIDE: Final = "192.0.2.1"
-"""Of a range that is for documentation: nothing is sent there, the kernel is asked by which way it would be."""
+"""Address from a documentation range, used only for a route lookup. No packet is sent."""
 
 
 def complete(machine: Machine, instance: Instance) -> Machine:
-    """The document with what it leaves to the cloud to say."""
+    """Return the machine document with its empty fields filled in from the instance metadata."""
     return machine.model_copy(
         update={
             "name": machine.name or instance.machine,
@@ -29,26 +29,24 @@ def complete(machine: Machine, instance: Instance) -> Machine:
 
 
 def instance_of(cloud: Cloud, state: Path) -> Instance:
-    """This machine's record from the cloud; the last known one if the cloud does not answer.
-
-    A machine that was rebooted while the cloud's API is down still knows who it is.
+    """Return this machine's instance metadata, using a cached copy if the cloud API is unavailable.
 
     Raises:
-        CloudError: the cloud does not answer and never has on this machine.
+        CloudError: The cloud API is unavailable and nothing is cached.
     """
-    remembered = state / "instance.json"
+    cache_file = state / "instance.json"
     try:
         instance = cloud.instance()
     except CloudError:
-        if not remembered.is_file():
+        if not cache_file.is_file():
             raise
-        return Instance(**json.loads(remembered.read_text()))
-    write(remembered, json.dumps(dataclasses.asdict(instance)).encode())
+        return Instance(**json.loads(cache_file.read_text()))
+    write(cache_file, json.dumps(dataclasses.asdict(instance)).encode())
     return instance
 
 
 class Identity(Step):
-    """Takes the machine's address, and takes it again where something removed it: etcd has no other."""
+    """Step that assigns the machine's address and restores it if it is removed, because etcd depends on that address."""
 
     name = "identity"
 
@@ -64,18 +62,18 @@ class Identity(Step):
         others = [member.address for member in machine.etcd.members if member.address != machine.address]
         if machine.address != context.instance.address and not is_source(machine.address, OUTSIDE, *others):
             context.cloud.take_address(machine.address)
-            context.log(self.name, f"{machine.address} or its routes were gone from this machine: taken again")
+            context.log(self.name, f"{machine.address} or its routes were missing from this machine: restored them")
         return None
 
 
 def is_source(address: str, *destinations: str) -> bool:
-    """Whether this machine has the address and speaks from it to all of these."""
+    """Return whether this machine uses `address` as the source address for all destinations."""
     for destination in destinations:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
             try:
-                one.connect((destination, 9))
+                probe.connect((destination, 9))
             except OSError:
                 return False
-            if one.getsockname()[0] != address:
+            if probe.getsockname()[0] != address:
                 return False
     return True

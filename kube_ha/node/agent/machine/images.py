@@ -1,4 +1,4 @@
-"""Container images that came as artifacts, in containerd's store before the kubelet asks for them."""
+"""Import container images from artifacts into containerd before the kubelet needs them."""
 
 import json
 import subprocess
@@ -14,7 +14,7 @@ _NAME: Final = "io.containerd.image.name"
 
 
 def archives(context: Context) -> list[Path]:
-    """The image archives among the machine's artifacts."""
+    """Return the paths of the image archives among the machine's artifacts."""
     return [
         context.paths.root / artifact.path.lstrip("/")
         for artifact in context.machine.artifacts
@@ -23,16 +23,12 @@ def archives(context: Context) -> list[Path]:
 
 
 def brought(context: Context) -> set[str]:
-    """The images in them."""
+    """Return the names of the images in the machine's image archives."""
     return {name for archive in archives(context) for name in names(archive)}
 
 
 def names(archive: Path) -> set[str]:
-    """The images in an OCI archive, by the names that its index gives them.
-
-    Raises:
-        StepError: it has no index.
-    """
+    """Return the image names in an OCI archive's index, or raise `StepError` if the index is missing or invalid."""
     try:
         with tarfile.open(archive) as tar:
             index = json.load(tar.extractfile("index.json"))  # type: ignore[arg-type]
@@ -43,45 +39,45 @@ def names(archive: Path) -> set[str]:
 
 def import_missing(context: Context) -> None:
     """Import the archives whose images containerd does not have."""
-    found = archives(context)
-    if not found:
+    paths = archives(context)
+    if not paths:
         return
     present = set(_ctr(context, "images", "ls", "--quiet").split())
-    for archive in found:
+    for archive in paths:
         if not names(archive) <= present:
-            # --local: without it 2.4 lists the image but does not unpack it.
+            # Without --local, containerd 2.4 lists the image but does not unpack it.
             _ctr(context, "images", "import", "--local", str(archive))
-            context.log("images", f"{archive.name} imported")
+            context.log("images", f"imported {archive.name}")
 
 
 def borrow(context: Context, wanted: Iterable[str]) -> None:
-    """Have an image for each wanted one of which this machine has another version.
+    """Tag a local version of each missing image with the missing image's name.
 
-    While an upgrade rolls, add-ons are still those of the version before on machines that came with the next one, or
-    the other way round on the way back, and there may be no registry to ask.
+    During an upgrade or downgrade, the add-ons can need a version that this machine does not have, and a registry may
+    be unreachable.
     """
     missing = set(wanted)
     present = set(_ctr(context, "images", "ls", "--quiet").split()) if missing else set()
-    for name, own in other_versions(missing, present).items():
-        _ctr(context, "images", "tag", own, name)
-        context.log("images", f"{name}: {own} runs in its place until all control plane nodes are of one version")
+    for name, substitute in other_versions(missing, present).items():
+        _ctr(context, "images", "tag", substitute, name)
+        context.log("images", f"{name}: using {substitute} instead until all control plane nodes run the same version")
 
 
 def other_versions(wanted: Collection[str], present: Collection[str]) -> dict[str, str]:
-    """Image that is not there → another version of it that is."""
-    programs = {one.rpartition(":")[0]: one for one in present if "@" not in one}
+    """Return a map from each missing image to another version of the same image that is present."""
+    by_repository = {image.rpartition(":")[0]: image for image in present if "@" not in image}
     return {
-        one: programs[program]
-        for one in wanted
-        if one not in present and (program := one.rpartition(":")[0]) in programs
+        image: by_repository[repository]
+        for image in wanted
+        if image not in present and (repository := image.rpartition(":")[0]) in by_repository
     }
 
 
 def _ctr(context: Context, *arguments: str) -> str:
-    answer = subprocess.run(
+    result = subprocess.run(
         [str(context.paths.binaries / "ctr"), "--namespace=k8s.io", *arguments],
         capture_output=True, text=True, check=False, timeout=300,
     )  # fmt: skip
-    if answer.returncode != 0:
-        raise StepError(f"ctr {' '.join(arguments)}: {answer.stderr.strip()}")
-    return answer.stdout
+    if result.returncode != 0:
+        raise StepError(f"ctr {' '.join(arguments)}: {result.stderr.strip()}")
+    return result.stdout

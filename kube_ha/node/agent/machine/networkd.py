@@ -1,6 +1,7 @@
-"""systemd-networkd and the address that the agent gave this machine: it removes what it has not configured itself.
+"""Prevent systemd-networkd from removing the address that the agent assigned.
 
-`netplan apply` and `networkctl reconfigure` are enough, and upgrades of packages run them.
+networkd removes addresses that it did not configure. `netplan apply` and `networkctl reconfigure` trigger this, and
+package upgrades run both.
 """
 
 import json
@@ -16,19 +17,19 @@ KEEP: Final = "[Network]\nKeepConfiguration=static\n"
 
 
 def leave_static_addresses(root: Path, log: Log) -> None:
-    """Have it keep addresses and routes that are static, on every interface that it looks after.
+    """Configure networkd to keep static addresses and routes on all managed interfaces.
 
-    It reads this when it starts or reloads. A reload now would take off the first address for a moment.
+    The setting applies at the next start or reload. Reloading now would briefly remove the primary address.
     """
     try:
-        answer = subprocess.run(
+        result = subprocess.run(
             ["networkctl", "--json=short", "list"], capture_output=True, text=True, check=True, timeout=5
         )
         files = {
-            Path(link["NetworkFile"]).name for link in json.loads(answer.stdout)["Interfaces"] if "NetworkFile" in link
+            Path(link["NetworkFile"]).name for link in json.loads(result.stdout)["Interfaces"] if "NetworkFile" in link
         }
     except (OSError, subprocess.SubprocessError, ValueError, KeyError) as error:
-        log("identity", f"the network service was not told to keep this machine's address: {error}")
+        log("identity", f"could not configure systemd-networkd to keep this machine's address: {error}")
         return
     for name in files:
         write(root / DROP_INS / f"{name}.d/kube-ha.conf", KEEP.encode(), mode=0o644)

@@ -1,4 +1,4 @@
-"""Nginx on a balancer. It asks no master whether it is ready, so the agent does, and has it lead to those that are."""
+"""Nginx on a load balancer machine. Nginx has no active health checks, so the agent runs them."""
 
 import os
 import signal
@@ -15,12 +15,15 @@ from kube_ha.node.balancers import nginx
 from kube_ha.node.balancers.haproxy import UNIT
 
 MOST_WORKERS: Final = 16
-"""Beyond them the oldest ends with its connections: masters that come and go under an overload leave one after another
-behind, each with 5 to 6 MiB (measured), and the machine has 256."""
+"""Maximum number of worker processes. Above this limit, the oldest worker is stopped with its connections.
+
+Each reload leaves an old worker of 5 to 6 MiB (measured), overloaded nodes cause many reloads, and the machine has 256
+MiB.
+"""
 
 
 class Nginx(Checked):
-    """A change of masters is a reload."""
+    """Nginx, which is reloaded to change its backends."""
 
     name = "Nginx"
 
@@ -29,7 +32,7 @@ class Nginx(Checked):
 
     def _lead(self, up: Collection[str], *, restart: bool = False) -> None:
         configuration = nginx.render(self._context.machine, up)
-        # One that was written, and not taken because Nginx was just being started, is taken the next time.
+        # Also reload if the last configuration was written but not applied because Nginx was still starting.
         changed = install(self._context, nginx.CONFIGURATION, configuration, nginx.JUDGE) or self._leads_to is None
         if changed:
             end_old_workers(self._context.paths.root / nginx.PID_FILE.lstrip("/"))
@@ -38,16 +41,18 @@ class Nginx(Checked):
     def _ping(self) -> None:
         with socket.create_connection(("127.0.0.1", nginx.STATUS_PORT), SOCKET_SECONDS) as connection:
             if not connection.recv(16):
-                raise ConnectionError("Nginx says nothing")
+                raise ConnectionError("Nginx sent an empty response")
 
 
 def end_old_workers(pid_file: Path) -> None:
-    """Make room for one more, before a reload: after it, the new worker may not be there yet."""
-    if not pid_file.is_file():  # It is just being started.
+    """Stop the oldest workers to make room for one more. Call this before a reload, as the new worker starts with a
+    delay.
+    """
+    if not pid_file.is_file():  # Nginx is still starting.
         return
-    found = subprocess.run(
+    result = subprocess.run(
         ["pgrep", "--parent", pid_file.read_text().strip()], capture_output=True, text=True, check=False
     )
-    for worker in found.stdout.split()[: 1 - MOST_WORKERS]:
+    for worker in result.stdout.split()[: 1 - MOST_WORKERS]:
         with suppress(ProcessLookupError):
             os.kill(int(worker), signal.SIGTERM)

@@ -1,4 +1,4 @@
-"""Packages that the machine's Debian lacks, from a repository that came as an artifact: no mirror is asked."""
+"""The `packages` step: install missing Debian packages from a repository artifact, without using a mirror."""
 
 import os
 import shutil
@@ -12,16 +12,16 @@ from kube_ha.node.boot.machine import Artifact, Machine
 
 FOLDER: Final = "/opt/kube-ha/packages/"
 WANTED: Final = "wanted"
-"""File in the archive with the names of the packages, a line each."""
+"""File in the archive that lists the packages to install, one per line."""
 
 OF_PACKAGES: Final = ("haproxy.service",)
-"""Services that a package would start; the agent has units of its own for them."""
+"""Services that the packages would start. They are masked because the agent has its own units."""
 
 TIMEOUT_SECONDS: Final = 300
 
 
 class Packages(Step):
-    """Installs them once; what is installed already, in whatever version, stays."""
+    """Step that installs each archive once and never upgrades an installed package."""
 
     name = "packages"
 
@@ -33,59 +33,55 @@ class Packages(Step):
             mask(context.paths.units / service)
         for artifact in archives(context.machine):
             archive = context.paths.root / artifact.path.lstrip("/")
-            done = context.paths.state / "packages" / artifact.name
+            marker = context.paths.state / "packages" / artifact.name
             digest = sha256_of(archive).encode()
-            if done.is_file() and done.read_bytes() == digest:
+            if marker.is_file() and marker.read_bytes() == digest:
                 continue
             installed = install(archive, archive.with_suffix(""))
-            write(done, digest)
-            context.log(self.name, f"{', '.join(installed)} installed")
+            write(marker, digest)
+            context.log(self.name, f"installed {', '.join(installed)}")
 
 
 def archives(machine: Machine) -> list[Artifact]:
-    """The artifacts that are repositories."""
+    """Return the artifacts that are package repositories."""
     return [artifact for artifact in machine.artifacts if artifact.path.startswith(FOLDER)]
 
 
 def mask(unit: Path) -> None:
-    """Keep a unit from being started, whoever asks for it."""
+    """Mask a systemd unit, so that nothing can start it."""
     if not unit.is_symlink():
         unit.parent.mkdir(parents=True, exist_ok=True)
         unit.symlink_to("/dev/null")
 
 
 def install(archive: Path, folder: Path) -> list[str]:
-    """Unpack a repository and install what it is there for; the packages' names.
+    """Unpack a repository, install the packages that it lists, and return their names.
 
     Raises:
-        StepError: with the last that apt said.
+        StepError: A command failed. The message includes its last output lines.
     """
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     run("tar", "--extract", "--no-same-owner", "--file", str(archive), "--directory", str(folder))
     names = (folder / WANTED).read_text().split()
     sources = folder / "sources.list"
-    # The archive's sha256 was checked against the machine document.
+    # The repository is trusted because the archive's SHA-256 was checked against the machine document.
     sources.write_text(f"deb [trusted=yes] file:{folder} ./\n")
     lists = folder / "lists"
     lists.mkdir()
-    only = [f"-oDir::Etc::SourceList={sources}", "-oDir::Etc::SourceParts=-", f"-oDir::State::Lists={lists}"]
-    apt = ("apt-get", "-qq", *only, "-oDPkg::Lock::Timeout=60")
+    source_options = [f"-oDir::Etc::SourceList={sources}", "-oDir::Etc::SourceParts=-", f"-oDir::State::Lists={lists}"]
+    apt = ("apt-get", "-qq", *source_options, "-oDPkg::Lock::Timeout=60")
     run(*apt, "update")
     run(*apt, "install", "--yes", "--no-upgrade", "--no-install-recommends", *names)
     return names
 
 
 def run(*command: str) -> None:
-    """Run a command without anybody to ask.
-
-    Raises:
-        StepError: it failed.
-    """
+    """Run a command non-interactively, and raise `StepError` if it fails."""
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    answer = subprocess.run(
+    result = subprocess.run(
         command, env=environment, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS
     )
-    if answer.returncode != 0:
-        last = (answer.stderr or answer.stdout).strip().splitlines()[-3:]
-        raise StepError(f"{' '.join(command)}: {' '.join(last)}")
+    if result.returncode != 0:
+        last_lines = (result.stderr or result.stdout).strip().splitlines()[-3:]
+        raise StepError(f"{' '.join(command)}: {' '.join(last_lines)}")

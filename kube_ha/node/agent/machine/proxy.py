@@ -1,4 +1,4 @@
-"""A proxy on this machine: with a configuration that its own program accepts, running with what is written."""
+"""Validate and write a proxy's configuration, and start or reload the proxy."""
 
 import socket
 import subprocess
@@ -14,30 +14,30 @@ SOCKET_SECONDS: Final = 1.0
 
 
 def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -> bool:
-    """Write a configuration that its own program accepts; whether it changed.
+    """Validate and write a configuration file, and return whether it changed.
 
     Raises:
-        StepError: it does not; the one that runs stays.
+        StepError: The validator rejected the content. The current file is kept.
     """
     target = context.paths.root / path.lstrip("/")
-    # Validating takes as much as a second proxy does, and agents come here in every round until a master is ready.
+    # Validation costs as much as running a second proxy, and the agent calls this repeatedly until a node is ready.
     if target.is_file() and target.read_bytes() == content.encode():
         return False
     with tempfile.TemporaryDirectory() as folder:
         candidate = Path(folder) / target.name
-        # Keepalived refuses what others could write, and warns of what they could execute.
+        # Keepalived rejects a file that other users can write, and warns about an executable file.
         write(candidate, content.encode(), mode=0o644)
-        answer = subprocess.run([*judge, str(candidate)], capture_output=True, text=True, check=False, timeout=30)
-    if answer.returncode != 0:
-        raise StepError(f"{judge[0]} refuses {path}: {(answer.stdout + answer.stderr).strip()}")
+        result = subprocess.run([*judge, str(candidate)], capture_output=True, text=True, check=False, timeout=30)
+    if result.returncode != 0:
+        raise StepError(f"{judge[0]} rejected {path}: {(result.stdout + result.stderr).strip()}")
     return write(target, content.encode(), mode=0o644)
 
 
 def start(context: Context, unit: str, *, changed: bool, restart: bool) -> None:
-    """Running with what is written now; connections outlive a reload, not a restart."""
+    """Start, restart or reload the unit as needed. Connections survive a reload but not a restart."""
     if not context.services.active(unit):
         context.services.start(unit)
-        context.log("balancer", f"{unit} started")
+        context.log("balancer", f"started {unit}")
     elif restart:
         context.services.restart(unit)
     elif changed:
@@ -45,10 +45,10 @@ def start(context: Context, unit: str, *, changed: bool, restart: bool) -> None:
 
 
 def ask(command: str, path: str = haproxy.SOCKET) -> str:
-    """HAProxy's answer on an admin socket. Raises `OSError`."""
+    """Send a command to HAProxy's admin socket and return the response. Raises `OSError`."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection:
         connection.settimeout(SOCKET_SECONDS)
         connection.connect(path)
         connection.sendall(f"{command}\n".encode())
-        with connection.makefile("r") as answer:
-            return answer.read()
+        with connection.makefile("r") as response:
+            return response.read()

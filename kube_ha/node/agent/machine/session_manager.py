@@ -1,7 +1,7 @@
-"""The step `session-manager`: AWS's SSM agent on masters, by which people reach the private API from their desks.
+"""The `session-manager` step: install the AWS SSM agent, which lets workstations reach the private API.
 
-Debian's image for EC2 has none. It comes from AWS's own bucket of the region, which the VPC's way to S3 leads to, and
-is installed only if AWS signed it. In the background: nothing waits for it, and what hinders it is a concern.
+Debian's EC2 image does not include the SSM agent. The package comes from AWS's regional bucket through the VPC's S3
+endpoint, and is installed only if AWS signed it. The step runs in the background, and a failure is only a warning.
 """
 
 import base64
@@ -30,7 +30,7 @@ ANSWER_SECONDS: Final = 30.0
 
 
 class SessionManager(Step):
-    """Installs it once, and starts it where it does not run."""
+    """Step that installs the SSM agent once and starts it whenever it is not running."""
 
     name = "session-manager"
 
@@ -46,11 +46,11 @@ class SessionManager(Step):
 
 
 def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
-    """Make it run; after a reboot systemd has started it already.
+    """Install and start the SSM agent, unless it is already running.
 
     Raises:
-        StepError: it could not be had, is not AWS's, or dpkg did not take it.
-        ServiceError: systemd did not start it.
+        StepError: The download, the signature check or dpkg failed.
+        ServiceError: systemd could not start the unit.
     """
     if context.services.active(UNIT):
         return
@@ -73,20 +73,20 @@ def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
 
 
 def fetch(url: str, path: Path) -> None:
-    """Write what is at `url` to a file. Raises `StepError`."""
+    """Download `url` to `path`. Raises `StepError`."""
     try:
-        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as answer, path.open("wb") as file:  # noqa: S310 - ours
-            shutil.copyfileobj(answer, file)
+        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as response, path.open("wb") as file:  # noqa: S310 - ours
+            shutil.copyfileobj(response, file)
     except OSError as error:
         raise StepError(f"{url}: {error}") from None
 
 
 def verify(package: Path, signature: Path, key: str) -> None:
-    """Raises `StepError` unless `key` signed the package."""
+    """Raise `StepError` unless the package is signed by `key`."""
     keyring = package.with_name("keyring.gpg")
     keyring.write_bytes(base64.b64decode(key))
     command = ["gpgv", "--keyring", str(keyring), str(signature), str(package)]
-    answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
-    if answer.returncode != 0:
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    if result.returncode != 0:
         package.unlink()
-        raise StepError(f"{package.name} is not signed by AWS: {answer.stderr.strip().splitlines()[-1]}")
+        raise StepError(f"{package.name} is not signed by AWS: {result.stderr.strip().splitlines()[-1]}")

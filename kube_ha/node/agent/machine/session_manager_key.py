@@ -1,10 +1,10 @@
-"""The key by which AWS signs its SSM agent, as AWS publishes it ("Verifying the signature of the SSM Agent").
+"""AWS's public signing key for the SSM agent, from "Verifying the signature of the SSM Agent".
 
     pub   rsa4096 2026-06-04 [expires: 2027-11-25]
           1C5B 395C BE5E 74E2 F1CA  2159 2784 DBF3 88D1 9D46
     uid   SSM Agent <ssm-agent-signer@amazon.com>
 
-AWS publishes another one before it expires: versions signed by that take a new key here.
+AWS publishes a new key before this key expires. Update this file to install versions signed with the new key.
 """
 
 from typing import Final
@@ -26,4 +26,4 @@ GaL/S2xTex25ZaNQaKXv2JUmriGycpCjIaniEHz60bBN1kSgO0m0a5Yg3X9Qw+ezt51oPi6H6NdE0IwN
 eRNTht/+zKPxk4iDYibpQ804cPfA0mJBODwzqL5BBfVJ0/rLtQ2ymuHaqKbKEc0KuJ6vWMoH9qlMBlv5YiZeUw5Ls2uuaxhKTUYrCE4LuUlAtNW63+/T
 P+ciBg1bq5H5aBn5tSCYVw==
 """
-"""A keyring in base64: what `gpgv` reads."""
+"""Base64-encoded keyring for `gpgv`."""

@@ -1,4 +1,4 @@
-"""How this machine is: one file, one endpoint, and what the cloud is told."""
+"""Publish this machine's status in a file, on an HTTP endpoint and to the cloud."""
 
 import json
 import threading
@@ -20,26 +20,24 @@ from kube_ha.node.health import AGENT_PORT, READINESS_PATH
 METRICS: Final = "text/plain; version=0.0.4"
 
 REPORT_SECONDS: Final = 30.0
-"""How often the cloud is told again what has not changed."""
+"""Interval at which an unchanged status is reported to the cloud again."""
 
 
 @dataclass(frozen=True)
 class Status:
-    """How a machine is."""
-
     machine: str
     ready: bool
     phase: str
-    """The step that is being done or looked after and is not well; `ready` when all are."""
+    """Name of the step that is in progress or unhealthy, or `ready` if all steps are healthy."""
     message: str
     template: str
     incarnation: str
     fit: bool = True
-    """Whether the user's probe, if there is one, lets load balancers lead here: a roll waits for that too."""
+    """Whether the user's probe, if any, allows traffic to this machine. A rolling update also waits for this."""
 
 
 class Reporter:
-    """Tells everybody when something changes."""
+    """Publisher of status changes to the status file, the metrics, the log and the cloud."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -49,11 +47,10 @@ class Reporter:
 
     @property
     def said(self) -> Status | None:
-        """The last reported status."""
         return self._said
 
     def say(self, *, ready: bool, phase: str, message: str) -> None:
-        """Write the file; tell the cloud when it changed, or a while ago."""
+        """Publish the status if it changed. Also report it to the cloud every `REPORT_SECONDS`."""
         context, now = self._context, time.monotonic()
         self._concerned.update(tuple(context.concerns))
         for subject in self._concerned:
@@ -63,7 +60,7 @@ class Reporter:
         status = Status(context.machine.name, ready, phase, message, instance.template, instance.id, fit)
         changed = status != self._said
         if changed:
-            # A machine whose disk is full is still looked after, and still tells the cloud.
+            # A full disk must not stop the agent or its reports to the cloud.
             try:
                 write(context.paths.run / "status.json", json.dumps(asdict(status)).encode(), mode=0o644)
             except OSError as error:
@@ -83,8 +80,10 @@ class Reporter:
 
 
 def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> ThreadingHTTPServer:
-    """Start the endpoint in a thread of its own: `/status` as JSON, `/metrics` for Prometheus, and `/readyz` for a
-    cloud's load balancer where the user has a probe; plain HTTP, on all addresses. None holds a secret.
+    """Start the status server in a background thread.
+
+    It serves `/status` as JSON, `/metrics` for Prometheus, and `/readyz` for a cloud load balancer if the user has a
+    probe. It uses plain HTTP on all addresses, because no response contains a secret.
     """
 
     class Handler(BaseHTTPRequestHandler):
@@ -94,8 +93,8 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             elif (component := self.path.removeprefix("/metrics/")) in PORTS:
                 self._relay(component)
             elif self.path == READINESS_PATH:
-                out = context.unfit or not_ready(context.machine.address, context.paths.authority)
-                self.send_error(503) if out else self._answer("text/plain", "ok")
+                reason = context.unfit or not_ready(context.machine.address, context.paths.authority)
+                self.send_error(503) if reason else self._answer("text/plain", "ok")
             elif self.path == "/status" and reporter.said is not None:
                 self._answer("application/json", json.dumps(asdict(reporter.said)))
             else:
@@ -115,7 +114,7 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             self.wfile.write(content.encode())
 
         def log_message(self, format: str, *args: object) -> None:  # noqa: A002 the base class's name
-            """Scrapes are no events."""
+            """Do not log requests."""
 
     Handler.timeout = 5
     server = ThreadingHTTPServer(("", port), Handler)

@@ -1,4 +1,4 @@
-"""The member's volume: attached, formatted only when it is blank, mounted."""
+"""The `volume` step: attach the etcd member's volume, format it only if it is blank, and mount it."""
 
 import json
 import subprocess
@@ -13,11 +13,11 @@ from kube_ha.node.boot.machine import Machine
 FILE_SYSTEM: Final = "ext4"
 
 PROBED_BYTES: Final = 1024 * 1024
-"""Read before a device counts as blank: one that cannot be read has no signature either."""
+"""Bytes to read before treating a device as blank, because an unreadable device also shows no signature."""
 
 
 class Volume(Step):
-    """Mounts the volume at etcd's folder."""
+    """Step that mounts the volume at etcd's directory."""
 
     name = "volume"
 
@@ -29,14 +29,14 @@ class Volume(Step):
         if mounted_from(target):
             return
         device = _attach(context)
-        found = signatures(device)
-        if not found:
-            context.log(self.name, f"{device} is blank: making {FILE_SYSTEM}")
+        device_signatures = signatures(device)
+        if not device_signatures:
+            context.log(self.name, f"{device} is blank: formatting as {FILE_SYSTEM}")
             _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
-        elif found != [FILE_SYSTEM]:
+        elif device_signatures != [FILE_SYSTEM]:
             raise StepError(
-                f"{device} holds {', '.join(found)}; a member's volume is blank or holds {FILE_SYSTEM}. "
-                "Nothing was written. Give the member another volume, or wipe this one by hand (wipefs)"
+                f"{device} holds {', '.join(device_signatures)}, but an etcd volume must be blank or hold {FILE_SYSTEM}."
+                " Nothing was written. Give the member another volume, or erase this one with wipefs"
             )
         target.mkdir(parents=True, exist_ok=True)
         _run("mount", "-t", FILE_SYSTEM, "-o", "noatime", str(device), str(target))
@@ -48,45 +48,45 @@ class Volume(Step):
 
 
 def signatures(device: Path) -> list[str]:
-    """The signatures that libblkid finds on a device: file systems, partition tables, RAID members; empty when blank.
+    """Return a device's signatures (file systems, partition tables, RAID members), or an empty list if it is blank.
 
     Raises:
-        StepError: the device cannot be read.
+        StepError: The device cannot be read.
     """
     try:
         with device.open("rb") as file:
             file.read(PROBED_BYTES)
     except OSError as error:
         raise StepError(f"{device}: cannot be read: {error.strerror}") from None
-    answer = _run("wipefs", "--no-act", "--json", str(device))
-    found = json.loads(answer)["signatures"] if answer.strip() else []
-    return sorted({str(entry["type"]) for entry in found})
+    output = _run("wipefs", "--no-act", "--json", str(device))
+    entries = json.loads(output)["signatures"] if output.strip() else []
+    return sorted({str(entry["type"]) for entry in entries})
 
 
 def mounted_from(target: Path) -> str | None:
-    """The device that is mounted at `target`, if any is."""
+    """Return the device that is mounted at `target`, or None."""
     for line in Path("/proc/self/mounts").read_text().splitlines():
-        device, where, *_ = line.split()
-        if where == str(target):
+        device, mount_point, *_ = line.split()
+        if mount_point == str(target):
             return device
     return None
 
 
 def _attach(context: Context) -> Path:
-    """The device; where the cloud does not answer, the one that it attached to this machine before."""
-    remembered = context.paths.state / "device"
+    """Attach the volume and return its device. If the cloud API is unavailable, return the previously attached device."""
+    cache_file = context.paths.state / "device"
     try:
         device = context.cloud.attach_volume()
     except CloudError:
-        if not remembered.is_file() or not Path(remembered.read_text()).is_block_device():
+        if not cache_file.is_file() or not Path(cache_file.read_text()).is_block_device():
             raise
-        return Path(remembered.read_text())
-    write(remembered, device.encode())
+        return Path(cache_file.read_text())
+    write(cache_file, device.encode())
     return Path(device)
 
 
 def _run(*command: str) -> str:
-    answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
-    if answer.returncode != 0:
-        raise StepError(f"{' '.join(command)}: {answer.stderr.strip() or answer.returncode}")
-    return answer.stdout
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
+    if result.returncode != 0:
+        raise StepError(f"{' '.join(command)}: {result.stderr.strip() or result.returncode}")
+    return result.stdout
