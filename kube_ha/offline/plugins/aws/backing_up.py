@@ -1,4 +1,4 @@
-"""Vaults, plans and what they are for, by AWS Backup's requests."""
+"""Mock AWS Backup resources: vaults, plans and selections."""
 
 from typing import Any, Final
 
@@ -9,65 +9,65 @@ SERVICE: Final = "backup"
 
 
 def make_vault(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("kms", "describe_key", KeyId=given["kmsKeyArn"])
-    made = aws(
+    inputs = request.inputs
+    aws("kms", "describe_key", KeyId=inputs["kmsKeyArn"])
+    response = aws(
         SERVICE,
         "create_backup_vault",
-        BackupVaultName=given["name"],
-        EncryptionKeyArn=given["kmsKeyArn"],
+        BackupVaultName=inputs["name"],
+        EncryptionKeyArn=inputs["kmsKeyArn"],
         BackupVaultTags=dict(request.tags),
     )
-    return Made(given["name"], {"arn": made["BackupVaultArn"]})
+    return Made(inputs["name"], {"arn": response["BackupVaultArn"]})
 
 
 def put_lock(aws: Aws, request: Request) -> Made:
-    given = request.inputs
+    inputs = request.inputs
     aws(
         SERVICE,
         "put_backup_vault_lock_configuration",
-        **pick(given, "backupVaultName minRetentionDays maxRetentionDays changeableForDays"),
+        **pick(inputs, "backupVaultName minRetentionDays maxRetentionDays changeableForDays"),
     )
-    return Made(given["backupVaultName"])
+    return Made(inputs["backupVaultName"])
 
 
 def rule(given: dict[str, Any]) -> dict[str, Any]:
-    """A rule as AWS Backup spells it."""
-    spelt: dict[str, Any] = pascal(given)
+    """Convert a Pulumi backup rule to the AWS Backup API format."""
+    converted: dict[str, Any] = pascal(given)
     renamed = {
-        "TargetBackupVaultName": spelt.pop("TargetVaultName"),
-        "ScheduleExpression": spelt.pop("Schedule"),
-        "StartWindowMinutes": spelt.pop("StartWindow"),
-        "CompletionWindowMinutes": spelt.pop("CompletionWindow"),
+        "TargetBackupVaultName": converted.pop("TargetVaultName"),
+        "ScheduleExpression": converted.pop("Schedule"),
+        "StartWindowMinutes": converted.pop("StartWindow"),
+        "CompletionWindowMinutes": converted.pop("CompletionWindow"),
     }
-    lifecycle = {f"{name}Days": days for name, days in spelt.pop("Lifecycle").items()}
-    return {**spelt, **renamed, "Lifecycle": lifecycle}
+    lifecycle = {f"{name}Days": days for name, days in converted.pop("Lifecycle").items()}
+    return {**converted, **renamed, "Lifecycle": lifecycle}
 
 
 def make_plan(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    rules = [rule(one) for one in given["rules"]]
-    for one in rules:
-        aws(SERVICE, "describe_backup_vault", BackupVaultName=one["TargetBackupVaultName"])
-    made = aws(
+    inputs = request.inputs
+    rules = [rule(backup_rule) for backup_rule in inputs["rules"]]
+    for backup_rule in rules:
+        aws(SERVICE, "describe_backup_vault", BackupVaultName=backup_rule["TargetBackupVaultName"])
+    response = aws(
         SERVICE,
         "create_backup_plan",
-        BackupPlan={"BackupPlanName": given["name"], "Rules": rules},
+        BackupPlan={"BackupPlanName": inputs["name"], "Rules": rules},
         BackupPlanTags=dict(request.tags),
     )
-    return Made(made["BackupPlanId"], {"arn": made["BackupPlanArn"], "version": made["VersionId"]})
+    return Made(response["BackupPlanId"], {"arn": response["BackupPlanArn"], "version": response["VersionId"]})
 
 
 def check_selection(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws(SERVICE, "get_backup_plan", BackupPlanId=given["planId"])
+    inputs = request.inputs
+    aws(SERVICE, "get_backup_plan", BackupPlanId=inputs["planId"])
     selection = {
-        "SelectionName": given["name"],
-        "IamRoleArn": given["iamRoleArn"],
-        "Resources": given["resources"],
+        "SelectionName": inputs["name"],
+        "IamRoleArn": inputs["iamRoleArn"],
+        "Resources": inputs["resources"],
     }
-    aws.check(SERVICE, "create_backup_selection", BackupPlanId=given["planId"], BackupSelection=selection)
-    return Made(f"{given['planId']}-{given['name']}")
+    aws.check(SERVICE, "create_backup_selection", BackupPlanId=inputs["planId"], BackupSelection=selection)
+    return Made(f"{inputs['planId']}-{inputs['name']}")
 
 
 KINDS: Final = {

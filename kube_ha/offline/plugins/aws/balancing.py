@@ -1,4 +1,4 @@
-"""Load balancers, by Elastic Load Balancing's requests."""
+"""Mock Elastic Load Balancing resources: load balancers, target groups and listeners."""
 
 from typing import Any, Final
 
@@ -9,7 +9,7 @@ LEAST_INTERVAL: Final = 5
 
 
 def attributes(given: Properties, spelling: dict[str, str]) -> list[dict[str, str]]:
-    """Properties as the key and value pairs that load balancers keep."""
+    """Convert Pulumi properties to the key-value attributes of the ELB API."""
     return [
         {"Key": key, "Value": str(given[name]).lower()} for name, key in spelling.items() if given.get(name) is not None
     ]
@@ -24,24 +24,24 @@ BALANCER_ATTRIBUTES: Final = {
 
 
 def make_balancer(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "elbv2",
         "create_load_balancer",
-        Type=given["loadBalancerType"],
-        Scheme="internal" if given.get("internal") else "internet-facing",
-        **pick(given, "name subnets securityGroups"),
+        Type=inputs["loadBalancerType"],
+        Scheme="internal" if inputs.get("internal") else "internet-facing",
+        **pick(inputs, "name subnets securityGroups"),
         Tags=tag_list(request.tags),
     )["LoadBalancers"][0]
-    arn = made["LoadBalancerArn"]
+    arn = created["LoadBalancerArn"]
     change_balancer(aws, arn, {}, request)
     return Made(
         arn,
         {
             "arn": arn,
             "arnSuffix": arn.split(":loadbalancer/")[1],
-            "dnsName": made["DNSName"],
-            "zoneId": made["CanonicalHostedZoneId"],
+            "dnsName": created["DNSName"],
+            "zoneId": created["CanonicalHostedZoneId"],
         },
     )
 
@@ -60,12 +60,12 @@ TARGET_ATTRIBUTES: Final = {
 
 
 def health_check(given: Properties) -> dict[str, Any]:
-    """A target group's check as AWS takes it."""
+    """Validate a target group's health check and convert it to API parameters."""
     check = given["healthCheck"]
     if check["interval"] < LEAST_INTERVAL or check["timeout"] > check["interval"]:
         raise ValueError(
-            f"healthCheck: interval {check['interval']}, timeout {check['timeout']}; accepted: an interval of "
-            f"{LEAST_INTERVAL} s or more, and a timeout that is no longer"
+            f"healthCheck: got interval {check['interval']}, timeout {check['timeout']}; expected an interval"
+            f" of at least {LEAST_INTERVAL} s and a timeout no longer than the interval"
         )
     return {
         "HealthCheckEnabled": check["enabled"],
@@ -81,37 +81,37 @@ def health_check(given: Properties) -> dict[str, Any]:
 
 
 def make_targets(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "elbv2",
         "create_target_group",
-        **pick(given, "name protocol port vpcId targetType"),
-        **health_check(given),
+        **pick(inputs, "name protocol port vpcId targetType"),
+        **health_check(inputs),
         Tags=tag_list(request.tags),
     )["TargetGroups"][0]
-    arn = made["TargetGroupArn"]
-    aws("elbv2", "modify_target_group_attributes", TargetGroupArn=arn, Attributes=attributes(given, TARGET_ATTRIBUTES))
+    arn = created["TargetGroupArn"]
+    aws("elbv2", "modify_target_group_attributes", TargetGroupArn=arn, Attributes=attributes(inputs, TARGET_ATTRIBUTES))
     return Made(arn, {"arn": arn, "arnSuffix": arn.rsplit(":", 1)[1]})
 
 
 def change_targets(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
-    given = request.inputs
-    aws("elbv2", "modify_target_group", TargetGroupArn=identity, **health_check(given))
-    pairs = attributes(given, TARGET_ATTRIBUTES)
+    inputs = request.inputs
+    aws("elbv2", "modify_target_group", TargetGroupArn=identity, **health_check(inputs))
+    pairs = attributes(inputs, TARGET_ATTRIBUTES)
     aws("elbv2", "modify_target_group_attributes", TargetGroupArn=identity, Attributes=pairs)
     return {}
 
 
 def make_listener(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "elbv2",
         "create_listener",
-        **pick(given, "loadBalancerArn protocol port defaultActions sslPolicy"),
-        **({"Certificates": [{"CertificateArn": given["certificateArn"]}]} if "certificateArn" in given else {}),
+        **pick(inputs, "loadBalancerArn protocol port defaultActions sslPolicy"),
+        **({"Certificates": [{"CertificateArn": inputs["certificateArn"]}]} if "certificateArn" in inputs else {}),
         Tags=tag_list(request.tags),
     )["Listeners"][0]
-    return Made(made["ListenerArn"], {"arn": made["ListenerArn"]})
+    return Made(created["ListenerArn"], {"arn": created["ListenerArn"]})
 
 
 KINDS: Final = {

@@ -1,4 +1,4 @@
-"""Buckets, what guards them and what is in them, by S3's requests."""
+"""Mock S3 resources: buckets, bucket configurations and objects."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -19,38 +19,38 @@ from kube_ha.offline.plugins.aws.kind import (
 )
 
 COPIED_BYTES: Final = 1024 * 1024
-"""For larger files the emulator gets their paths alone, and serves them from where they are."""
+"""Largest file that is uploaded. The emulator gets only the path of a larger file and serves the file from disk."""
 
 
 def make_bucket(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    bucket = given["bucket"]
+    inputs = request.inputs
+    bucket = inputs["bucket"]
     aws(
         "s3",
         "create_bucket",
         Bucket=bucket,
-        # S3's first region is no location to name.
+        # S3 does not accept us-east-1 as a location constraint.
         CreateBucketConfiguration={"LocationConstraint": aws.region} if aws.region != "us-east-1" else None,
-        ObjectLockEnabledForBucket=given.get("objectLockEnabled") or None,
+        ObjectLockEnabledForBucket=inputs.get("objectLockEnabled") or None,
     )
     change_bucket(aws, bucket, {}, request)
     return Made(bucket, {"arn": f"arn:aws:s3:::{bucket}"})
 
 
 def configuration(put: str, inputs: str, parameters: Callable[[Properties], dict[str, Any]], remove: str) -> Kind:
-    """Something that is put on a bucket, put again to change it, and taken off."""
+    """Return the resource type for a bucket configuration that one PUT request both creates and updates."""
 
-    def set_it(aws: Aws, request: Request) -> Made:
+    def put_configuration(aws: Aws, request: Request) -> Made:
         aws("s3", put, Bucket=request.inputs["bucket"], **parameters(request.inputs))
         return Made(request.inputs["bucket"])
 
     return Kind(
         inputs=names(f"bucket {inputs}"),
         replaces=names("bucket"),
-        create=set_it,
-        update=again(set_it),
+        create=put_configuration,
+        update=again(put_configuration),
         find=by_id("s3", "head_bucket", "Bucket"),
-        # Versioning cannot be taken off, and goes with its bucket.
+        # Versioning has no delete request. It ends when the bucket is deleted.
         delete=by_id("s3", remove, "Bucket") if remove else nothing,
     )
 
@@ -72,47 +72,49 @@ def encryption(given: Properties) -> dict[str, Any]:
 def lifecycle(given: Properties) -> dict[str, Any]:
     rules = []
     for rule in given["rules"]:
-        spelt = pascal(rule)
-        identity = spelt.pop("Id")
-        rules.append({**spelt, "ID": identity})
+        converted = pascal(rule)
+        rule_id = converted.pop("Id")
+        rules.append({**converted, "ID": rule_id})
     return {"LifecycleConfiguration": {"Rules": rules}}
 
 
 def make_metric(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    parameters = {"Id": given["name"], "Filter": pascal(given["filter"])}
+    inputs = request.inputs
+    parameters = {"Id": inputs["name"], "Filter": pascal(inputs["filter"])}
     aws.check(
         "s3",
         "put_bucket_metrics_configuration",
-        Bucket=given["bucket"],
-        Id=given["name"],
+        Bucket=inputs["bucket"],
+        Id=inputs["name"],
         MetricsConfiguration=parameters,
     )
-    return Made(f"{given['bucket']}:{given['name']}")
+    return Made(f"{inputs['bucket']}:{inputs['name']}")
 
 
 def make_object(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    response = aws(
         "s3",
         "put_object",
-        Bucket=given["bucket"],
-        Key=given["key"],
-        ContentType=given.get("contentType"),
-        **({"Body": given["content"].encode()} if "content" in given else body(Path(given["source"]["path"]))),
+        Bucket=inputs["bucket"],
+        Key=inputs["key"],
+        ContentType=inputs.get("contentType"),
+        **({"Body": inputs["content"].encode()} if "content" in inputs else body(Path(inputs["source"]["path"]))),
     )
-    return Made(f"{given['bucket']}/{given['key']}", {"etag": made["ETag"], "versionId": made.get("VersionId", "")})
+    return Made(
+        f"{inputs['bucket']}/{inputs['key']}", {"etag": response["ETag"], "versionId": response.get("VersionId", "")}
+    )
 
 
 def body(source: Path) -> dict[str, Any]:
-    """A file's content, or where it is."""
+    """Return the put_object parameters for a file: the content, or only the path if the file is large."""
     if source.stat().st_size > COPIED_BYTES:
         return {"Body": b"", "Metadata": {"file": str(source.resolve())}}
     return {"Body": source.read_bytes()}
 
 
 def change_object(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
-    """Another version in the same place: replaced, the old one's end would be the new one's too."""
+    """Upload a new version in place. A replacement would delete the shared key, and the new object with it."""
     return make_object(aws, request).outputs
 
 
@@ -123,23 +125,23 @@ def remove_object(aws: Aws, identity: str, state: Properties) -> None:
 
 
 def remove_bucket(aws: Aws, identity: str, state: Properties) -> None:
-    """With what is in it only if that was asked for; what is locked for good stays, and so does its bucket."""
+    """Delete a bucket, and empty it first if `forceDestroy` is set. Objects locked in compliance mode prevent this."""
     if state.get("forceDestroy"):
-        while found := versions(aws, identity):
-            for version in found:
+        while remaining := versions(aws, identity):
+            for version in remaining:
                 remove_version(aws, identity, version, bypass=state.get("objectLockEnabled"))
     aws("s3", "delete_bucket", Bucket=identity)
 
 
 def versions(aws: Aws, bucket: str, prefix: str = "") -> list[Any]:
-    """The first thousand below a prefix, what hides deleted objects included."""
+    """List the first 1,000 object versions under a prefix, including delete markers."""
     listed = aws("s3", "list_object_versions", Bucket=bucket, Prefix=prefix)
     return [*listed.get("Versions", []), *listed.get("DeleteMarkers", [])]
 
 
 def remove_version(aws: Aws, bucket: str, version: Any, *, bypass: bool | None = None) -> None:
-    named = {"Key": version["Key"], "VersionId": version["VersionId"]}
-    aws("s3", "delete_object", Bucket=bucket, **named, BypassGovernanceRetention=bypass or None)
+    version_key = {"Key": version["Key"], "VersionId": version["VersionId"]}
+    aws("s3", "delete_object", Bucket=bucket, **version_key, BypassGovernanceRetention=bypass or None)
 
 
 def change_bucket(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
@@ -160,7 +162,7 @@ KINDS: Final = {
     "aws:s3/bucketVersioning:BucketVersioning": configuration(
         "put_bucket_versioning",
         "versioningConfiguration",
-        lambda given: {"VersioningConfiguration": pascal(given["versioningConfiguration"])},
+        lambda inputs: {"VersioningConfiguration": pascal(inputs["versioningConfiguration"])},
         "",
     ),
     "aws:s3/bucketServerSideEncryptionConfiguration:BucketServerSideEncryptionConfiguration": configuration(
@@ -169,19 +171,19 @@ KINDS: Final = {
     "aws:s3/bucketPublicAccessBlock:BucketPublicAccessBlock": configuration(
         "put_public_access_block",
         "blockPublicAcls blockPublicPolicy ignorePublicAcls restrictPublicBuckets",
-        lambda given: {
-            "PublicAccessBlockConfiguration": pascal({name: flag for name, flag in given.items() if name != "bucket"})
+        lambda inputs: {
+            "PublicAccessBlockConfiguration": pascal({name: flag for name, flag in inputs.items() if name != "bucket"})
         },
         "delete_public_access_block",
     ),
     "aws:s3/bucketOwnershipControls:BucketOwnershipControls": configuration(
         "put_bucket_ownership_controls",
         "rule",
-        lambda given: {"OwnershipControls": {"Rules": [pascal(given["rule"])]}},
+        lambda inputs: {"OwnershipControls": {"Rules": [pascal(inputs["rule"])]}},
         "delete_bucket_ownership_controls",
     ),
     "aws:s3/bucketPolicy:BucketPolicy": configuration(
-        "put_bucket_policy", "policy", lambda given: {"Policy": given["policy"]}, "delete_bucket_policy"
+        "put_bucket_policy", "policy", lambda inputs: {"Policy": inputs["policy"]}, "delete_bucket_policy"
     ),
     "aws:s3/bucketLifecycleConfiguration:BucketLifecycleConfiguration": configuration(
         "put_bucket_lifecycle_configuration", "rules", lifecycle, "delete_bucket_lifecycle"
@@ -196,7 +198,7 @@ KINDS: Final = {
         changing=names("etag versionId"),
         create=make_object,
         update=change_object,
-        find=lambda aws, identity, state: aws("s3", "head_object", Bucket=state["bucket"], Key=state["key"]),
+        find=lambda aws, resource_id, state: aws("s3", "head_object", Bucket=state["bucket"], Key=state["key"]),
         delete=remove_object,
     ),
 }

@@ -1,4 +1,4 @@
-"""The official provider's waits: machines that are in service, and gone before their group is."""
+"""Waits for Auto Scaling group capacity and draining, as in the official AWS provider."""
 
 import re
 from collections.abc import Callable
@@ -14,31 +14,35 @@ UNITS: Final = {"h": 3600, "m": 60, "s": 1}
 
 
 def seconds(text: str) -> float:
-    """A duration as Go writes it: `15m`, `1h30m`, `0`."""
+    """Parse a Go duration such as `15m`, `1h30m` or `0` into seconds."""
     if not re.fullmatch(r"0|(\d+(\.\d+)?[hms])+", text):
         raise ValueError(f"waitForCapacityTimeout: got {text!r}; accepted: a duration such as 15m, or 0 for no wait")
     return sum(float(number) * UNITS[unit] for number, unit in re.findall(r"([\d.]+)([hms])", text))
 
 
 def await_capacity(aws: Aws, given: Properties) -> None:
-    """Wait until a group's machines are in service, and as many of them as asked for are healthy to load balancers."""
-    group, wanted = given["name"], int(given.get("desiredCapacity") or given["minSize"])
-    balanced = int(given.get("waitForElbCapacity") or 0)
+    """Wait until a group's instances are in service and `waitForElbCapacity` of them are healthy targets."""
+    group, desired = given["name"], int(given.get("desiredCapacity") or given["minSize"])
+    elb_capacity = int(given.get("waitForElbCapacity") or 0)
 
-    def missing() -> str:
-        serving = {one["InstanceId"] for one in instances(aws, group) if one["LifecycleState"] == "InService"}
-        if len(serving) < wanted:
-            return f"want {wanted} healthy instances in the group, have {len(serving)}"
-        for arn in given.get("targetGroupArns") or [] if balanced else []:
+    def pending_reason() -> str:
+        serving = {
+            instance["InstanceId"] for instance in instances(aws, group) if instance["LifecycleState"] == "InService"
+        }
+        if len(serving) < desired:
+            return f"want {desired} healthy instances in the group, have {len(serving)}"
+        for arn in given.get("targetGroupArns") or [] if elb_capacity else []:
             serving &= healthy(aws, arn)
-        return f"want {balanced} healthy to load balancers, have {len(serving)}" if len(serving) < balanced else ""
+        return (
+            f"want {elb_capacity} healthy to load balancers, have {len(serving)}" if len(serving) < elb_capacity else ""
+        )
 
-    if limit := seconds(given.get("waitForCapacityTimeout", "10m")):
-        wait(missing, limit, f"waiting for Auto Scaling Group ({group}) capacity satisfied")
+    if timeout := seconds(given.get("waitForCapacityTimeout", "10m")):
+        wait(pending_reason, timeout, f"waiting for Auto Scaling Group ({group}) capacity satisfied")
 
 
 def drain(aws: Aws, group: str) -> None:
-    """End a group's machines as it always does, its hooks included, and wait until they are gone."""
+    """Scale a group to zero and wait until its instances are gone. Lifecycle hooks run as usual."""
     aws("autoscaling", "update_auto_scaling_group", AutoScalingGroupName=group, MinSize=0, MaxSize=0, DesiredCapacity=0)
 
     def remaining() -> str:
@@ -49,22 +53,23 @@ def drain(aws: Aws, group: str) -> None:
 
 
 def wait(missing: Callable[[], str], limit: float, what: str) -> None:
-    """Wait until nothing is missing.
+    """Wait until `pending_reason` returns an empty string.
 
     Raises:
-        ValueError: something still is after `limit` seconds.
+        ValueError: The wait took longer than `timeout` seconds.
     """
-    if found := waiting.remaining(missing, limit, POLL_SECONDS):
-        raise ValueError(f"{what}: timeout after {limit:.0f} s: {found}")
+    if reason := waiting.remaining(missing, limit, POLL_SECONDS):
+        raise ValueError(f"{what}: timeout after {limit:.0f} s: {reason}")
 
 
 def instances(aws: Aws, group: str) -> list[Any]:
-    """A group's instances, those that are ending too."""
-    (found,) = aws("autoscaling", "describe_auto_scaling_groups", AutoScalingGroupNames=[group])["AutoScalingGroups"]
-    return list(found["Instances"])
+    """Return a group's instances, including terminating instances."""
+    (description,) = aws("autoscaling", "describe_auto_scaling_groups", AutoScalingGroupNames=[group])[
+        "AutoScalingGroups"
+    ]
+    return list(description["Instances"])
 
 
 def healthy(aws: Aws, target_group: str) -> set[str]:
-    """Instances that a target group's health check finds well."""
-    found = aws("elbv2", "describe_target_health", TargetGroupArn=target_group)["TargetHealthDescriptions"]
-    return {one["Target"]["Id"] for one in found if one["TargetHealth"]["State"] == "healthy"}
+    targets = aws("elbv2", "describe_target_health", TargetGroupArn=target_group)["TargetHealthDescriptions"]
+    return {target["Target"]["Id"] for target in targets if target["TargetHealth"]["State"] == "healthy"}

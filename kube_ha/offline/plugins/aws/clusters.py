@@ -1,4 +1,4 @@
-"""EKS clusters, their nodes and what belongs to them, by EKS' requests."""
+"""Mock EKS resources: clusters, node groups, add-ons and access entries."""
 
 from typing import Any, Final
 
@@ -9,46 +9,51 @@ AS_SPELT: Final = (
     "name version roleArn kubernetesNetworkConfig accessConfig bootstrapSelfManagedAddons controlPlaneScalingConfig"
     " upgradePolicy zonalShiftConfig deletionProtection"
 )
-"""Properties that EKS spells as Pulumi does."""
+"""Properties that have the same name in Pulumi and in the EKS API."""
 
 CHANGEABLE: Final = ("controlPlaneScalingConfig", "upgradePolicy", "zonalShiftConfig", "deletionProtection")
-"""Each by a request of its own: EKS refuses two kinds of change at once."""
+"""Properties that each need a separate update request, because EKS rejects two kinds of change in one request."""
 
 NODES: Final = (
     "clusterName nodegroupName scalingConfig instanceTypes amiType capacityType updateConfig nodeRepairConfig"
     " launchTemplate version labels taints"
 )
 CHANGED_ALONE: Final = ("scalingConfig", "updateConfig", "nodeRepairConfig")
-"""Each is sent only when it differs, as the provider does: an autoscaler's size outlives other changes."""
+"""Properties that are sent only when they change, as in the official provider.
+
+This keeps a size that an autoscaler set when other properties are updated.
+"""
 ADD_ON: Final = "clusterName addonName addonVersion configurationValues podIdentityAssociations"
 
 SERVICE: Final = "eks"
 
 
 def given(inputs: Properties, text: str) -> dict[str, Any]:
-    """Some properties, as both spell them; those that are not given are left out."""
+    """Return the inputs named in a space-separated list, without converting their names. Skip unset inputs."""
     return {name: inputs[name] for name in text.split() if name in inputs}
 
 
 def network_of(aws: Aws, inputs: Properties) -> dict[str, Any]:
-    """A cluster's network, refused as EKS refuses it and its emulator does not."""
+    """Return a cluster's VPC configuration after the checks that EKS performs but the emulator does not."""
     config: dict[str, Any] = inputs["vpcConfig"]
     subnets = aws("ec2", "describe_subnets", SubnetIds=config["subnetIds"])["Subnets"]
     zones = {subnet["AvailabilityZone"] for subnet in subnets}
     if len(zones) < 2:
-        raise ValueError(f"vpcConfig.subnetIds: in {len(zones)} zone ({', '.join(zones)}); EKS wants two or more")
+        raise ValueError(
+            f"vpcConfig.subnetIds: the subnets are in {len(zones)} zone ({', '.join(zones)}); EKS requires at"
+            " least two zones"
+        )
     aws("ec2", "describe_security_groups", GroupIds=config.get("securityGroupIds", []))
     if not config.get("endpointPrivateAccess") and config.get("endpointPublicAccess") is False:
-        raise ValueError("vpcConfig: neither the private nor the public endpoint is on; EKS wants one or both")
+        raise ValueError("vpcConfig: the private and public endpoints are both disabled; enable at least one")
     if config.get("publicAccessCidrs") and not config.get("endpointPublicAccess"):
-        raise ValueError("vpcConfig.publicAccessCidrs: the public endpoint is off")
+        raise ValueError("vpcConfig.publicAccessCidrs: cannot be set while the public endpoint is disabled")
     return config
 
 
 def logging_of(inputs: Properties) -> dict[str, Any] | None:
-    """Which logs of the control plane are on."""
-    kinds = inputs.get("enabledClusterLogTypes")
-    return {"clusterLogging": [{"types": kinds, "enabled": True}]} if kinds else None
+    log_types = inputs.get("enabledClusterLogTypes")
+    return {"clusterLogging": [{"types": log_types, "enabled": True}]} if log_types else None
 
 
 def make_cluster(aws: Aws, request: Request) -> Made:
@@ -57,7 +62,7 @@ def make_cluster(aws: Aws, request: Request) -> Made:
     if encryption:
         aws("kms", "describe_key", KeyId=encryption["provider"]["keyArn"])
     aws("iam", "get_role", RoleName=inputs["roleArn"].rsplit("/", 1)[-1])
-    made = aws(
+    created = aws(
         SERVICE,
         "create_cluster",
         **given(inputs, AS_SPELT),
@@ -67,13 +72,13 @@ def make_cluster(aws: Aws, request: Request) -> Made:
         tags=dict(request.tags),
     )["cluster"]
     outputs = {
-        "arn": made["arn"],
-        "endpoint": made["endpoint"],
-        "certificateAuthority": made["certificateAuthority"],
-        "identities": [{"oidcs": [made["identity"]["oidc"]]}],
-        "status": made["status"],
+        "arn": created["arn"],
+        "endpoint": created["endpoint"],
+        "certificateAuthority": created["certificateAuthority"],
+        "identities": [{"oidcs": [created["identity"]["oidc"]]}],
+        "status": created["status"],
     }
-    return Made(inputs["name"], {**outputs, "version": inputs.get("version", made["version"])})
+    return Made(inputs["name"], {**outputs, "version": inputs.get("version", created["version"])})
 
 
 def change_cluster(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
@@ -96,7 +101,7 @@ def make_nodes(aws: Aws, request: Request) -> Made:
     if template:
         aws("ec2", "describe_launch_template_versions", LaunchTemplateId=template["id"], Versions=[template["version"]])
     aws("ec2", "describe_subnets", SubnetIds=inputs["subnetIds"])
-    made = aws(
+    created = aws(
         SERVICE,
         "create_nodegroup",
         **given(inputs, NODES),
@@ -104,30 +109,30 @@ def make_nodes(aws: Aws, request: Request) -> Made:
         subnets=inputs["subnetIds"],
         tags=dict(request.tags),
     )["nodegroup"]
-    outputs = {"arn": made["nodegroupArn"], "status": made["status"], "resources": [made["resources"]]}
+    outputs = {"arn": created["nodegroupArn"], "status": created["status"], "resources": [created["resources"]]}
     return Made(f"{inputs['clusterName']}:{inputs['nodegroupName']}", outputs)
 
 
 def change_nodes(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
     inputs = request.inputs
-    named = {"clusterName": inputs["clusterName"], "nodegroupName": inputs["nodegroupName"]}
+    group_key = {"clusterName": inputs["clusterName"], "nodegroupName": inputs["nodegroupName"]}
     changed = " ".join(name for name in CHANGED_ALONE if inputs.get(name) != before.get(name))
-    labels, old = inputs.get("labels", {}), before.get("labels", {})
-    taints, older = inputs.get("taints", []), before.get("taints", [])
+    labels, old_labels = inputs.get("labels", {}), before.get("labels", {})
+    taints, old_taints = inputs.get("taints", []), before.get("taints", [])
     aws(
         SERVICE,
         "update_nodegroup_config",
-        **named,
+        **group_key,
         **given(inputs, changed),
-        labels={"addOrUpdateLabels": labels, "removeLabels": sorted(old.keys() - labels.keys())},
+        labels={"addOrUpdateLabels": labels, "removeLabels": sorted(old_labels.keys() - labels.keys())},
         taints={
-            "addOrUpdateTaints": [taint for taint in taints if taint not in older],
-            "removeTaints": [taint for taint in older if taint not in taints],
+            "addOrUpdateTaints": [taint for taint in taints if taint not in old_taints],
+            "removeTaints": [taint for taint in old_taints if taint not in taints],
         },
     )
-    booted = " ".join(name for name in ("launchTemplate", "version") if inputs.get(name) != before.get(name))
-    if booted:
-        aws.check(SERVICE, "update_nodegroup_version", **named, **given(inputs, booted))
+    version_changes = " ".join(name for name in ("launchTemplate", "version") if inputs.get(name) != before.get(name))
+    if version_changes:
+        aws.check(SERVICE, "update_nodegroup_version", **group_key, **given(inputs, version_changes))
     return {}
 
 
@@ -165,7 +170,6 @@ def check_association(aws: Aws, request: Request) -> Made:
 
 
 def nodes_named(identity: str) -> dict[str, str]:
-    """A group of nodes by its two names."""
     cluster, group = identity.split(":")
     return {"clusterName": cluster, "nodegroupName": group}
 
@@ -188,9 +192,9 @@ KINDS: Final = {
         named="nodeGroupName",
         replaces=names("nodeGroupName clusterName nodeRoleArn subnetIds instanceTypes amiType capacityType tags"),
         create=lambda aws, request: make_nodes(aws, spelt(request)),
-        update=lambda aws, identity, before, request: change_nodes(aws, identity, before, spelt(request)),
-        find=lambda aws, identity, state: aws(SERVICE, "describe_nodegroup", **nodes_named(identity)),
-        delete=lambda aws, identity, state: aws(SERVICE, "delete_nodegroup", **nodes_named(identity)),
+        update=lambda aws, resource_id, before, request: change_nodes(aws, resource_id, before, spelt(request)),
+        find=lambda aws, resource_id, state: aws(SERVICE, "describe_nodegroup", **nodes_named(resource_id)),
+        delete=lambda aws, resource_id, state: aws(SERVICE, "delete_nodegroup", **nodes_named(resource_id)),
     ),
     "aws:eks/addon:Addon": Kind(
         inputs=names(f"{ADD_ON} resolveConflictsOnCreate resolveConflictsOnUpdate tags"),
@@ -209,7 +213,7 @@ KINDS: Final = {
 
 
 def spelt(request: Request) -> Request:
-    """A request for nodes in EKS' own spelling of their name."""
+    """Rename `nodeGroupName` to `nodegroupName`, as the EKS API expects."""
     inputs = dict(request.inputs)
     inputs["nodegroupName"] = inputs.pop("nodeGroupName")
     return Request(inputs=inputs, tags=request.tags)

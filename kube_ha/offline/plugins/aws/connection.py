@@ -1,4 +1,4 @@
-"""The AWS that the stand-in talks to: an emulator, never an account."""
+"""The mock provider's connection to the AWS emulator. It never connects to a real account."""
 
 import os
 import threading
@@ -11,10 +11,13 @@ from botocore.config import Config
 from kube_ha.offline.plugins.aws import service_model
 
 ENDPOINT_VARIABLE: Final = "KUBE_HA_AWS_ENDPOINT"
-"""URL of the emulator. Without it the stand-in has one of its own, which ends with it: enough for a preview."""
+"""Environment variable with the emulator's URL.
+
+If it is unset, the mock provider starts an emulator in its own process, which is enough for a preview.
+"""
 
 PATIENCE_SECONDS: Final = 600
-"""With an emulator on a machine that is busy with other things."""
+"""Read timeout. It is long because the emulator may run on a busy machine."""
 
 LOOPBACK: Final = "http://127.0.0.1:"
 
@@ -24,7 +27,10 @@ class NoEmulatorError(Exception):
 
 
 class Aws:
-    """Clients of an emulator. Requests go one at a time: emulators give out addresses and names without a lock."""
+    """boto3 clients for the emulator.
+
+    Requests are sent one at a time, because the emulator allocates addresses and names without a lock.
+    """
 
     def __init__(self, endpoint: str, region: str, account: str = "") -> None:
         if not endpoint.startswith(LOOPBACK):
@@ -35,32 +41,30 @@ class Aws:
         self._clients: dict[str, Any] = {}
 
     def __call__(self, service: str, operation: str, **parameters: Any) -> Any:
-        """Carry out a request that AWS's own model finds well-formed; what is None is left out.
+        """Validate a request against the AWS service model and send it. Parameters that are None are omitted.
 
         Raises:
-            ParamValidationError: AWS would not even read it.
-            ClientError: the emulator refuses.
+            ParamValidationError: The request does not match the service model.
+            ClientError: The emulator rejected the request.
         """
-        given = {name: value for name, value in parameters.items() if value is not None}
+        arguments = {name: value for name, value in parameters.items() if value is not None}
         with self._lock:
             client = self.client(service)
-            service_model.check(client, operation, given)
-            return getattr(client, operation)(**given)
+            service_model.check(client, operation, arguments)
+            return getattr(client, operation)(**arguments)
 
     def check(self, service: str, operation: str, **parameters: Any) -> None:
-        """Only hold a request against AWS's own model: for what the emulator cannot do."""
-        given = {name: value for name, value in parameters.items() if value is not None}
+        """Validate a request without sending it. Use this for operations that the emulator does not support."""
+        arguments = {name: value for name, value in parameters.items() if value is not None}
         with self._lock:
-            service_model.check(self.client(service), operation, given)
+            service_model.check(self.client(service), operation, arguments)
 
     @cached_property
     def account(self) -> str:
-        """Number of the account."""
         return str(self("sts", "get_caller_identity")["Account"])
 
     @cached_property
     def zones(self) -> tuple[str, ...]:
-        """Zones of the region."""
         return tuple(zone["ZoneName"] for zone in self("ec2", "describe_availability_zones")["AvailabilityZones"])
 
     def client(self, service: str) -> Any:
@@ -70,7 +74,7 @@ class Aws:
                 region_name=self.region,
                 endpoint_url=self._endpoint,
                 aws_access_key_id="emulated",
-                aws_secret_access_key="emulated",  # noqa: S106 - an emulator takes any
+                aws_secret_access_key="emulated",  # noqa: S106 - the emulator accepts any key
                 config=Config(
                     retries={"total_max_attempts": 1}, s3={"addressing_style": "path"}, read_timeout=PATIENCE_SECONDS
                 ),
@@ -84,10 +88,10 @@ class Aws:
 
 
 def endpoint() -> str:
-    """The emulator's URL; started in this process if nobody names one."""
-    named = os.environ.get(ENDPOINT_VARIABLE)
-    if named:
-        return named
-    from kube_ha.offline.plugins.aws import emulator  # noqa: PLC0415 - a second, which a rehearsal's own emulator saves
+    """Return the emulator's URL. Start an emulator in this process if the environment does not set one."""
+    configured = os.environ.get(ENDPOINT_VARIABLE)
+    if configured:
+        return configured
+    from kube_ha.offline.plugins.aws import emulator  # noqa: PLC0415 - slow import, rarely needed
 
     return emulator.start()

@@ -1,7 +1,6 @@
-"""The emulator of AWS, as a process of its own: `python -m kube_ha.offline.plugins.aws.emulator` prints its URL and
-serves.
+"""The AWS emulator: moto, patched where it differs from AWS.
 
-It is moto, put right where it does otherwise than AWS.
+`python -m kube_ha.offline.plugins.aws.emulator` runs the emulator as a separate process and prints its URL.
 """
 
 import os
@@ -16,12 +15,12 @@ from kube_ha.offline.plugins.aws.corrections import belongings, files, group_req
 HOST: Final = "127.0.0.1"
 
 CORRECTED: Final = (belongings, files, group_requests, groups, permissions, targets)
-"""Imported for what they do to moto."""
+"""Modules that patch moto when they are imported."""
 
 
 def start(port: int = 0) -> str:
-    """Serve from a thread of this process; the URL."""
-    # Only with AWS's own policies loaded is one refused that AWS does not have.
+    """Start the emulator in a background thread and return its URL."""
+    # moto rejects an unknown managed policy only if the AWS managed policies are loaded.
     os.environ["MOTO_IAM_LOAD_MANAGED_POLICIES"] = "true"
     settings.INITIAL_NO_AUTH_ACTION_COUNT = 0
     server = ThreadedMotoServer(ip_address=HOST, port=port, verbose=False)

@@ -1,4 +1,4 @@
-"""Roles, keys and secrets, by the requests of IAM, KMS and Secrets Manager."""
+"""Mock IAM, KMS and Secrets Manager resources: roles, keys and secrets."""
 
 from typing import Any, Final
 
@@ -7,27 +7,27 @@ from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, ag
 
 
 def make_role(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "iam",
         "create_role",
-        RoleName=given["name"],
-        AssumeRolePolicyDocument=given["assumeRolePolicy"],
+        RoleName=inputs["name"],
+        AssumeRolePolicyDocument=inputs["assumeRolePolicy"],
         Tags=tag_list(request.tags),
     )["Role"]
-    return Made(given["name"], {"arn": made["Arn"], "uniqueId": made["RoleId"]})
+    return Made(inputs["name"], {"arn": created["Arn"], "uniqueId": created["RoleId"]})
 
 
 def put_policy(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("iam", "put_role_policy", RoleName=given["role"], PolicyName=given["name"], PolicyDocument=given["policy"])
-    return Made(f"{given['role']}:{given['name']}")
+    inputs = request.inputs
+    aws("iam", "put_role_policy", RoleName=inputs["role"], PolicyName=inputs["name"], PolicyDocument=inputs["policy"])
+    return Made(f"{inputs['role']}:{inputs['name']}")
 
 
 def attach_policy(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("iam", "attach_role_policy", RoleName=given["role"], PolicyArn=given["policyArn"])
-    return Made(f"{given['role']}-{given['policyArn']}")
+    inputs = request.inputs
+    aws("iam", "attach_role_policy", RoleName=inputs["role"], PolicyArn=inputs["policyArn"])
+    return Made(f"{inputs['role']}-{inputs['policyArn']}")
 
 
 def find_attached(aws: Aws, identity: str, state: Properties) -> Any:
@@ -36,10 +36,10 @@ def find_attached(aws: Aws, identity: str, state: Properties) -> Any:
 
 
 def make_profile(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws("iam", "create_instance_profile", InstanceProfileName=given["name"], Tags=tag_list(request.tags))
-    aws("iam", "add_role_to_instance_profile", InstanceProfileName=given["name"], RoleName=given["role"])
-    return Made(given["name"], {"arn": made["InstanceProfile"]["Arn"]})
+    inputs = request.inputs
+    created = aws("iam", "create_instance_profile", InstanceProfileName=inputs["name"], Tags=tag_list(request.tags))
+    aws("iam", "add_role_to_instance_profile", InstanceProfileName=inputs["name"], RoleName=inputs["role"])
+    return Made(inputs["name"], {"arn": created["InstanceProfile"]["Arn"]})
 
 
 def remove_profile(aws: Aws, identity: str, state: Properties) -> None:
@@ -48,12 +48,12 @@ def remove_profile(aws: Aws, identity: str, state: Properties) -> None:
 
 
 def make_key(aws: Aws, request: Request) -> Made:
-    given = request.inputs
+    inputs = request.inputs
     tags = [{"TagKey": key, "TagValue": value} for key, value in request.tags.items()]
-    made = aws("kms", "create_key", **pick(given, "description policy"), Tags=tags)["KeyMetadata"]
-    if given.get("enableKeyRotation"):
-        aws("kms", "enable_key_rotation", KeyId=made["KeyId"])
-    return Made(made["KeyId"], {"arn": made["Arn"], "keyId": made["KeyId"]})
+    created = aws("kms", "create_key", **pick(inputs, "description policy"), Tags=tags)["KeyMetadata"]
+    if inputs.get("enableKeyRotation"):
+        aws("kms", "enable_key_rotation", KeyId=created["KeyId"])
+    return Made(created["KeyId"], {"arn": created["Arn"], "keyId": created["KeyId"]})
 
 
 def change_key(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
@@ -62,15 +62,15 @@ def change_key(aws: Aws, identity: str, before: Properties, request: Request) ->
 
 
 def make_alias(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("kms", "create_alias", AliasName=given["name"], TargetKeyId=given["targetKeyId"])
-    return Made(given["name"])
+    inputs = request.inputs
+    aws("kms", "create_alias", AliasName=inputs["name"], TargetKeyId=inputs["targetKeyId"])
+    return Made(inputs["name"])
 
 
 def make_secret(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws("secretsmanager", "create_secret", **pick(given, "name kmsKeyId"), Tags=tag_list(request.tags))
-    return Made(made["ARN"], {"arn": made["ARN"]})
+    inputs = request.inputs
+    created = aws("secretsmanager", "create_secret", **pick(inputs, "name kmsKeyId"), Tags=tag_list(request.tags))
+    return Made(created["ARN"], {"arn": created["ARN"]})
 
 
 def remove_secret(aws: Aws, identity: str, state: Properties) -> None:
@@ -79,21 +79,21 @@ def remove_secret(aws: Aws, identity: str, state: Properties) -> None:
 
 
 def make_version(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws("secretsmanager", "put_secret_value", **pick(given, "secretId secretString"))
-    return Made(f"{made['ARN']}|{made['VersionId']}", {"arn": made["ARN"], "versionId": made["VersionId"]})
+    inputs = request.inputs
+    created = aws("secretsmanager", "put_secret_value", **pick(inputs, "secretId secretString"))
+    return Made(f"{created['ARN']}|{created['VersionId']}", {"arn": created["ARN"], "versionId": created["VersionId"]})
 
 
 def make_provider(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "iam",
         "create_open_id_connect_provider",
-        Url=given["url"],
-        ClientIDList=given["clientIdLists"],
+        Url=inputs["url"],
+        ClientIDList=inputs["clientIdLists"],
         Tags=tag_list(request.tags),
     )
-    return Made(made["OpenIDConnectProviderArn"], {"arn": made["OpenIDConnectProviderArn"]})
+    return Made(created["OpenIDConnectProviderArn"], {"arn": created["OpenIDConnectProviderArn"]})
 
 
 KINDS: Final = {
@@ -110,10 +110,10 @@ KINDS: Final = {
         replaces=names("name role"),
         create=put_policy,
         update=again(put_policy),
-        find=lambda aws, identity, state: aws(
+        find=lambda aws, resource_id, state: aws(
             "iam", "get_role_policy", RoleName=state["role"], PolicyName=state["name"]
         ),
-        delete=lambda aws, identity, state: aws(
+        delete=lambda aws, resource_id, state: aws(
             "iam", "delete_role_policy", RoleName=state["role"], PolicyName=state["name"]
         ),
     ),
@@ -121,7 +121,7 @@ KINDS: Final = {
         inputs=names("role policyArn"),
         create=attach_policy,
         find=find_attached,
-        delete=lambda aws, identity, state: aws(
+        delete=lambda aws, resource_id, state: aws(
             "iam", "detach_role_policy", RoleName=state["role"], PolicyArn=state["policyArn"]
         ),
     ),
@@ -144,8 +144,8 @@ KINDS: Final = {
         create=make_key,
         update=change_key,
         find=by_id("kms", "describe_key", "KeyId"),
-        delete=lambda aws, identity, state: aws(
-            "kms", "schedule_key_deletion", KeyId=identity, PendingWindowInDays=state["deletionWindowInDays"]
+        delete=lambda aws, resource_id, state: aws(
+            "kms", "schedule_key_deletion", KeyId=resource_id, PendingWindowInDays=state["deletionWindowInDays"]
         ),
     ),
     "aws:kms/alias:Alias": Kind(
@@ -163,6 +163,6 @@ KINDS: Final = {
     "aws:secretsmanager/secretVersion:SecretVersion": Kind(
         inputs=names("secretId secretString"),
         create=make_version,
-        find=lambda aws, identity, state: aws("secretsmanager", "get_secret_value", SecretId=state["secretId"]),
+        find=lambda aws, resource_id, state: aws("secretsmanager", "get_secret_value", SecretId=state["secretId"]),
     ),
 }

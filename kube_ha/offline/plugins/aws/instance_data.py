@@ -1,4 +1,4 @@
-"""Each machine's instance metadata, from the emulator's records."""
+"""Builds each instance's metadata from the emulator's records."""
 
 import json
 import threading
@@ -10,15 +10,15 @@ from typing import Any, Final
 from kube_ha.offline.plugins.aws.connection import Aws
 
 Tree = Mapping[str, str | bytes]
-"""Path below `/latest/` → content."""
+"""Metadata content by path, relative to `/latest/`."""
 
 RENEWED_BEFORE: Final = timedelta(minutes=15)
-"""So long before their end EC2 has new credentials."""
+"""Time before expiry at which EC2 renews an instance's credentials."""
 PORTS: Final = "network/interfaces/macs"
 
 
 class Records:
-    """Machines' data. An instance's fixed data is asked for once."""
+    """Source of instance metadata. Values that never change are fetched once for each instance."""
 
     def __init__(self, aws: Aws) -> None:
         self._aws = aws
@@ -27,16 +27,24 @@ class Records:
         self._turn = threading.Lock()
 
     def __call__(self, identity: str) -> Tree:
-        """The tree of an instance."""
         with self._turn:
-            found = self._aws("ec2", "describe_instances", InstanceIds=[identity])["Reservations"][0]["Instances"][0]
+            instance = self._aws("ec2", "describe_instances", InstanceIds=[identity])["Reservations"][0]["Instances"][0]
             if identity not in self._fixed:
-                self._fixed[identity] = self._unchanging(found)
-            changing = {**interfaces(found), **tags(found), **self._lifecycle(identity), **self._credentials(found)}
-            return {**self._fixed[identity], **{f"meta-data/{path}": content for path, content in changing.items()}}
+                self._fixed[identity] = self._unchanging(instance)
+            dynamic = {
+                **interfaces(instance),
+                **tags(instance),
+                **self._lifecycle(identity),
+                **self._credentials(instance),
+            }
+            return {**self._fixed[identity], **{f"meta-data/{path}": content for path, content in dynamic.items()}}
 
     def _unchanging(self, found: Any) -> dict[str, str | bytes]:
-        identity, zone, address = found["InstanceId"], found["Placement"]["AvailabilityZone"], found["PrivateIpAddress"]
+        instance_id, zone, address = (
+            found["InstanceId"],
+            found["Placement"]["AvailabilityZone"],
+            found["PrivateIpAddress"],
+        )
         (subnet,) = self._aws("ec2", "describe_subnets", SubnetIds=[found["SubnetId"]])["Subnets"]
         (vpc,) = self._aws("ec2", "describe_vpcs", VpcIds=[found["VpcId"]])["Vpcs"]
         mac = found["NetworkInterfaces"][0]["MacAddress"]
@@ -47,7 +55,7 @@ class Records:
             "block-device-mapping/root": found["RootDeviceName"],
             "hostname": found["PrivateDnsName"],
             "instance-action": "none",
-            "instance-id": identity,
+            "instance-id": instance_id,
             "instance-life-cycle": "on-demand",
             "instance-type": found["InstanceType"],
             "local-hostname": found["PrivateDnsName"],
@@ -70,7 +78,7 @@ class Records:
             "architecture": found["Architecture"],
             "availabilityZone": zone,
             "imageId": found["ImageId"],
-            "instanceId": identity,
+            "instanceId": instance_id,
             "instanceType": found["InstanceType"],
             "pendingTime": found["LaunchTime"].strftime("%Y-%m-%dT%H:%M:%SZ"),
             "privateIp": address,
@@ -79,32 +87,39 @@ class Records:
         }
         tree: dict[str, str | bytes] = {f"meta-data/{path}": content for path, content in data.items()}
         tree["dynamic/instance-identity/document"] = json.dumps(document, indent=2)
-        given = self._aws("ec2", "describe_instance_attribute", InstanceId=identity, Attribute="userData")
-        if text := given.get("UserData", {}).get("Value"):
+        attribute = self._aws("ec2", "describe_instance_attribute", InstanceId=instance_id, Attribute="userData")
+        if text := attribute.get("UserData", {}).get("Value"):
             tree["user-data"] = b64decode(text)
         return tree
 
     def _lifecycle(self, identity: str) -> dict[str, str]:
-        """Its target lifecycle state: told as soon as the group has decided."""
-        asked = self._aws("autoscaling", "describe_auto_scaling_instances", InstanceIds=[identity])
-        if not asked["AutoScalingInstances"]:
+        """Return the target lifecycle state, which changes as soon as the group decides to terminate the instance."""
+        response = self._aws("autoscaling", "describe_auto_scaling_instances", InstanceIds=[identity])
+        if not response["AutoScalingInstances"]:
             return {}
-        ending = asked["AutoScalingInstances"][0]["LifecycleState"].startswith("Terminating")
-        return {"autoscaling/target-lifecycle-state": "Terminated" if ending else "InService"}
+        is_terminating = response["AutoScalingInstances"][0]["LifecycleState"].startswith("Terminating")
+        return {"autoscaling/target-lifecycle-state": "Terminated" if is_terminating else "InService"}
 
     def _credentials(self, found: Any) -> dict[str, str]:
-        """Of the role in the instance's profile, renewed before they end."""
+        """Return credentials for the instance profile's role, and renew them before they expire."""
         profile = found.get("IamInstanceProfile")
         if not profile:
             return {}
-        identity, now = found["InstanceId"], datetime.now(UTC)
-        keys = self._keys.get(identity)
+        instance_id, now = found["InstanceId"], datetime.now(UTC)
+        keys = self._keys.get(instance_id)
         if keys is None or keys["profile"] != profile["Arn"] or keys["Expiration"] - now < RENEWED_BEFORE:
             name = profile["Arn"].rsplit("/", 1)[1]
             (role,) = self._aws("iam", "get_instance_profile", InstanceProfileName=name)["InstanceProfile"]["Roles"]
-            made = self._aws("sts", "assume_role", RoleArn=role["Arn"], RoleSessionName=identity)["Credentials"]
-            keys = self._keys[identity] = {**made, "profile": profile["Arn"], "role": role["RoleName"], "made": now}
-        told = {
+            credentials = self._aws("sts", "assume_role", RoleArn=role["Arn"], RoleSessionName=instance_id)[
+                "Credentials"
+            ]
+            keys = self._keys[instance_id] = {
+                **credentials,
+                "profile": profile["Arn"],
+                "role": role["RoleName"],
+                "made": now,
+            }
+        document = {
             "Code": "Success",
             "LastUpdated": stamp(keys["made"]),
             "Type": "AWS-HMAC",
@@ -113,31 +128,30 @@ class Records:
             "Token": keys["SessionToken"],
             "Expiration": stamp(keys["Expiration"]),
         }
-        return {f"iam/security-credentials/{keys['role']}": json.dumps(told, indent=2)}
+        return {f"iam/security-credentials/{keys['role']}": json.dumps(document, indent=2)}
 
 
 def interfaces(found: Any) -> dict[str, str]:
-    """A machine's metadata on its network interfaces, whose addresses come and go."""
     tree: dict[str, str] = {}
-    for port in found["NetworkInterfaces"]:
-        about = {
-            "device-number": str(port["Attachment"]["DeviceIndex"]),
-            "interface-id": port["NetworkInterfaceId"],
+    for interface in found["NetworkInterfaces"]:
+        fields = {
+            "device-number": str(interface["Attachment"]["DeviceIndex"]),
+            "interface-id": interface["NetworkInterfaceId"],
             "local-hostname": found["PrivateDnsName"],
-            "local-ipv4s": "\n".join(entry["PrivateIpAddress"] for entry in port["PrivateIpAddresses"]),
-            "mac": port["MacAddress"],
-            "owner-id": port["OwnerId"],
-            "security-group-ids": "\n".join(group["GroupId"] for group in port["Groups"]),
-            "security-groups": "\n".join(group["GroupName"] for group in port["Groups"]),
-            "subnet-id": port["SubnetId"],
-            "vpc-id": port["VpcId"],
+            "local-ipv4s": "\n".join(entry["PrivateIpAddress"] for entry in interface["PrivateIpAddresses"]),
+            "mac": interface["MacAddress"],
+            "owner-id": interface["OwnerId"],
+            "security-group-ids": "\n".join(group["GroupId"] for group in interface["Groups"]),
+            "security-groups": "\n".join(group["GroupName"] for group in interface["Groups"]),
+            "subnet-id": interface["SubnetId"],
+            "vpc-id": interface["VpcId"],
         }
-        tree |= {f"{PORTS}/{port['MacAddress']}/{name}": content for name, content in about.items()}
+        tree |= {f"{PORTS}/{interface['MacAddress']}/{name}": content for name, content in fields.items()}
     return tree
 
 
 def tags(found: Any) -> dict[str, str]:
-    """An instance's tags, if its metadata options show them."""
+    """Return an instance's tags if its metadata options enable them."""
     if found["MetadataOptions"]["InstanceMetadataTags"] != "enabled":
         return {}
     return {f"tags/instance/{tag['Key']}": tag["Value"] for tag in found.get("Tags", [])}

@@ -1,4 +1,4 @@
-"""A resource type of the mock provider: how it is made, found, changed and removed by AWS's own requests."""
+"""Describes a resource type of the mock AWS provider: how to create, find, update and delete it with the AWS API."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -7,58 +7,54 @@ from typing import Any
 from kube_ha.offline.plugins.aws.connection import Aws
 
 Properties = dict[str, Any]
-"""As the engine spells them: camelCase."""
+"""Resource properties with camelCase names, as the Pulumi engine sends them."""
 
 
 @dataclass(frozen=True)
 class Made:
-    """A resource that now exists."""
-
     id: str
     outputs: Properties = field(default_factory=dict)
-    """Beside its inputs."""
+    """Outputs in addition to the inputs."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Request:
-    """A request for a resource."""
-
     inputs: Properties
     tags: Mapping[str, str]
-    """The resource's own and the provider's default ones."""
+    """The resource's tags, merged with the provider's default tags."""
 
 
 Create = Callable[[Aws, Request], Made]
 Find = Callable[[Aws, str, Properties], Any]
-"""Raises ClientError or returns something false where the resource is gone."""
+"""Function that looks up a resource. It raises ClientError or returns a false value if the resource is gone."""
 Update = Callable[[Aws, str, Properties, Request], Properties]
-"""From the state before to what changed among the outputs."""
+"""Function that receives the previous state, updates the resource and returns the changed outputs."""
 Delete = Callable[[Aws, str, Properties], Any]
 
 
 def nothing(aws: Aws, identity: str, state: Properties) -> Any:
-    """Of what goes with its owner."""
+    """Do nothing. This is the find and delete function of resources that are deleted with their parent."""
     return True
 
 
 def by_id(service: str, operation: str, parameter: str, found_in: str = "") -> Find:
-    """A request for a resource by its identity alone; a parameter in the plural takes a list of them.
+    """Return a function that calls `operation` with only the resource ID. A plural `parameter` gets the ID in a list.
 
     Args:
-        found_in: the list in the answer that is empty where the resource is gone.
+        result_key: The list in the response that is empty if the resource is gone.
     """
 
-    def ask(aws: Aws, identity: str, state: Properties) -> Any:
-        answer = aws(service, operation, **{parameter: [identity] if parameter.endswith("s") else identity})
-        return answer[found_in] if found_in else answer
+    def call(aws: Aws, resource_id: str, state: Properties) -> Any:
+        response = aws(service, operation, **{parameter: [resource_id] if parameter.endswith("s") else resource_id})
+        return response[found_in] if found_in else response
 
-    return ask
+    return call
 
 
 def again(create: Create) -> Update:
-    """The update of what AWS changes by the request that makes it."""
+    """Return an update function that repeats the create request, for APIs that overwrite the resource."""
 
-    def update(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
+    def update(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
         create(aws, request)
         return {}
 
@@ -67,38 +63,35 @@ def again(create: Create) -> Update:
 
 @dataclass(frozen=True, kw_only=True)
 class Kind:
-    """A resource type."""
-
     inputs: frozenset[str]
-    """Property names that are covered."""
+    """Names of the supported input properties."""
     create: Create
     find: Find = nothing
     delete: Delete = nothing
     update: Update | None = None
     replaces: frozenset[str] = frozenset()
-    """Properties that AWS cannot change; all of them where there is no `update`."""
+    """Properties whose change replaces the resource. If `update` is None, every change replaces the resource."""
     named: str | None = None
-    """Property that gets a name where the program gives none."""
+    """Property that is auto-named if the program does not set it."""
     changing: frozenset[str] = frozenset()
     """Outputs that an update changes."""
     default_tags: bool = True
-    """Whether the provider's default tags reach it; a group's tags are a list of its own making."""
+    """Whether the provider's default tags apply. An Auto Scaling group, for example, has its own tag list."""
     emulated: bool = True
-    """Whether the emulator carries it out; if not, requests are only held against AWS's own model."""
+    """Whether the emulator supports the type. If not, requests are only validated against the AWS service model."""
 
     @property
     def taggable(self) -> bool:
-        """Whether it carries its own tags and the provider's."""
+        """Whether the resource gets both its own tags and the provider's default tags."""
         return "tags" in self.inputs and self.default_tags
 
 
 def names(text: str) -> frozenset[str]:
-    """A set of property names, from words."""
     return frozenset(text.split())
 
 
 def pascal(value: Any) -> Any:
-    """Properties as AWS spells them: `httpTokens` → `HttpTokens`, all the way down."""
+    """Convert property names to PascalCase recursively (`httpTokens` becomes `HttpTokens`) and drop None values."""
     if isinstance(value, dict):
         return {name[0].upper() + name[1:]: pascal(item) for name, item in value.items() if item is not None}
     if isinstance(value, list):
@@ -107,16 +100,16 @@ def pascal(value: Any) -> Any:
 
 
 def pick(inputs: Properties, text: str) -> Properties:
-    """Some properties, as AWS spells them; those that are not given are left out."""
-    spelt: Properties = pascal({name: inputs[name] for name in text.split() if name in inputs})
-    return spelt
+    """Return the inputs named in a space-separated list, with PascalCase names. Skip unset inputs."""
+    converted: Properties = pascal({name: inputs[name] for name in text.split() if name in inputs})
+    return converted
 
 
 def tag_list(tags: Mapping[str, str]) -> list[dict[str, str]]:
-    """Tags as most services take them."""
+    """Convert tags to the list format that most AWS services use."""
     return [{"Key": key, "Value": value} for key, value in tags.items()]
 
 
 def tag_specification(resource: str, tags: Mapping[str, str]) -> list[dict[str, Any]]:
-    """Tags as EC2 takes them at a creation."""
+    """Convert tags to the `TagSpecifications` parameter of EC2 create requests."""
     return [{"ResourceType": resource, "Tags": tag_list(tags)}] if tags else []

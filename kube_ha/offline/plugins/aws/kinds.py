@@ -1,4 +1,4 @@
-"""Every resource type that the stand-in covers."""
+"""All resource types that the mock AWS provider supports."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""A running program's lookups in AWS."""
+"""Provider functions (invokes) of the mock AWS provider."""
 
 from collections.abc import Callable
 from typing import Final
@@ -7,53 +7,53 @@ from kube_ha.offline.plugins.aws.connection import Aws
 from kube_ha.offline.plugins.aws.kind import Properties
 
 PUBLIC_IMAGES: Final = "/aws/service/debian/release/"
-"""Debian's public parameters, which the emulator lacks."""
+"""Prefix of Debian's public SSM parameters, which the emulator does not have."""
 STANDING_FOR_IT: Final = "/aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-x86_64"
-"""A public parameter that the emulator has."""
+"""Public parameter that the emulator has. It is returned in place of a Debian parameter."""
 
 
 def instance_type(aws: Aws, given: Properties) -> Properties:
     name = given["instanceType"]
-    (found,) = aws("ec2", "describe_instance_types", InstanceTypes=[name])["InstanceTypes"]
+    (result,) = aws("ec2", "describe_instance_types", InstanceTypes=[name])["InstanceTypes"]
     return {
         "instanceType": name,
-        "memorySize": found["MemoryInfo"]["SizeInMiB"],
-        "supportedArchitectures": found["ProcessorInfo"]["SupportedArchitectures"],
+        "memorySize": result["MemoryInfo"]["SizeInMiB"],
+        "supportedArchitectures": result["ProcessorInfo"]["SupportedArchitectures"],
     }
 
 
 def type_offerings(aws: Aws, given: Properties) -> Properties:
-    """Which machine types there are where; each place of each list is of the same offer."""
-    filters = [{"Name": one["name"], "Values": one["values"]} for one in given.get("filters") or []]
-    asked = aws("ec2", "describe_instance_type_offerings", LocationType=given.get("locationType"), Filters=filters)
-    found = asked["InstanceTypeOfferings"]
+    """Return instance type offerings as parallel lists: the same index in each list describes the same offering."""
+    filters = [{"Name": entry["name"], "Values": entry["values"]} for entry in given.get("filters") or []]
+    response = aws("ec2", "describe_instance_type_offerings", LocationType=given.get("locationType"), Filters=filters)
+    offerings = response["InstanceTypeOfferings"]
     return {
-        "instanceTypes": [one["InstanceType"] for one in found],
-        "locations": [one["Location"] for one in found],
-        "locationTypes": [one["LocationType"] for one in found],
+        "instanceTypes": [entry["InstanceType"] for entry in offerings],
+        "locations": [entry["Location"] for entry in offerings],
+        "locationTypes": [entry["LocationType"] for entry in offerings],
     }
 
 
 def parameter(aws: Aws, given: Properties) -> Properties:
     name = given["name"]
-    asked = STANDING_FOR_IT if name.startswith(PUBLIC_IMAGES) else name
-    found = aws("ssm", "get_parameter", Name=asked)["Parameter"]
-    return {"name": name, "value": found["Value"], "type": found["Type"]}
+    parameter_name = STANDING_FOR_IT if name.startswith(PUBLIC_IMAGES) else name
+    result = aws("ssm", "get_parameter", Name=parameter_name)["Parameter"]
+    return {"name": name, "value": result["Value"], "type": result["Type"]}
 
 
 def vpc(aws: Aws, given: Properties) -> Properties:
-    (found,) = aws("ec2", "describe_vpcs", VpcIds=[given["id"]])["Vpcs"]
-    return {"id": found["VpcId"], "cidrBlock": found["CidrBlock"]}
+    (result,) = aws("ec2", "describe_vpcs", VpcIds=[given["id"]])["Vpcs"]
+    return {"id": result["VpcId"], "cidrBlock": result["CidrBlock"]}
 
 
 def subnet(aws: Aws, given: Properties) -> Properties:
-    (found,) = aws("ec2", "describe_subnets", SubnetIds=[given["id"]])["Subnets"]
+    (result,) = aws("ec2", "describe_subnets", SubnetIds=[given["id"]])["Subnets"]
     return {
-        "id": found["SubnetId"],
-        "vpcId": found["VpcId"],
-        "availabilityZone": found["AvailabilityZone"],
-        "cidrBlock": found["CidrBlock"],
-        "availableIpAddressCount": found["AvailableIpAddressCount"],
+        "id": result["SubnetId"],
+        "vpcId": result["VpcId"],
+        "availabilityZone": result["AvailabilityZone"],
+        "cidrBlock": result["CidrBlock"],
+        "availableIpAddressCount": result["AvailableIpAddressCount"],
     }
 
 
@@ -68,18 +68,18 @@ def route_table(aws: Aws, given: Properties) -> Properties:
 
 
 def caller(aws: Aws, given: Properties) -> Properties:
-    who = aws("sts", "get_caller_identity")
-    return {"accountId": who["Account"], "arn": who["Arn"], "userId": who["UserId"]}
+    identity = aws("sts", "get_caller_identity")
+    return {"accountId": identity["Account"], "arn": identity["Arn"], "userId": identity["UserId"]}
 
 
 def node_group(aws: Aws, given: Properties) -> Properties:
     names = {"clusterName": given["clusterName"], "nodegroupName": given["nodeGroupName"]}
-    found = aws("eks", "describe_nodegroup", **names)["nodegroup"]
-    return {"labels": found.get("labels") or {}, "scalingConfigs": [found["scalingConfig"]]}
+    result = aws("eks", "describe_nodegroup", **names)["nodegroup"]
+    return {"labels": result.get("labels") or {}, "scalingConfigs": [result["scalingConfig"]]}
 
 
 def add_on_version(aws: Aws, given: Properties) -> Properties:
-    """The emulator knows no add-ons: one that is named after its Kubernetes, as kube-proxy's are."""
+    """Return a version derived from the Kubernetes version, as kube-proxy's is. The emulator has no add-on data."""
     kubernetes = given["kubernetesVersion"]
     aws.check("eks", "describe_addon_versions", addonName=given["addonName"], kubernetesVersion=kubernetes)
     return {"version": f"v{kubernetes}.0-eksbuild.1"}
@@ -92,12 +92,12 @@ LOOKUPS: Final[dict[str, Callable[[Aws, Properties], Properties]]] = {
     "aws:ec2/getSubnet:getSubnet": subnet,
     "aws:ec2/getVpc:getVpc": vpc,
     "aws:eks/getAddonVersion:getAddonVersion": add_on_version,
-    "aws:eks/getClusters:getClusters": lambda aws, given: {"names": aws("eks", "list_clusters")["clusters"]},
+    "aws:eks/getClusters:getClusters": lambda aws, args: {"names": aws("eks", "list_clusters")["clusters"]},
     "aws:eks/getNodeGroup:getNodeGroup": node_group,
-    "aws:eks/getNodeGroups:getNodeGroups": lambda aws, given: {
-        "names": aws("eks", "list_nodegroups", clusterName=given["clusterName"])["nodegroups"]
+    "aws:eks/getNodeGroups:getNodeGroups": lambda aws, args: {
+        "names": aws("eks", "list_nodegroups", clusterName=args["clusterName"])["nodegroups"]
     },
     "aws:index/getCallerIdentity:getCallerIdentity": caller,
-    "aws:index/getPartition:getPartition": lambda aws, given: {"partition": "aws", "dnsSuffix": "amazonaws.com"},
+    "aws:index/getPartition:getPartition": lambda aws, args: {"partition": "aws", "dnsSuffix": "amazonaws.com"},
     "aws:ssm/getParameter:getParameter": parameter,
 }

@@ -1,4 +1,4 @@
-"""Launch templates, groups, hooks and volumes, by EC2's and Auto Scaling's requests."""
+"""Mock EC2 and Auto Scaling resources: launch templates, volumes, groups and lifecycle hooks."""
 
 from typing import Any, Final
 
@@ -31,7 +31,7 @@ HOOK: Final = "autoscalingGroupName lifecycleTransition heartbeatTimeout default
 
 
 def template_data(given: Properties) -> dict[str, Any]:
-    """A launch template's content as EC2 takes it."""
+    """Convert launch template inputs to EC2's `LaunchTemplateData`."""
     data: dict[str, Any] = pascal({name: given[name] for name in TEMPLATE if name in given})
     data["SecurityGroupIds"] = data.pop("VpcSecurityGroupIds", None)
     for mapping in data.get("BlockDeviceMappings", []):
@@ -45,40 +45,42 @@ def template_data(given: Properties) -> dict[str, Any]:
 
 
 def make_template(aws: Aws, request: Request) -> Made:
-    made = aws(
+    created = aws(
         "ec2",
         "create_launch_template",
         LaunchTemplateName=request.inputs["name"],
         LaunchTemplateData=template_data(request.inputs),
         TagSpecifications=tag_specification("launch-template", request.tags),
     )["LaunchTemplate"]
-    identity = made["LaunchTemplateId"]
-    return Made(identity, {"arn": arn(aws, f"launch-template/{identity}"), "latestVersion": 1, "defaultVersion": 1})
+    resource_id = created["LaunchTemplateId"]
+    return Made(
+        resource_id, {"arn": arn(aws, f"launch-template/{resource_id}"), "latestVersion": 1, "defaultVersion": 1}
+    )
 
 
 def change_template(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
     data = template_data(request.inputs)
-    made = aws("ec2", "create_launch_template_version", LaunchTemplateId=identity, LaunchTemplateData=data)
-    version = made["LaunchTemplateVersion"]["VersionNumber"]
+    created = aws("ec2", "create_launch_template_version", LaunchTemplateId=identity, LaunchTemplateData=data)
+    version = created["LaunchTemplateVersion"]["VersionNumber"]
     aws("ec2", "modify_launch_template", LaunchTemplateId=identity, DefaultVersion=str(version))
     return {"latestVersion": version, "defaultVersion": version}
 
 
 def make_volume(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    in_region(aws, given["availabilityZone"])
-    made = aws(
+    inputs = request.inputs
+    in_region(aws, inputs["availabilityZone"])
+    created = aws(
         "ec2",
         "create_volume",
-        VolumeType=given["type"],
-        **pick(given, "availabilityZone size iops encrypted kmsKeyId"),
+        VolumeType=inputs["type"],
+        **pick(inputs, "availabilityZone size iops encrypted kmsKeyId"),
         TagSpecifications=tag_specification("volume", request.tags),
     )
-    return Made(made["VolumeId"], {"arn": arn(aws, f"volume/{made['VolumeId']}")})
+    return Made(created["VolumeId"], {"arn": arn(aws, f"volume/{created['VolumeId']}")})
 
 
 def group_parameters(given: Properties) -> dict[str, Any]:
-    """The parameters shared by a group's creation and its update."""
+    """Return the parameters that the create and update requests of a group share."""
     template = given.get("launchTemplate")
     return {
         "AutoScalingGroupName": given["name"],
@@ -89,14 +91,14 @@ def group_parameters(given: Properties) -> dict[str, Any]:
 
 
 def make_group(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    group = given["name"]
-    tags = [pascal({**tag, "resourceId": group, "resourceType": "auto-scaling-group"}) for tag in given["tags"]]
-    targets = given.get("targetGroupArns")
+    inputs = request.inputs
+    group = inputs["name"]
+    tags = [pascal({**tag, "resourceId": group, "resourceType": "auto-scaling-group"}) for tag in inputs["tags"]]
+    targets = inputs.get("targetGroupArns")
     aws(
         "autoscaling",
         "create_auto_scaling_group",
-        **group_parameters(given),
+        **group_parameters(inputs),
         TargetGroupARNs=targets or None,
         Tags=tags,
     )
@@ -104,30 +106,30 @@ def make_group(aws: Aws, request: Request) -> Made:
         "autoscaling",
         "enable_metrics_collection",
         AutoScalingGroupName=group,
-        Granularity=given["metricsGranularity"],
-        Metrics=given["enabledMetrics"],
+        Granularity=inputs["metricsGranularity"],
+        Metrics=inputs["enabledMetrics"],
     )
-    if suspended := given.get("suspendedProcesses"):
+    if suspended := inputs.get("suspendedProcesses"):
         aws("autoscaling", "suspend_processes", AutoScalingGroupName=group, ScalingProcesses=suspended)
-    await_capacity(aws, given)
-    (made,) = find_group(aws, group, given)
-    return Made(group, {"arn": made["AutoScalingGroupARN"]})
+    await_capacity(aws, inputs)
+    (created,) = find_group(aws, group, inputs)
+    return Made(group, {"arn": created["AutoScalingGroupARN"]})
 
 
 def change_group(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
-    given = request.inputs
-    aws("autoscaling", "update_auto_scaling_group", **group_parameters(given))
-    refresh = given.get("instanceRefresh")
-    if refresh and given.get("mixedInstancesPolicy") != before.get("mixedInstancesPolicy"):
-        # The official provider starts it and does not wait.
+    inputs = request.inputs
+    aws("autoscaling", "update_auto_scaling_group", **group_parameters(inputs))
+    refresh = inputs.get("instanceRefresh")
+    if refresh and inputs.get("mixedInstancesPolicy") != before.get("mixedInstancesPolicy"):
+        # The official provider starts the refresh and does not wait for it.
         aws("autoscaling", "start_instance_refresh", AutoScalingGroupName=identity, **pascal(refresh))
-    was, wanted = (set(one.get("targetGroupArns") or ()) for one in (before, given))
-    for action, arns in {"attach": wanted - was, "detach": was - wanted}.items():
+    old_arns, new_arns = (set(properties.get("targetGroupArns") or ()) for properties in (before, inputs))
+    for action, arns in {"attach": new_arns - old_arns, "detach": old_arns - new_arns}.items():
         if arns:
             change = f"{action}_load_balancer_target_groups"
             aws("autoscaling", change, AutoScalingGroupName=identity, TargetGroupARNs=sorted(arns))
-    if any(given.get(name) != before.get(name) for name in ("minSize", "desiredCapacity")):
-        await_capacity(aws, given)
+    if any(inputs.get(name) != before.get(name) for name in ("minSize", "desiredCapacity")):
+        await_capacity(aws, inputs)
     return {}
 
 
@@ -140,11 +142,11 @@ find_group = by_id("autoscaling", "describe_auto_scaling_groups", "AutoScalingGr
 
 
 def make_hook(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    parameters = pick(given, HOOK)
+    inputs = request.inputs
+    parameters = pick(inputs, HOOK)
     parameters["AutoScalingGroupName"] = parameters.pop("AutoscalingGroupName")
-    aws("autoscaling", "put_lifecycle_hook", LifecycleHookName=given["name"], **parameters)
-    return Made(given["name"])
+    aws("autoscaling", "put_lifecycle_hook", LifecycleHookName=inputs["name"], **parameters)
+    return Made(inputs["name"])
 
 
 KINDS: Final = {
@@ -184,17 +186,17 @@ KINDS: Final = {
         replaces=names("name autoscalingGroupName lifecycleTransition"),
         create=make_hook,
         update=again(make_hook),
-        find=lambda aws, identity, state: aws(
+        find=lambda aws, resource_id, state: aws(
             "autoscaling",
             "describe_lifecycle_hooks",
             AutoScalingGroupName=state["autoscalingGroupName"],
-            LifecycleHookNames=[identity],
+            LifecycleHookNames=[resource_id],
         )["LifecycleHooks"],
-        delete=lambda aws, identity, state: aws(
+        delete=lambda aws, resource_id, state: aws(
             "autoscaling",
             "delete_lifecycle_hook",
             AutoScalingGroupName=state["autoscalingGroupName"],
-            LifecycleHookName=identity,
+            LifecycleHookName=resource_id,
         ),
     ),
 }

@@ -1,4 +1,4 @@
-"""The instance metadata service, in its second version: without a token, nothing."""
+"""Emulates the EC2 instance metadata service, version 2 (IMDSv2): every read needs a token."""
 
 import secrets
 import socket
@@ -14,20 +14,20 @@ from typing import Final
 from kube_ha.offline.plugins.aws.instance_data import Tree
 
 VERSIONS: Final = ("2009-04-04", "2016-09-02", "2018-09-24", "2021-03-23", "latest")
-"""Those that cloud-init asks for, and what everybody else does."""
+"""API versions that cloud-init requests, and `latest` for all other clients."""
 
-TOKEN: Final = "X-aws-ec2-metadata-token"  # noqa: S105 - a header
+TOKEN: Final = "X-aws-ec2-metadata-token"  # noqa: S105 - a header name
 SECONDS: Final = f"{TOKEN}-ttl-seconds"
 LONGEST_SECONDS: Final = 6 * 3600
 
 
 @contextmanager
 def serving(tree_of: Callable[[str], Tree | None], address: str = "127.0.0.1", port: int = 0) -> Iterator[str]:
-    """Serve from a thread of this process; the URL.
+    """Run the service in a background thread and yield its URL.
 
     Args:
-        tree_of: who asks, by address → what there is to tell; None for strangers.
-        address: to bind to; machines ask 169.254.169.254.
+        tree_of: Returns the metadata for a client's IP address, or None for an unknown client.
+        address: Address to bind to. Instances send their requests to 169.254.169.254.
     """
     server = Server((address, port), Handler)
     server.tree_of = tree_of
@@ -40,7 +40,7 @@ def serving(tree_of: Callable[[str], Tree | None], address: str = "127.0.0.1", p
 
 
 class Server(ThreadingHTTPServer):
-    """With what its handlers share."""
+    """HTTP server that holds the state that its request handlers share."""
 
     daemon_threads = True
 
@@ -48,33 +48,31 @@ class Server(ThreadingHTTPServer):
         super().__init__(*where)  # type: ignore[arg-type]
         self.tree_of: Callable[[str], Tree | None] = lambda address: None
         self.tokens: dict[str, float] = {}
-        """Token → until when it holds."""
+        """Expiry time of each token, on the monotonic clock."""
 
     def handle_error(self, request: object, client_address: object) -> None:
-        """Say nothing of those who hang up, as cloud-init does when it has waited long enough."""
+        """Ignore clients that disconnect, as cloud-init does after its timeout."""
         if not isinstance(sys.exception(), ConnectionError):
             super().handle_error(request, client_address)  # type: ignore[arg-type]
 
 
 class Handler(BaseHTTPRequestHandler):
-    """One request."""
-
     server: Server
 
     def do_PUT(self) -> None:
-        """Give out a token. It goes as far as the next hop: to the machine, not to its pods."""
-        wanted = self.headers.get(SECONDS, "")
+        """Issue a token. The response has an IP TTL of 1, so it reaches the instance but not its pods."""
+        ttl = self.headers.get(SECONDS, "")
         if self.path != "/latest/api/token":
             self.answer(HTTPStatus.NOT_FOUND)
         elif "X-Forwarded-For" in self.headers:
             self.answer(HTTPStatus.FORBIDDEN)
-        elif not wanted.isdecimal() or not 1 <= int(wanted) <= LONGEST_SECONDS:
+        elif not ttl.isdecimal() or not 1 <= int(ttl) <= LONGEST_SECONDS:
             self.answer(HTTPStatus.BAD_REQUEST)
         else:
             self.connection.setsockopt(socket.IPPROTO_IP, socket.IP_TTL, 1)
             token = secrets.token_urlsafe(40)
-            self.server.tokens[token] = time.monotonic() + int(wanted)
-            self.answer(HTTPStatus.OK, token.encode(), {SECONDS: wanted})
+            self.server.tokens[token] = time.monotonic() + int(ttl)
+            self.answer(HTTPStatus.OK, token.encode(), {SECONDS: ttl})
 
     def do_GET(self) -> None:
         if time.monotonic() > self.server.tokens.get(self.headers.get(TOKEN, ""), 0.0):
@@ -82,11 +80,11 @@ class Handler(BaseHTTPRequestHandler):
             return
         version, _, path = self.path.lstrip("/").partition("/")
         tree = self.server.tree_of(self.client_address[0])
-        found = "\n".join(VERSIONS) if not version else content(tree or {}, path) if version in VERSIONS else None
-        if found is None:
+        body = "\n".join(VERSIONS) if not version else content(tree or {}, path) if version in VERSIONS else None
+        if body is None:
             self.answer(HTTPStatus.NOT_FOUND)
         else:
-            self.answer(HTTPStatus.OK, found if isinstance(found, bytes) else found.encode())
+            self.answer(HTTPStatus.OK, body if isinstance(body, bytes) else body.encode())
 
     def answer(self, status: HTTPStatus, body: bytes = b"", headers: dict[str, str] | None = None) -> None:
         self.send_response(status)
@@ -95,14 +93,14 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - the base class's name
-        """Quiet."""
+    def log_message(self, format: str, *args: object) -> None:  # noqa: A002 - overrides the base class
+        """Do not log requests."""
 
 
 def content(tree: Tree, path: str) -> str | bytes | None:
-    """An entry, or the names below a folder, of which folders end with a slash."""
+    """Return the entry at `path`, or a directory listing in which subdirectories end with a slash."""
     if path in tree:
         return tree[path]
     folder = f"{path.rstrip('/')}/" if path else ""
-    below = (entry.removeprefix(folder).partition("/") for entry in tree if entry.startswith(folder))
-    return "\n".join(sorted({name + slash for name, slash, _ in below})) or None
+    children = (entry.removeprefix(folder).partition("/") for entry in tree if entry.startswith(folder))
+    return "\n".join(sorted({name + slash for name, slash, _ in children})) or None

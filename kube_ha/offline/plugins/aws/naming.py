@@ -1,4 +1,4 @@
-"""Private zones and their records, by Route 53's requests."""
+"""Mock Route 53 resources: private zones, records and health checks."""
 
 import secrets
 from typing import Any, Final
@@ -12,23 +12,23 @@ def tag(aws: Aws, kind: str, identity: str, request: Request) -> None:
 
 
 def make_zone(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    (vpc,) = given["vpcs"]
-    made = aws(
+    inputs = request.inputs
+    (vpc,) = inputs["vpcs"]
+    created = aws(
         "route53",
         "create_hosted_zone",
-        Name=given["name"],
+        Name=inputs["name"],
         CallerReference=secrets.token_hex(8),
-        HostedZoneConfig={"Comment": given["comment"], "PrivateZone": True},
+        HostedZoneConfig={"Comment": inputs["comment"], "PrivateZone": True},
         VPC={"VPCRegion": aws.region, "VPCId": vpc["vpcId"]},
     )
-    identity = made["HostedZone"]["Id"].removeprefix("/hostedzone/")
-    tag(aws, "hostedzone", identity, request)
-    return Made(identity, {"zoneId": identity, "arn": f"arn:aws:route53:::hostedzone/{identity}"})
+    resource_id = created["HostedZone"]["Id"].removeprefix("/hostedzone/")
+    tag(aws, "hostedzone", resource_id, request)
+    return Made(resource_id, {"zoneId": resource_id, "arn": f"arn:aws:route53:::hostedzone/{resource_id}"})
 
 
 def record_set(given: Properties) -> dict[str, Any]:
-    """A record as Route 53 takes it."""
+    """Convert record inputs to a Route 53 `ResourceRecordSet`."""
     record: dict[str, Any] = {"Name": given["name"], "Type": given["type"]}
     if "failoverRoutingPolicies" in given:
         (policy,) = given["failoverRoutingPolicies"]
@@ -52,9 +52,9 @@ def change(aws: Aws, action: str, given: Properties) -> None:
 
 
 def make_record(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    change(aws, "CREATE", given)
-    return Made(f"{given['zoneId']}_{given['name']}_{given['type']}", {"fqdn": given["name"]})
+    inputs = request.inputs
+    change(aws, "CREATE", inputs)
+    return Made(f"{inputs['zoneId']}_{inputs['name']}_{inputs['type']}", {"fqdn": inputs["name"]})
 
 
 def change_record(aws: Aws, identity: str, before: Properties, request: Request) -> Properties:
@@ -63,28 +63,28 @@ def change_record(aws: Aws, identity: str, before: Properties, request: Request)
 
 
 def make_check(aws: Aws, request: Request) -> Made:
-    given = request.inputs
+    inputs = request.inputs
     config = {
-        "Type": given["type"],
-        "FullyQualifiedDomainName": given.get("fqdn"),
-        "EnableSNI": given.get("enableSni"),
-        **pick(given, "port resourcePath requestInterval failureThreshold insufficientDataHealthStatus"),
+        "Type": inputs["type"],
+        "FullyQualifiedDomainName": inputs.get("fqdn"),
+        "EnableSNI": inputs.get("enableSni"),
+        **pick(inputs, "port resourcePath requestInterval failureThreshold insufficientDataHealthStatus"),
     }
-    if "cloudwatchAlarmName" in given:
-        config["AlarmIdentifier"] = {"Region": given["cloudwatchAlarmRegion"], "Name": given["cloudwatchAlarmName"]}
-    made = aws(
+    if "cloudwatchAlarmName" in inputs:
+        config["AlarmIdentifier"] = {"Region": inputs["cloudwatchAlarmRegion"], "Name": inputs["cloudwatchAlarmName"]}
+    created = aws(
         "route53",
         "create_health_check",
         CallerReference=secrets.token_hex(8),
         HealthCheckConfig={name: value for name, value in config.items() if value is not None},
     )["HealthCheck"]
-    tag(aws, "healthcheck", made["Id"], request)
-    return Made(made["Id"])
+    tag(aws, "healthcheck", created["Id"], request)
+    return Made(created["Id"])
 
 
 def find_record(aws: Aws, identity: str, state: Properties) -> Any:
     sets = aws("route53", "list_resource_record_sets", HostedZoneId=state["zoneId"])["ResourceRecordSets"]
-    return [one for one in sets if one["Name"].rstrip(".") == state["name"]]
+    return [record for record in sets if record["Name"].rstrip(".") == state["name"]]
 
 
 KINDS: Final = {
@@ -100,7 +100,7 @@ KINDS: Final = {
         create=make_record,
         update=change_record,
         find=find_record,
-        delete=lambda aws, identity, state: change(aws, "DELETE", state),
+        delete=lambda aws, resource_id, state: change(aws, "DELETE", state),
     ),
     "aws:route53/healthCheck:HealthCheck": Kind(
         inputs=names("type fqdn port resourcePath enableSni requestInterval failureThreshold tags")

@@ -1,4 +1,4 @@
-"""VPCs and what is in them, by EC2's requests."""
+"""Mock VPC resources: subnets, gateways, routes, endpoints and flow logs."""
 
 import hashlib
 from typing import Any, Final
@@ -8,59 +8,63 @@ from kube_ha.offline.plugins.aws.kind import Kind, Made, Properties, Request, by
 
 
 def make_vpc(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    vpc = aws("ec2", "create_vpc", **pick(given, "cidrBlock"), TagSpecifications=tag_specification("vpc", request.tags))
-    identity = vpc["Vpc"]["VpcId"]
+    inputs = request.inputs
+    vpc = aws(
+        "ec2", "create_vpc", **pick(inputs, "cidrBlock"), TagSpecifications=tag_specification("vpc", request.tags)
+    )
+    resource_id = vpc["Vpc"]["VpcId"]
     for name in ("enableDnsSupport", "enableDnsHostnames"):
-        if name in given:
-            attribute = {name[0].upper() + name[1:]: {"Value": given[name]}}
-            aws("ec2", "modify_vpc_attribute", VpcId=identity, **attribute)
-    default = aws("ec2", "describe_security_groups", Filters=[{"Name": "vpc-id", "Values": [identity]}])
+        if name in inputs:
+            attribute = {name[0].upper() + name[1:]: {"Value": inputs[name]}}
+            aws("ec2", "modify_vpc_attribute", VpcId=resource_id, **attribute)
+    default = aws("ec2", "describe_security_groups", Filters=[{"Name": "vpc-id", "Values": [resource_id]}])
     return Made(
-        identity,
+        resource_id,
         {
-            "arn": arn(aws, f"vpc/{identity}"),
+            "arn": arn(aws, f"vpc/{resource_id}"),
             "defaultSecurityGroupId": default["SecurityGroups"][0]["GroupId"],
         },
     )
 
 
 def make_subnet(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    in_region(aws, given["availabilityZone"])
+    inputs = request.inputs
+    in_region(aws, inputs["availabilityZone"])
     subnet = aws(
         "ec2",
         "create_subnet",
-        **pick(given, "vpcId cidrBlock availabilityZone"),
+        **pick(inputs, "vpcId cidrBlock availabilityZone"),
         TagSpecifications=tag_specification("subnet", request.tags),
     )["Subnet"]
-    identity = subnet["SubnetId"]
-    public = {"Value": bool(given.get("mapPublicIpOnLaunch"))}
-    aws("ec2", "modify_subnet_attribute", SubnetId=identity, MapPublicIpOnLaunch=public)
-    return Made(identity, {"arn": arn(aws, f"subnet/{identity}"), "availabilityZoneId": subnet["AvailabilityZoneId"]})
+    resource_id = subnet["SubnetId"]
+    public = {"Value": bool(inputs.get("mapPublicIpOnLaunch"))}
+    aws("ec2", "modify_subnet_attribute", SubnetId=resource_id, MapPublicIpOnLaunch=public)
+    return Made(
+        resource_id, {"arn": arn(aws, f"subnet/{resource_id}"), "availabilityZoneId": subnet["AvailabilityZoneId"]}
+    )
 
 
 def make_reservation(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "ec2",
         "create_subnet_cidr_reservation",
-        Cidr=given["cidrBlock"],
-        **pick(given, "subnetId reservationType description"),
+        Cidr=inputs["cidrBlock"],
+        **pick(inputs, "subnetId reservationType description"),
     )
-    return Made(made["SubnetCidrReservation"]["SubnetCidrReservationId"])
+    return Made(created["SubnetCidrReservation"]["SubnetCidrReservationId"])
 
 
 def find_reservation(aws: Aws, identity: str, state: Properties) -> Any:
-    found = aws("ec2", "get_subnet_cidr_reservations", SubnetId=state["subnetId"])
-    return [one for one in found["SubnetIpv4CidrReservations"] if one["SubnetCidrReservationId"] == identity]
+    response = aws("ec2", "get_subnet_cidr_reservations", SubnetId=state["subnetId"])
+    return [entry for entry in response["SubnetIpv4CidrReservations"] if entry["SubnetCidrReservationId"] == identity]
 
 
 def make_gateway(aws: Aws, request: Request) -> Made:
     tags = tag_specification("internet-gateway", request.tags)
-    identity = aws("ec2", "create_internet_gateway", TagSpecifications=tags)["InternetGateway"]["InternetGatewayId"]
-    aws("ec2", "attach_internet_gateway", InternetGatewayId=identity, VpcId=request.inputs["vpcId"])
-    return Made(identity, {"arn": arn(aws, f"internet-gateway/{identity}")})
+    resource_id = aws("ec2", "create_internet_gateway", TagSpecifications=tags)["InternetGateway"]["InternetGatewayId"]
+    aws("ec2", "attach_internet_gateway", InternetGatewayId=resource_id, VpcId=request.inputs["vpcId"])
+    return Made(resource_id, {"arn": arn(aws, f"internet-gateway/{resource_id}")})
 
 
 def remove_gateway(aws: Aws, identity: str, state: Properties) -> None:
@@ -70,8 +74,8 @@ def remove_gateway(aws: Aws, identity: str, state: Properties) -> None:
 
 def make_address(aws: Aws, request: Request) -> Made:
     tags = tag_specification("elastic-ip", request.tags)
-    made = aws("ec2", "allocate_address", **pick(request.inputs, "domain"), TagSpecifications=tags)
-    return Made(made["AllocationId"], {"allocationId": made["AllocationId"], "publicIp": made["PublicIp"]})
+    created = aws("ec2", "allocate_address", **pick(request.inputs, "domain"), TagSpecifications=tags)
+    return Made(created["AllocationId"], {"allocationId": created["AllocationId"], "publicIp": created["PublicIp"]})
 
 
 def make_nat(aws: Aws, request: Request) -> Made:
@@ -79,27 +83,27 @@ def make_nat(aws: Aws, request: Request) -> Made:
     attached = [{"Name": "attachment.vpc-id", "Values": [subnet["VpcId"]]}]
     if not aws("ec2", "describe_internet_gateways", Filters=attached)["InternetGateways"]:
         raise ValueError(f"subnetId: {subnet['VpcId']} has no internet gateway attached (Gateway.NotAttached)")
-    made = aws(
+    created = aws(
         "ec2",
         "create_nat_gateway",
         **pick(request.inputs, "subnetId allocationId"),
         TagSpecifications=tag_specification("natgateway", request.tags),
     )
-    return Made(made["NatGateway"]["NatGatewayId"])
+    return Made(created["NatGateway"]["NatGatewayId"])
 
 
 def make_table(aws: Aws, request: Request) -> Made:
     tags = tag_specification("route-table", request.tags)
-    made = aws("ec2", "create_route_table", **pick(request.inputs, "vpcId"), TagSpecifications=tags)
-    identity = made["RouteTable"]["RouteTableId"]
-    return Made(identity, {"arn": arn(aws, f"route-table/{identity}")})
+    created = aws("ec2", "create_route_table", **pick(request.inputs, "vpcId"), TagSpecifications=tags)
+    resource_id = created["RouteTable"]["RouteTableId"]
+    return Made(resource_id, {"arn": arn(aws, f"route-table/{resource_id}")})
 
 
 def make_route(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("ec2", "create_route", **pick(given, "routeTableId destinationCidrBlock gatewayId natGatewayId"))
-    digest = hashlib.sha256(given["destinationCidrBlock"].encode()).hexdigest()[:8]
-    return Made(f"r-{given['routeTableId']}{digest}")
+    inputs = request.inputs
+    aws("ec2", "create_route", **pick(inputs, "routeTableId destinationCidrBlock gatewayId natGatewayId"))
+    digest = hashlib.sha256(inputs["destinationCidrBlock"].encode()).hexdigest()[:8]
+    return Made(f"r-{inputs['routeTableId']}{digest}")
 
 
 def remove_route(aws: Aws, identity: str, state: Properties) -> None:
@@ -107,14 +111,14 @@ def remove_route(aws: Aws, identity: str, state: Properties) -> None:
 
 
 def make_tag(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("ec2", "create_tags", Resources=[given["resourceId"]], Tags=[{"Key": given["key"], "Value": given["value"]}])
-    return Made(f"{given['resourceId']},{given['key']}")
+    inputs = request.inputs
+    aws("ec2", "create_tags", Resources=[inputs["resourceId"]], Tags=[{"Key": inputs["key"], "Value": inputs["value"]}])
+    return Made(f"{inputs['resourceId']},{inputs['key']}")
 
 
 def find_tag(aws: Aws, identity: str, state: Properties) -> Any:
-    wanted = {"resource-id": state["resourceId"], "key": state["key"], "value": state["value"]}
-    return aws("ec2", "describe_tags", Filters=[{"Name": name, "Values": [value]} for name, value in wanted.items()])[
+    filters = {"resource-id": state["resourceId"], "key": state["key"], "value": state["value"]}
+    return aws("ec2", "describe_tags", Filters=[{"Name": name, "Values": [value]} for name, value in filters.items()])[
         "Tags"
     ]
 
@@ -124,45 +128,44 @@ def make_association(aws: Aws, request: Request) -> Made:
 
 
 def make_endpoint(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "ec2",
         "create_vpc_endpoint",
-        **pick(given, "vpcId serviceName vpcEndpointType privateDnsEnabled routeTableIds subnetIds securityGroupIds"),
+        **pick(inputs, "vpcId serviceName vpcEndpointType privateDnsEnabled routeTableIds subnetIds securityGroupIds"),
         TagSpecifications=tag_specification("vpc-endpoint", request.tags),
     )["VpcEndpoint"]
-    outputs = {"arn": arn(aws, f"vpc-endpoint/{made['VpcEndpointId']}")}
-    if given["vpcEndpointType"] == "Gateway":
-        lists = aws("ec2", "describe_managed_prefix_lists")["PrefixLists"]
+    outputs = {"arn": arn(aws, f"vpc-endpoint/{created['VpcEndpointId']}")}
+    if inputs["vpcEndpointType"] == "Gateway":
+        prefix_lists = aws("ec2", "describe_managed_prefix_lists")["PrefixLists"]
         outputs["prefixListId"] = next(
-            one["PrefixListId"] for one in lists if one["PrefixListName"] == given["serviceName"]
+            entry["PrefixListId"] for entry in prefix_lists if entry["PrefixListName"] == inputs["serviceName"]
         )
-    return Made(made["VpcEndpointId"], outputs)
+    return Made(created["VpcEndpointId"], outputs)
 
 
 def make_flow_log(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "ec2",
         "create_flow_logs",
-        ResourceIds=[given["vpcId"]],
+        ResourceIds=[inputs["vpcId"]],
         ResourceType="VPC",
-        DeliverLogsPermissionArn=given["iamRoleArn"],
-        **pick(given, "trafficType logDestinationType logDestination maxAggregationInterval"),
+        DeliverLogsPermissionArn=inputs["iamRoleArn"],
+        **pick(inputs, "trafficType logDestinationType logDestination maxAggregationInterval"),
         TagSpecifications=tag_specification("vpc-flow-log", request.tags),
     )
-    if made.get("Unsuccessful"):
-        raise ValueError(made["Unsuccessful"][0]["Error"]["Message"])
-    return Made(made["FlowLogIds"][0])
+    if created.get("Unsuccessful"):
+        raise ValueError(created["Unsuccessful"][0]["Error"]["Message"])
+    return Made(created["FlowLogIds"][0])
 
 
 def arn(aws: Aws, resource: str) -> str:
-    """The name of an EC2 resource all over AWS."""
     return f"arn:aws:ec2:{aws.region}:{aws.account}:{resource}"
 
 
 def in_region(aws: Aws, zone: str) -> None:
-    """Refuse a zone that the region lacks, as AWS does and its emulator does not."""
+    """Raise ValueError if the zone is not in the region. AWS checks this, but the emulator does not."""
     if zone not in aws.zones:
         raise ValueError(f"availabilityZone: got {zone!r}; accepted: {', '.join(aws.zones)}")
 
@@ -208,7 +211,7 @@ KINDS: Final = {
         inputs=names("resourceId key value"),
         create=make_tag,
         find=find_tag,
-        delete=lambda aws, identity, state: aws(
+        delete=lambda aws, resource_id, state: aws(
             "ec2", "delete_tags", Resources=[state["resourceId"]], Tags=[{"Key": state["key"]}]
         ),
     ),

@@ -1,4 +1,4 @@
-"""The stand-in for the official aws provider: the same types, carried out on an emulator of AWS."""
+"""Mock of the official AWS provider. It has the same resource types and creates them in the AWS emulator."""
 
 import json
 import threading
@@ -28,7 +28,7 @@ from kube_ha.offline.plugins.stand_in import (
 
 
 class AwsStandIn(Plugin):
-    """Refuses what AWS would refuse, and what it does not cover."""
+    """Provider that rejects requests that AWS would reject, and types or properties that it does not support."""
 
     refusals = (BotoCoreError, ClientError, ValueError, NoEmulatorError)
 
@@ -69,8 +69,8 @@ class AwsStandIn(Plugin):
         kind, inputs = self.kind(request.type, context), plain(request.properties)
         if request.preview:
             return provider_pb2.CreateResponse(properties=request.properties)
-        made: Made = self.carried_out(context, lambda: kind.create(self.aws, self.request(kind, inputs)))
-        return provider_pb2.CreateResponse(id=made.id, properties=self.state(kind, inputs, made.outputs))
+        created: Made = self.carried_out(context, lambda: kind.create(self.aws, self.request(kind, inputs)))
+        return provider_pb2.CreateResponse(id=created.id, properties=self.state(kind, inputs, created.outputs))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs, before = self.kind(request.type, context), plain(request.news), plain(request.olds)
@@ -90,10 +90,10 @@ class AwsStandIn(Plugin):
     def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind = self.kind(request.type, context)
         try:
-            found = kind.find(self.aws, request.id, plain(request.properties))
+            resource = kind.find(self.aws, request.id, plain(request.properties))
         except ClientError:
-            found = None
-        if not found:
+            resource = None
+        if not resource:
             return provider_pb2.ReadResponse()
         return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
 
@@ -114,8 +114,11 @@ class AwsStandIn(Plugin):
         return bool(before == {**self.default_tags, **plain(request.news).get("tags", {})})
 
     def request(self, kind: Kind, inputs: Properties) -> Request:
-        own = {name: value for name, value in inputs.items() if name[:2] != "__"}
-        return Request(inputs=own, tags={**self.default_tags, **own.get("tags", {})} if kind.taggable else {})
+        resource_inputs = {name: value for name, value in inputs.items() if name[:2] != "__"}
+        return Request(
+            inputs=resource_inputs,
+            tags={**self.default_tags, **resource_inputs.get("tags", {})} if kind.taggable else {},
+        )
 
     def state(self, kind: Kind, inputs: Properties, outputs: Properties) -> struct_pb2.Struct:
         tags = {"tagsAll": {**self.default_tags, **inputs.get("tags", {})}} if kind.taggable else {}

@@ -1,4 +1,4 @@
-"""Security groups and their rules, by EC2's requests."""
+"""Mock EC2 security groups and their rules."""
 
 from typing import Any, Final
 
@@ -14,87 +14,93 @@ HIGHEST_PORT: Final = 65535
 
 
 def make_group(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    identity = aws(
+    inputs = request.inputs
+    resource_id = aws(
         "ec2",
         "create_security_group",
-        GroupName=given["name"],
-        Description=given["description"],
-        VpcId=given["vpcId"],
+        GroupName=inputs["name"],
+        Description=inputs["description"],
+        VpcId=inputs["vpcId"],
         TagSpecifications=tag_specification("security-group", request.tags),
     )["GroupId"]
-    # AWS lets a new group send everything; the official provider takes that away.
-    aws("ec2", "revoke_security_group_egress", GroupId=identity, IpPermissions=[ALL])
-    for rule in given.get("ingress", []):
+    # AWS gives a new group a rule that allows all egress. The official provider removes that rule.
+    aws("ec2", "revoke_security_group_egress", GroupId=resource_id, IpPermissions=[ALL])
+    for rule in inputs.get("ingress", []):
         ranges = [{"CidrIp": cidr, "Description": rule.get("description", "")} for cidr in rule["cidrBlocks"]]
         permission = permissions(rule["protocol"], rule["fromPort"], rule["toPort"], {"IpRanges": ranges})
-        aws("ec2", "authorize_security_group_ingress", GroupId=identity, IpPermissions=permission)
-    return Made(identity, {"arn": arn(aws, f"security-group/{identity}")})
+        aws("ec2", "authorize_security_group_ingress", GroupId=resource_id, IpPermissions=permission)
+    return Made(resource_id, {"arn": arn(aws, f"security-group/{resource_id}")})
 
 
 def adopt_default(aws: Aws, request: Request) -> Made:
-    """The default group cannot be made or removed, only emptied."""
+    """Remove all rules from the VPC's default security group, which cannot be created or deleted."""
     filters = [
         {"Name": "vpc-id", "Values": [request.inputs["vpcId"]]},
         {"Name": "group-name", "Values": ["default"]},
     ]
     (group,) = aws("ec2", "describe_security_groups", Filters=filters)["SecurityGroups"]
-    identity = group["GroupId"]
+    resource_id = group["GroupId"]
     if group["IpPermissions"]:
-        aws("ec2", "revoke_security_group_ingress", GroupId=identity, IpPermissions=group["IpPermissions"])
+        aws("ec2", "revoke_security_group_ingress", GroupId=resource_id, IpPermissions=group["IpPermissions"])
     if group["IpPermissionsEgress"]:
-        aws("ec2", "revoke_security_group_egress", GroupId=identity, IpPermissions=group["IpPermissionsEgress"])
-    return Made(identity, {"arn": arn(aws, f"security-group/{identity}")})
+        aws("ec2", "revoke_security_group_egress", GroupId=resource_id, IpPermissions=group["IpPermissionsEgress"])
+    return Made(resource_id, {"arn": arn(aws, f"security-group/{resource_id}")})
 
 
 def permissions(protocol: str, first: int | None, last: int | None, peer: Properties) -> list[dict[str, Any]]:
-    """One rule as AWS takes it."""
+    """Validate a rule's ports and convert the rule to EC2's `IpPermissions`."""
     if protocol in {"tcp", "udp"} and not (
         first is not None and last is not None and 0 <= first <= last <= HIGHEST_PORT
     ):
-        raise ValueError(f"fromPort, toPort: got {first}, {last}; accepted: 0 to {HIGHEST_PORT}, the lower one first")
+        raise ValueError(
+            f"fromPort, toPort: got {first}, {last}; expected ports from 0 to {HIGHEST_PORT}, with the lower port first"
+        )
     ports = {} if first is None else {"FromPort": first, "ToPort": last}
     return [{"IpProtocol": protocol, **ports, **peer}]
 
 
 def peer_of(given: Properties) -> Properties:
-    """The peer at a rule's other end."""
-    text = {"Description": given.get("description", "")}
+    """Return a rule's source or destination: a CIDR range, security group or prefix list."""
+    description = {"Description": given.get("description", "")}
     if "cidrIpv4" in given:
-        return {"IpRanges": [{"CidrIp": given["cidrIpv4"], **text}]}
+        return {"IpRanges": [{"CidrIp": given["cidrIpv4"], **description}]}
     if "referencedSecurityGroupId" in given:
-        return {"UserIdGroupPairs": [{"GroupId": given["referencedSecurityGroupId"], **text}]}
-    return {"PrefixListIds": [{"PrefixListId": given["prefixListId"], **text}]}
+        return {"UserIdGroupPairs": [{"GroupId": given["referencedSecurityGroupId"], **description}]}
+    return {"PrefixListIds": [{"PrefixListId": given["prefixListId"], **description}]}
 
 
 def rule(direction: str) -> Kind:
-    """Rules into a group, or out of it."""
+    """Return the resource type for `ingress` or `egress` rules."""
 
-    def make(aws: Aws, request: Request) -> Made:
-        given = request.inputs
-        made = aws(
+    def create(aws: Aws, request: Request) -> Made:
+        inputs = request.inputs
+        response = aws(
             "ec2",
             f"authorize_security_group_{direction}",
-            GroupId=given["securityGroupId"],
-            IpPermissions=permissions(given["ipProtocol"], given.get("fromPort"), given.get("toPort"), peer_of(given)),
+            GroupId=inputs["securityGroupId"],
+            IpPermissions=permissions(
+                inputs["ipProtocol"], inputs.get("fromPort"), inputs.get("toPort"), peer_of(inputs)
+            ),
             TagSpecifications=tag_specification("security-group-rule", request.tags),
         )
-        identity = made["SecurityGroupRules"][0]["SecurityGroupRuleId"]
-        return Made(identity, {"arn": arn(aws, f"security-group-rule/{identity}"), "securityGroupRuleId": identity})
+        resource_id = response["SecurityGroupRules"][0]["SecurityGroupRuleId"]
+        return Made(
+            resource_id, {"arn": arn(aws, f"security-group-rule/{resource_id}"), "securityGroupRuleId": resource_id}
+        )
 
-    def remove(aws: Aws, identity: str, state: Properties) -> None:
+    def delete(aws: Aws, resource_id: str, state: Properties) -> None:
         aws(
             "ec2",
             f"revoke_security_group_{direction}",
             GroupId=state["securityGroupId"],
-            SecurityGroupRuleIds=[identity],
+            SecurityGroupRuleIds=[resource_id],
         )
 
     return Kind(
         inputs=RULE | {"tags"},
-        create=make,
+        create=create,
         find=by_id("ec2", "describe_security_group_rules", "SecurityGroupRuleIds", "SecurityGroupRules"),
-        delete=remove,
+        delete=delete,
     )
 
 

@@ -1,6 +1,6 @@
-"""AWS's published models of its requests, offline: required parameters, types, lengths, enums and patterns.
+"""Validates requests offline against the AWS service models: required parameters, types, lengths, enums and patterns.
 
-boto3 itself checks neither enums nor patterns, and an emulator few of either: `gp9` is a volume type to both.
+boto3 does not check enums or patterns, and the emulator checks few of them. Both accept `gp9` as a volume type.
 """
 
 import re
@@ -12,36 +12,36 @@ from botocore.validate import ParamValidator
 
 
 def check(client: Any, operation: str, parameters: dict[str, Any]) -> None:
-    """Check a request's parameters.
+    """Validate a request's parameters.
 
     Args:
-        client: of boto3, for the operation's service.
-        operation: as boto3 spells it: `create_vpc`.
+        client: The boto3 client for the operation's service.
+        operation: The boto3 method name, such as `create_vpc`.
 
     Raises:
-        ParamValidationError: with everything that is wrong.
+        ParamValidationError: The request is invalid. The error lists every problem.
     """
     name = client.meta.method_to_api_mapping[operation]
     shape = client.meta.service_model.operation_model(name).input_shape
     if shape is None:
         return
     report = ParamValidator().validate(parameters, shape)
-    wrong = [report.generate_report()] if report.has_errors() else []
-    wrong.extend(outside(shape, parameters, name))
-    if wrong:
-        raise ParamValidationError(report="\n".join(wrong))
+    problems = [report.generate_report()] if report.has_errors() else []
+    problems.extend(outside(shape, parameters, name))
+    if problems:
+        raise ParamValidationError(report="\n".join(problems))
 
 
 def outside(shape: Any, value: Any, path: str) -> Iterator[str]:
-    """The parts of a value that its shape's enums and patterns do not allow."""
+    """Yield a message for each part of a value that violates an enum or pattern of its shape."""
     match shape.type_name:
         case "structure" if isinstance(value, dict):
             for name, member in shape.members.items():
                 if name in value:
                     yield from outside(member, value[name], f"{path}.{name}")
         case "list" if isinstance(value, list | tuple):
-            for number, item in enumerate(value):
-                yield from outside(shape.member, item, f"{path}[{number}]")
+            for index, item in enumerate(value):
+                yield from outside(shape.member, item, f"{path}[{index}]")
         case "map" if isinstance(value, dict):
             for key, item in value.items():
                 yield from outside(shape.value, item, f"{path}.{key}")
@@ -50,11 +50,10 @@ def outside(shape: Any, value: Any, path: str) -> Iterator[str]:
 
 
 def outside_text(shape: Any, value: str, path: str) -> Iterator[str]:
-    """The same for a string."""
     if shape.enum and value not in shape.enum:
         yield f"{path}: got {value!r}; accepted: {', '.join(shape.enum)}"
     pattern = shape.metadata.get("pattern")
-    # AWS writes patterns in Java's dialect; those that Python cannot read are left to AWS.
+    # AWS patterns use Java syntax. Patterns that Python cannot compile are skipped.
     try:
         if pattern and not re.fullmatch(pattern, value, re.DOTALL):
             yield f"{path}: got {value!r}; it does not match {pattern}"

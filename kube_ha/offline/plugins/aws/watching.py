@@ -1,4 +1,4 @@
-"""Alarms, dashboards, topics, log groups and what alarms guard, by the requests of CloudWatch, SNS, Logs and ARC."""
+"""Mock monitoring resources: CloudWatch alarms, dashboards and log groups, SNS topics, and zonal autoshift."""
 
 import json
 from typing import Final
@@ -21,81 +21,83 @@ def pairs(dimensions: Properties) -> list[Properties]:
 
 
 def query_of(query: Properties) -> Properties:
-    """One of a metric math alarm's."""
+    """Convert one query of a metric math alarm to the CloudWatch API format."""
     metric = query.get("metric")
-    known = pick(query, "id expression label returnData")
+    common = pick(query, "id expression label returnData")
     if not metric:
-        return known
-    counted = {**pick(metric, "namespace metricName"), "Dimensions": pairs(metric["dimensions"])}
-    return {**known, "MetricStat": {"Metric": counted, **pick(metric, "period stat")}}
+        return common
+    metric_identity = {**pick(metric, "namespace metricName"), "Dimensions": pairs(metric["dimensions"])}
+    return {**common, "MetricStat": {"Metric": metric_identity, **pick(metric, "period stat")}}
 
 
 def put_alarm(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    queries = given.get("metricQueries", [])
-    watched = [given, *(query["metric"] for query in queries if query.get("metric"))]
-    for period in (one["period"] for one in watched if "period" in one):
-        if period * given["evaluationPeriods"] > (DAY if period < HOUR else WEEK):
-            raise ValueError("period x evaluationPeriods: an alarm looks back a day at most, or a week by the hour")
+    inputs = request.inputs
+    queries = inputs.get("metricQueries", [])
+    metrics = [inputs, *(query["metric"] for query in queries if query.get("metric"))]
+    for period in (metric["period"] for metric in metrics if "period" in metric):
+        if period * inputs["evaluationPeriods"] > (DAY if period < HOUR else WEEK):
+            raise ValueError(
+                "period x evaluationPeriods: must be at most one day, or one week if the period is an hour or longer"
+            )
     aws(
         "cloudwatch",
         "put_metric_alarm",
-        AlarmName=given["name"],
-        OKActions=given.get("okActions"),
-        Dimensions=pairs(given["dimensions"]) if "dimensions" in given else None,
+        AlarmName=inputs["name"],
+        OKActions=inputs.get("okActions"),
+        Dimensions=pairs(inputs["dimensions"]) if "dimensions" in inputs else None,
         Metrics=[query_of(query) for query in queries] or None,
-        **pick(given, ALARM),
+        **pick(inputs, ALARM),
         Tags=tag_list(request.tags),
     )
-    (made,) = find_alarm(aws, given["name"], {})
-    return Made(given["name"], {"arn": made["AlarmArn"]})
+    (created,) = find_alarm(aws, inputs["name"], {})
+    return Made(inputs["name"], {"arn": created["AlarmArn"]})
 
 
 find_alarm = by_id("cloudwatch", "describe_alarms", "AlarmNames", "MetricAlarms")
 
 
 def put_dashboard(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    json.loads(given["dashboardBody"])
-    aws("cloudwatch", "put_dashboard", **pick(given, "dashboardName dashboardBody"))
-    return Made(given["dashboardName"])
+    inputs = request.inputs
+    json.loads(inputs["dashboardBody"])
+    aws("cloudwatch", "put_dashboard", **pick(inputs, "dashboardName dashboardBody"))
+    return Made(inputs["dashboardName"])
 
 
 def make_topic(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    made = aws(
+    inputs = request.inputs
+    created = aws(
         "sns",
         "create_topic",
-        Name=given["name"],
-        Attributes={"KmsMasterKeyId": given["kmsMasterKeyId"]},
+        Name=inputs["name"],
+        Attributes={"KmsMasterKeyId": inputs["kmsMasterKeyId"]},
         Tags=tag_list(request.tags),
     )
-    return Made(made["TopicArn"], {"arn": made["TopicArn"]})
+    return Made(created["TopicArn"], {"arn": created["TopicArn"]})
 
 
 def make_log_group(aws: Aws, request: Request) -> Made:
-    given = request.inputs
-    aws("logs", "create_log_group", logGroupName=given["name"], kmsKeyId=given["kmsKeyId"], tags=dict(request.tags))
-    aws("logs", "put_retention_policy", logGroupName=given["name"], retentionInDays=given["retentionInDays"])
-    (made,) = find_log_group(aws, given["name"], {})
-    return Made(given["name"], {"arn": made["arn"].removesuffix(":*")})
+    inputs = request.inputs
+    aws("logs", "create_log_group", logGroupName=inputs["name"], kmsKeyId=inputs["kmsKeyId"], tags=dict(request.tags))
+    aws("logs", "put_retention_policy", logGroupName=inputs["name"], retentionInDays=inputs["retentionInDays"])
+    (created,) = find_log_group(aws, inputs["name"], {})
+    return Made(inputs["name"], {"arn": created["arn"].removesuffix(":*")})
 
 
 find_log_group = by_id("logs", "describe_log_groups", "logGroupNamePrefix", "logGroups")
 
 
 def check_autoshift(aws: Aws, request: Request) -> Made:
-    """Two requests: the practice runs, without which there is no autoshift, and the switch."""
-    given = request.inputs
-    named = {"resourceIdentifier": given["resourceArn"]}
-    runs = {name: given[name] for name in PRACTICE.split() if name in given}
-    for alarm in (*runs["outcomeAlarms"], *runs.get("blockingAlarms", ())):
+    """Validate both requests for zonal autoshift: the required practice run configuration, and the autoshift status."""
+    inputs = request.inputs
+    resource = {"resourceIdentifier": inputs["resourceArn"]}
+    practice_run = {name: inputs[name] for name in PRACTICE.split() if name in inputs}
+    for alarm in (*practice_run["outcomeAlarms"], *practice_run.get("blockingAlarms", ())):
         if not find_alarm(aws, alarm["alarmIdentifier"].rpartition(":")[2], {}):
-            raise ValueError(f"{alarm['alarmIdentifier']}: there is no such alarm")
-    aws.check("arc-zonal-shift", "create_practice_run_configuration", **named, **runs)
-    status = given["zonalAutoshiftStatus"]
-    aws.check("arc-zonal-shift", "update_zonal_autoshift_configuration", **named, zonalAutoshiftStatus=status)
-    return Made(given["resourceArn"])
+            raise ValueError(f"{alarm['alarmIdentifier']}: alarm not found")
+    aws.check("arc-zonal-shift", "create_practice_run_configuration", **resource, **practice_run)
+    status = inputs["zonalAutoshiftStatus"]
+    aws.check("arc-zonal-shift", "update_zonal_autoshift_configuration", **resource, zonalAutoshiftStatus=status)
+    return Made(inputs["resourceArn"])
 
 
 KINDS: Final = {

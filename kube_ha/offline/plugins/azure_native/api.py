@@ -1,4 +1,4 @@
-"""A type of pulumi-azure-native as Azure's own library knows it: the request that makes it, and the body it takes."""
+"""Maps a pulumi-azure-native resource type to its create request and body model in the Azure SDK."""
 
 import inspect
 from collections.abc import Mapping
@@ -14,32 +14,34 @@ from kube_ha.offline.plugins.azure_native.naming import camel
 SUBSCRIPTION: Final = "subscription_id"
 ROOT: Final = "azure.mgmt."
 PACKAGES: Final = {"kubernetesconfiguration.extensions": "kubernetesconfiguration-extensions"}
-"""Modules whose library on the registry is not named after their first part."""
+"""SDK modules whose PyPI package is not named after the first part of the module name."""
 
 
 @dataclass(frozen=True)
 class Api:
-    """A type's place in a library."""
+    """The location of a resource type in the Azure SDK."""
 
     module: str
-    """`containerservice`, or with a version where the library has several."""
+    """SDK module, such as `containerservice`. It includes the API version if the package has several."""
     group: str
-    """Its operations on the type: `agent_pools`."""
+    """Operation group, such as `agent_pools`."""
     body: str
-    """The class of the request's body."""
+    """Class name of the request body."""
     verb: str = "create_or_update"
-    """The one that makes it."""
+    """Operation that creates the resource."""
     always: Mapping[str, str] = field(default_factory=dict)
-    """Properties that have one value only, which is in the request's path already."""
+    """Properties with a fixed value that is already part of the request path."""
 
     @cached_property
     def builder(self) -> Any:
-        """The function that builds the request, with the checks of its path switched on, where the library has them."""
-        # A library with several versions has a module for each group; the others have one for all.
-        apart = ".v20" in self.module
-        operations = import_module(f"{ROOT}{self.module}.operations.{f'_{self.group}' if apart else ''}_operations")
+        """The SDK function that builds the request, with client-side validation of the path enabled."""
+        # A multi-version package has one module for each operation group. Other packages have a single module.
+        is_multi_version = ".v20" in self.module
+        operations = import_module(
+            f"{ROOT}{self.module}.operations.{f'_{self.group}' if is_multi_version else ''}_operations"
+        )
         operations._SERIALIZER.client_side_validation = True
-        return getattr(operations, f"build_{'' if apart else f'{self.group}_'}{self.verb}_request")
+        return getattr(operations, f"build_{'' if is_multi_version else f'{self.group}_'}{self.verb}_request")
 
     @cached_property
     def model(self) -> Any:
@@ -47,28 +49,28 @@ class Api:
 
     @cached_property
     def parameters(self) -> Mapping[str, str]:
-        """The parameters in the request's path: property → parameter."""
-        given = inspect.signature(self.builder).parameters.values()
+        """The SDK name of each path parameter, by Pulumi property name."""
+        signature_parameters = inspect.signature(self.builder).parameters.values()
         return {
-            camel(one.name): one.name
-            for one in given
-            if one.kind is one.POSITIONAL_OR_KEYWORD and one.name != SUBSCRIPTION
+            camel(parameter.name): parameter.name
+            for parameter in signature_parameters
+            if parameter.kind is parameter.POSITIONAL_OR_KEYWORD and parameter.name != SUBSCRIPTION
         }
 
     @property
     def last(self) -> str:
-        """The property that names the resource itself."""
+        """The property that holds the resource's own name."""
         return list(self.parameters)[-1]
 
     def identity(self, properties: Mapping[str, Any], subscription: str) -> str:
-        """The ID that Azure gives a resource: the path of the request that makes it.
+        """Return the Azure resource ID, which is the path of the create request.
 
         Raises:
-            ValueError: a part of it is missing, or is not what the library lets through.
+            ValueError: A path parameter is missing or fails the SDK's validation.
         """
         missing = sorted(name for name in self.parameters if name not in properties)
         if missing:
-            raise ValueError(f"{', '.join(missing)}: required, they are part of the resource's ID")
+            raise ValueError(f"{', '.join(missing)}: required for the resource ID")
         arguments = {parameter: properties[name] for name, parameter in self.parameters.items()}
         if SUBSCRIPTION in inspect.signature(self.builder).parameters:
             arguments[SUBSCRIPTION] = subscription
@@ -77,6 +79,6 @@ class Api:
 
     @property
     def words(self) -> str:
-        """For whoever reads what a rehearsal proves."""
+        """The SDK package, version and model, for the report of an emulated run."""
         name = "azure-mgmt-" + PACKAGES.get(self.module, self.module.partition(".")[0])
         return f"{name} {version(name)}, {self.body}"

@@ -1,4 +1,4 @@
-"""Holds a resource's properties against a model of Azure's. Pure."""
+"""Validates a resource's properties against an Azure SDK model. The functions have no side effects."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -9,10 +9,10 @@ from kube_ha.offline.plugins.published import Problem
 from kube_ha.offline.plugins.stand_in import UNKNOWN
 
 LISTED_IDENTITIES: Final = "userAssignedIdentities"
-"""A mapping with nothing in its values, which pulumi-azure-native takes as a list."""
+"""Property that is a mapping with empty values in Azure, but a list in pulumi-azure-native."""
 
 TAKES: Final[Mapping[type, str]] = {
-    shapes.Object: "a group of properties",
+    shapes.Object: "an object",
     shapes.Sequence: "a list",
     shapes.Dictionary: "a mapping",
     shapes.Number: "a number",
@@ -21,38 +21,38 @@ TAKES: Final[Mapping[type, str]] = {
 
 
 def check(given: Mapping[str, Any], model: Any, path: str = "") -> Iterator[Problem]:
-    """Everything that is wrong with a group of properties."""
-    itself, known = resolved(given, model)
-    if itself is None:
+    """Yield every problem in an object's properties."""
+    subtype, known = resolved(given, model)
+    if subtype is None:
         kinds = ", ".join(models.subtypes(model))
-        yield Problem(path, f"says that it is none of the kinds that Azure has; accepted: {kinds}")
+        yield Problem(path, f"unknown subtype; accepted: {kinds}")
         return
-    by_name = {name: found for found in known.values() for name in found.names}
+    by_name = {name: definition for definition in known.values() for name in definition.names}
     for name, value in given.items():
-        where = f"{path}.{name}" if path else name
-        found = by_name.get(name)
-        if found is None:
-            yield Problem(where, f"no such property; accepted: {', '.join(sorted(by_name))}")
+        property_path = f"{path}.{name}" if path else name
+        definition = by_name.get(name)
+        if definition is None:
+            yield Problem(property_path, f"no such property; accepted: {', '.join(sorted(by_name))}")
         elif value == UNKNOWN or value is None:
             continue
-        elif found.read_only:
-            yield Problem(where, "read-only: Azure sets it")
+        elif definition.read_only:
+            yield Problem(property_path, "read-only: Azure sets it")
         elif name == LISTED_IDENTITIES and isinstance(value, list):
-            yield from values(value, shapes.Sequence(shapes.Text()), where)
+            yield from values(value, shapes.Sequence(shapes.Text()), property_path)
         else:
-            yield from values(value, found.shape, where)
-    for found in known.values():
-        if found.required and not found.read_only and not found.names & set(given):
-            yield Problem(path, f"{' or '.join(sorted(found.names))} is required")
+            yield from values(value, definition.shape, property_path)
+    for definition in known.values():
+        if definition.required and not definition.read_only and not definition.names & set(given):
+            yield Problem(path, f"{' or '.join(sorted(definition.names))} is required")
 
 
 def resolved(given: Mapping[str, Any], model: Any) -> tuple[Any, shapes.Properties]:
-    """The model that these properties are of, and what it may have; no model where its kind is unknown to Azure."""
+    """Return the model subtype that the inputs select, and its properties. The model is None for an unknown subtype."""
     known = models.properties(model)
-    for found in known.values():
-        said = next((given[name] for name in found.names if name in given), None)
-        if found.constant and isinstance(said, str):
-            model = models.subtype(model, said)
+    for definition in known.values():
+        discriminator = next((given[name] for name in definition.names if name in given), None)
+        if definition.constant and isinstance(discriminator, str):
+            model = models.subtype(model, discriminator)
             if model is None:
                 return None, {}
             known = models.properties(model)
@@ -61,33 +61,33 @@ def resolved(given: Mapping[str, Any], model: Any) -> tuple[Any, shapes.Properti
 
 
 def flat(known: shapes.Properties) -> shapes.Properties:
-    """Properties with those of the bag among them."""
-    for attribute, found in known.items():
-        if models.BAG in found.names and isinstance(found.shape, shapes.Object):
+    """Move the members of Azure's nested `properties` object to the top level."""
+    for attribute, definition in known.items():
+        if models.BAG in definition.names and isinstance(definition.shape, shapes.Object):
             outer = {name: other for name, other in known.items() if name != attribute}
-            # Of two with one name, such as the `type` of a node pool, a program means the one that it may set.
-            azures = {name: other for name, other in outer.items() if other.read_only}
+            # If two properties share a name, such as a node pool's `type`, the writable property wins.
+            read_only = {name: other for name, other in outer.items() if other.read_only}
             return {
-                **azures,
-                **models.properties(found.shape.model),
-                **{n: o for n, o in outer.items() if n not in azures},
+                **read_only,
+                **models.properties(definition.shape.model),
+                **{n: o for n, o in outer.items() if n not in read_only},
             }
     return known
 
 
 def values(value: Any, shape: shapes.Shape, path: str) -> Iterator[Problem]:
-    """Everything that is wrong with one value."""
+    """Yield every problem in one value."""
     if value == UNKNOWN:
         return
     match shape, value:
         case shapes.Object(model), dict():
             yield from check(value, model, path)
         case shapes.Sequence(item), list():
-            for number, one in enumerate(value):
-                yield from values(one, item, f"{path}[{number}]")
+            for index, element in enumerate(value):
+                yield from values(element, item, f"{path}[{index}]")
         case shapes.Dictionary(inner), dict():
-            for key, one in value.items():
-                yield from values(one, inner, f"{path}.{key}")
+            for key, element in value.items():
+                yield from values(element, inner, f"{path}.{key}")
         case shapes.Text(), str():
             yield from text(value, shape, path)
         case shapes.Number(), int() | float() if not isinstance(value, bool):
@@ -95,7 +95,7 @@ def values(value: Any, shape: shapes.Shape, path: str) -> Iterator[Problem]:
         case (shapes.Flag(), bool()) | (shapes.Anything(), _):
             return
         case _:
-            yield Problem(path, f"got {value!r}; it takes {TAKES.get(type(shape), 'text')}")
+            yield Problem(path, f"got {value!r}; expected {TAKES.get(type(shape), 'a string')}")
 
 
 def text(value: str, shape: shapes.Text, path: str) -> Iterator[Problem]:
@@ -104,15 +104,15 @@ def text(value: str, shape: shapes.Text, path: str) -> Iterator[Problem]:
     if shape.pattern and not re.search(shape.pattern, value):
         yield Problem(path, f"got {value!r}; it does not match {shape.pattern}")
     if shape.shortest is not None and len(value) < shape.shortest:
-        yield Problem(path, f"got {value!r}; {shape.shortest} characters at least")
+        yield Problem(path, f"got {value!r}; expected at least {shape.shortest} characters")
     if shape.longest is not None and len(value) > shape.longest:
-        yield Problem(path, f"got {value!r}; {shape.longest} characters at most")
+        yield Problem(path, f"got {value!r}; expected at most {shape.longest} characters")
 
 
 def number_within(value: float, shape: shapes.Number, path: str) -> Iterator[Problem]:
     if shape.whole and not float(value).is_integer():
-        yield Problem(path, f"got {value}; a whole number")
+        yield Problem(path, f"got {value}; expected an integer")
     if shape.least is not None and value < shape.least:
-        yield Problem(path, f"got {value}; {shape.least} at least")
+        yield Problem(path, f"got {value}; expected at least {shape.least}")
     if shape.most is not None and value > shape.most:
-        yield Problem(path, f"got {value}; {shape.most} at most")
+        yield Problem(path, f"got {value}; expected at most {shape.most}")

@@ -1,4 +1,4 @@
-"""The types that the stand-in can check: token → where Azure publishes it."""
+"""The resource types that the mock Azure provider can validate, and their locations in the Azure SDK."""
 
 from collections.abc import Mapping
 from typing import Final

@@ -1,4 +1,4 @@
-"""Functions of pulumi-azure-native that the stand-in answers."""
+"""Provider functions (invokes) of the mock Azure provider."""
 
 import json
 from base64 import b64encode
@@ -12,7 +12,7 @@ from kube_ha.offline.plugins.stand_in import Properties
 
 SUBSCRIPTION: Final = "00000000-0000-4000-8000-000000000002"
 AKS: Final = "6dae42f8-4368-4678-94ff-3960e28e3630"
-"""The application that tokens for AKS are made for, in every tenant."""
+"""Application ID of the AKS server in Entra ID. It is the same in every tenant."""
 CLUSTER: Final = "azure-native:containerservice:ManagedCluster"
 
 
@@ -26,20 +26,20 @@ def client(given: Properties, config: Config) -> dict[str, Any]:
 
 
 def credentials(given: Properties, config: Config) -> dict[str, Any]:
-    """A kubeconfig as AKS gives it to a user of a cluster with Entra ID.
+    """Return the user kubeconfig of an AKS cluster that uses Entra ID.
 
     Raises:
-        ValueError: there is no such cluster.
+        ValueError: The cluster does not exist.
     """
     name = given["resourceName"]
-    found = [one.state for one in Ledger.here().entries(CLUSTER) if one.identity.endswith(f"/{name}")]
-    if not found:
+    clusters = [entry.state for entry in Ledger.here().entries(CLUSTER) if entry.identity.endswith(f"/{name}")]
+    if not clusters:
         raise ValueError(f"managed cluster {name} does not exist")
-    return kubeconfigs(name, found[0].get("privateFQDN") or found[0]["fqdn"])
+    return kubeconfigs(name, clusters[0].get("privateFQDN") or clusters[0]["fqdn"])
 
 
 def kubeconfigs(name: str, host: str) -> dict[str, Any]:
-    """With whom to ask, and no secret."""
+    """Return a kubeconfig that runs kubelogin to authenticate and contains no secret."""
     arguments = ["get-token", "--server-id", AKS, "--tenant-id", TENANT, "--login", "devicecode"]
     user = {"apiVersion": "client.authentication.k8s.io/v1beta1", "command": "kubelogin", "args": arguments}
     kubeconfig = {
@@ -54,18 +54,18 @@ def kubeconfigs(name: str, host: str) -> dict[str, Any]:
 
 
 def virtual_network(given: Properties, config: Config) -> dict[str, Any]:
-    """One that is there already, with its subnets.
+    """Return an existing virtual network with its subnets.
 
     Raises:
-        ValueError: there is no such network.
+        ValueError: The network does not exist.
     """
-    found = there("VirtualNetwork", given["resourceGroupName"], given["virtualNetworkName"])
+    network = there("VirtualNetwork", given["resourceGroupName"], given["virtualNetworkName"])
     subnets = [
-        {"id": one.identity, "name": one.identity.rpartition("/")[2], **one.state}
-        for one in Ledger.here().entries("azure-native:network:Subnet")
-        if one.identity.lower().startswith(f"{found['id'].lower()}/")
+        {"id": entry.identity, "name": entry.identity.rpartition("/")[2], **entry.state}
+        for entry in Ledger.here().entries("azure-native:network:Subnet")
+        if entry.identity.lower().startswith(f"{network['id'].lower()}/")
     ]
-    return {**found, "subnets": subnets}
+    return {**network, "subnets": subnets}
 
 
 def route_table(given: Properties, config: Config) -> dict[str, Any]:
@@ -73,15 +73,15 @@ def route_table(given: Properties, config: Config) -> dict[str, Any]:
 
 
 def there(kind: str, group: str, name: str) -> dict[str, Any]:
-    """Something of a network's, by its name.
+    """Return an existing network resource by name.
 
     Raises:
-        ValueError: it is not there.
+        ValueError: The resource does not exist.
     """
-    wanted = f"/resourcegroups/{group}/providers/microsoft.network/{kind}s/{name}".lower()
-    for one in Ledger.here().entries(f"azure-native:network:{kind}"):
-        if one.identity.lower().endswith(wanted):
-            return {**one.state, "id": one.identity, "name": name}
+    id_suffix = f"/resourcegroups/{group}/providers/microsoft.network/{kind}s/{name}".lower()
+    for entry in Ledger.here().entries(f"azure-native:network:{kind}"):
+        if entry.identity.lower().endswith(id_suffix):
+            return {**entry.state, "id": entry.identity, "name": name}
     raise ValueError(f"ResourceNotFound: {kind} {name} in resource group {group} does not exist")
 
 

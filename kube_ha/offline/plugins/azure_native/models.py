@@ -1,6 +1,4 @@
-"""Reads the models that Azure's management libraries ship: property names, which are required, which only Azure sets,
-and what their values may be.
-"""
+"""Reads Azure SDK models: property names, required and read-only properties, and allowed values."""
 
 import datetime
 import sys
@@ -15,56 +13,57 @@ from kube_ha.offline.plugins.azure_native import shapes
 from kube_ha.offline.plugins.azure_native.naming import spellings
 
 BAG: Final = "properties"
-"""The key of a resource's own properties in Azure's API; pulumi-azure-native shows it flat for most of them."""
+"""Key of the object that holds a resource's own properties in the Azure API. pulumi-azure-native usually flattens it.
+"""
 
 
 @cache
 def properties(model: Any) -> shapes.Properties:
-    """The properties of a model, its parents' included."""
+    """Return a model's properties, including inherited properties."""
     return older(model) if hasattr(model, "_attribute_map") else newer(model)
 
 
 def newer(model: Any) -> shapes.Properties:
-    """Of a library made from TypeSpec: fields, with their types as annotations."""
+    """Read a model that was generated from TypeSpec, where annotations give the field types."""
     hints = typing.get_type_hints(model, localns={"_models": models_beside(model)})
-    found = {}
+    result = {}
     for parent in reversed(model.__mro__):
         for attribute, field in vars(parent).items():
             if type(field).__name__ == "_RestField":
                 hint = hints[attribute]
-                found[attribute] = shapes.Property(
+                result[attribute] = shapes.Property(
                     names=spellings(field._rest_name_input or attribute, attribute),
                     shape=shape(hint),
                     required=type(None) not in typing.get_args(hint),
                     read_only=field._visibility == ["read"],
                     constant=field._is_discriminator,
                 )
-    return found
+    return result
 
 
 def older(model: Any) -> shapes.Properties:
-    """Of a library made from Swagger: maps, with enums in the constructor's annotations only."""
-    beside = models_beside(model)
-    hints = typing.get_type_hints(model.__init__, localns={"_models": beside})
+    """Read a model that was generated from Swagger, where enums appear only in the constructor's annotations."""
+    package = models_beside(model)
+    hints = typing.get_type_hints(model.__init__, localns={"_models": package})
     discriminators = {name for parent in model.__mro__ for name in getattr(parent, "_subtype_map", {})}
-    found = {}
+    result = {}
     for attribute, mapped in model._attribute_map.items():
         rules = model._validation.get(attribute, {})
-        rest = mapped["key"].replace("\\.", "\0").split(".")[-1].replace("\0", ".")
-        if not rest:
-            continue  # what Azure sends beyond its own definitions
-        found[attribute] = shapes.Property(
-            names=spellings(rest, attribute),
-            shape=narrowed(shape_of_name(mapped["type"], beside), accepted(hints.get(attribute)), rules),
+        rest_name = mapped["key"].replace("\\.", "\0").split(".")[-1].replace("\0", ".")
+        if not rest_name:
+            continue  # This is the catch-all for additional properties.
+        result[attribute] = shapes.Property(
+            names=spellings(rest_name, attribute),
+            shape=narrowed(shape_of_name(mapped["type"], package), accepted(hints.get(attribute)), rules),
             required=rules.get("required", False) or rules.get("constant", False),
             read_only=rules.get("readonly", False),
             constant=attribute in discriminators,
         )
-    return found
+    return result
 
 
 def subtype(model: Any, value: str) -> Any:
-    """The model that the value of its discriminator makes of it; None where there is none, itself where it has none."""
+    """Return the subtype for a discriminator value: None if the value is unknown, or `model` if it has no subtypes."""
     if hasattr(model, "_attribute_map"):
         kinds = {name: kind for names in getattr(model, "_subtype_map", {}).values() for name, kind in names.items()}
         if not kinds:
@@ -75,19 +74,18 @@ def subtype(model: Any, value: str) -> Any:
 
 
 def subtypes(model: Any) -> tuple[str, ...]:
-    """The values that a model's discriminator may have."""
+    """Return the allowed values of a model's discriminator."""
     if hasattr(model, "_attribute_map"):
         return tuple(name for names in getattr(model, "_subtype_map", {}).values() for name in names)
     return tuple(getattr(model, "__mapping__", {}))
 
 
 def models_beside(model: Any) -> Any:
-    """The package of models that a model is in."""
     return import_module(sys.modules[model.__module__].__package__ or "")
 
 
 def shape(hint: Any) -> shapes.Shape:
-    """The shape that a type annotation says."""
+    """Convert a type annotation to a shape."""
     arguments = [argument for argument in typing.get_args(hint) if argument is not type(None)]
     origin = typing.get_origin(hint)
     if origin in (typing.Union, types.UnionType):
@@ -103,7 +101,6 @@ def shape(hint: Any) -> shapes.Shape:
 
 
 def plain(hint: Any) -> shapes.Shape:
-    """The shape of a single class."""
     if typing.get_origin(hint) is typing.Literal:
         return shapes.Text(accepted=tuple(str(value) for value in typing.get_args(hint)))
     if hint is bool:
@@ -116,12 +113,11 @@ def plain(hint: Any) -> shapes.Shape:
 
 
 def is_model(hint: Any) -> bool:
-    """Whether a class is one of a library's models."""
     return isinstance(hint, type) and ".models" in hint.__module__ and hint.__module__.startswith("azure.mgmt.")
 
 
 def accepted(hint: Any) -> tuple[str, ...]:
-    """The values of the enum in an annotation; none where it has no enum."""
+    """Return the values of the enum in an annotation, or an empty tuple if it has no enum."""
     for argument in typing.get_args(hint):
         if isinstance(argument, type) and issubclass(argument, Enum):
             return tuple(str(member.value) for member in argument)
@@ -129,7 +125,7 @@ def accepted(hint: Any) -> tuple[str, ...]:
 
 
 def shape_of_name(name: str, beside: Any) -> shapes.Shape:
-    """The shape that an older library writes as text: `[str]`, `{Model}`."""
+    """Convert a Swagger model's type string, such as `[str]` or `{Model}`, to a shape."""
     if name.startswith("["):
         return shapes.Sequence(shape_of_name(name[1:-1], beside))
     if name.startswith("{"):
@@ -140,12 +136,12 @@ def shape_of_name(name: str, beside: Any) -> shapes.Shape:
         return shapes.Number(whole=name != "float")
     if name == "object":
         return shapes.Anything()
-    found = getattr(beside, name, None)
-    return shapes.Object(found) if is_model(found) else shapes.Text()
+    model = getattr(beside, name, None)
+    return shapes.Object(model) if is_model(model) else shapes.Text()
 
 
 def narrowed(wide: shapes.Shape, choices: tuple[str, ...], rules: dict[str, Any]) -> shapes.Shape:
-    """A shape with what an older library says of its values beside."""
+    """Add a Swagger model's enum values and validation rules to a shape."""
     match wide:
         case shapes.Text():
             return shapes.Text(

@@ -1,4 +1,4 @@
-"""How pulumi-azure-native spells what Azure spells otherwise."""
+"""Converts Azure's property names to the names that pulumi-azure-native uses."""
 
 import re
 from typing import Final
@@ -7,18 +7,18 @@ WORDS: Final = re.compile(r"[^A-Za-z0-9]+")
 
 
 def camel(name: str) -> str:
-    """`odata.type` → `odataType`, `resource_group_name` → `resourceGroupName`, `enableRBAC` as it is."""
+    """Convert a name to camelCase: `odata.type` becomes `odataType`, and `enableRBAC` does not change."""
     first, *others = (part for part in WORDS.split(name) if part)
     return first + "".join(part[0].upper() + part[1:] for part in others)
 
 
 def spellings(rest: str, attribute: str) -> frozenset[str]:
-    """The names that a program may use.
+    """Return the names that a Pulumi program may use for a property.
 
     Args:
-        rest: the name in Azure's API.
-        attribute: the name in Azure's library, which differs by more than its case where the API's definition gives
-            clients another one: `supportsHttpsTrafficOnly` is `enable_https_traffic_only`.
+        rest: The name in the Azure REST API.
+        attribute: The name in the Azure SDK. The API definition can give clients a different name. For example,
+            `supportsHttpsTrafficOnly` is `enable_https_traffic_only`.
     """
-    official, given = camel(rest), camel(attribute.rstrip("_"))
-    return frozenset({official} if official.lower() == given.lower() else {official, given})
+    api_name, sdk_name = camel(rest), camel(attribute.rstrip("_"))
+    return frozenset({api_name} if api_name.lower() == sdk_name.lower() else {api_name, sdk_name})

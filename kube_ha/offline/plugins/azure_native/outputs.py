@@ -1,4 +1,4 @@
-"""The outputs that Azure adds to the inputs, in the form in which pulumi-azure-native shows it."""
+"""The outputs that Azure adds to a resource's inputs, in the format of pulumi-azure-native."""
 
 from collections.abc import Callable, Mapping
 from hashlib import sha256
@@ -12,36 +12,36 @@ SYSTEM_ASSIGNED: Final = "SystemAssigned"
 
 
 def common(identity: str, given: Properties) -> dict[str, Any]:
-    """The outputs of every resource: its name and type, and its identity if it has one."""
-    added: dict[str, Any] = {"name": identity.rsplit("/", 1)[1], "type": type_of(identity)}
+    """Return the outputs that every resource has: name, type and, if set, managed identity."""
+    outputs: dict[str, Any] = {"name": identity.rsplit("/", 1)[1], "type": type_of(identity)}
     if "identity" in given:
-        added["identity"] = identities(identity, given["identity"])
-    return added
+        outputs["identity"] = identities(identity, given["identity"])
+    return outputs
 
 
 def type_of(identity: str) -> str:
-    """`/…/providers/Microsoft.Network/virtualNetworks/a/subnets/b` → `Microsoft.Network/virtualNetworks/subnets`."""
-    _, found, provided = identity.rpartition("/providers/")
-    if not found:
+    """Return the resource type in a resource ID, such as `Microsoft.Network/virtualNetworks/subnets`."""
+    _, separator, provided = identity.rpartition("/providers/")
+    if not separator:
         return "Microsoft.Resources/resourceGroups"
     namespace, *rest = provided.split("/")
     return "/".join([namespace, *rest[::2]])
 
 
 def unique(*parts: str) -> str:
-    """An ID as Azure's directory gives one, the same for the same resource."""
+    """Return a UUID that is always the same for the same parts, for use as an Entra ID object ID."""
     return str(uuid5(NAMESPACE_URL, "|".join(parts).lower()))
 
 
 def identities(identity: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """A resource's identities with what the directory knows them by."""
-    added: dict[str, Any] = {"type": given.get("type")}
+    """Return a resource's managed identities with their principal and client IDs."""
+    outputs: dict[str, Any] = {"type": given.get("type")}
     if SYSTEM_ASSIGNED in str(given.get("type")):
-        added |= {"principalId": unique(identity, "principal"), "tenantId": TENANT}
-    listed = given.get("userAssignedIdentities")
-    if listed:
-        added["userAssignedIdentities"] = {one: user_assigned(one) for one in listed}
-    return added
+        outputs |= {"principalId": unique(identity, "principal"), "tenantId": TENANT}
+    identity_ids = given.get("userAssignedIdentities")
+    if identity_ids:
+        outputs["userAssignedIdentities"] = {identity_id: user_assigned(identity_id) for identity_id in identity_ids}
+    return outputs
 
 
 def user_assigned(identity: str) -> dict[str, Any]:
@@ -49,7 +49,7 @@ def user_assigned(identity: str) -> dict[str, Any]:
 
 
 def cluster(identity: str, given: Properties) -> dict[str, Any]:
-    """Addresses of the API; a private cluster has no public one."""
+    """Return an AKS cluster's outputs. A private cluster has no public FQDN."""
     host = f"{given['dnsPrefix']}-{sha256(identity.encode()).hexdigest()[:8]}"
     region = given["location"]
     private = given.get("apiServerAccessProfile", {}).get("enablePrivateCluster")
@@ -84,21 +84,21 @@ def extension(identity: str, given: Properties) -> dict[str, Any]:
 def storage_account(identity: str, given: Properties) -> dict[str, Any]:
     name = identity.rsplit("/", 1)[1]
     services = ("blob", "dfs", "file", "queue", "table", "web")
-    return {"primaryEndpoints": {one: f"https://{name}.{one}.core.windows.net/" for one in services}}
+    return {"primaryEndpoints": {service: f"https://{name}.{service}.core.windows.net/" for service in services}}
 
 
 Outputs = Callable[[str, Properties], Mapping[str, Any]]
 
 OWN: Final[Mapping[str, Outputs]] = {
-    # Long ago: nobody has to wait until it holds.
-    "authorization:RoleAssignment": lambda identity, given: {"createdOn": "2020-01-01T00:00:00.1234567Z"},
+    # The date is far in the past, so the program does not wait for the assignment to propagate.
+    "authorization:RoleAssignment": lambda resource_id, inputs: {"createdOn": "2020-01-01T00:00:00.1234567Z"},
     "containerservice:ManagedCluster": cluster,
     "keyvault:Key": key,
     "kubernetesconfiguration:Extension": extension,
-    "managedidentity:UserAssignedIdentity": lambda identity, given: {
-        **user_assigned(identity),
+    "managedidentity:UserAssignedIdentity": lambda resource_id, inputs: {
+        **user_assigned(resource_id),
         "tenantId": TENANT,
     },
     "storage:StorageAccount": storage_account,
 }
-"""Type → what it has beside what all have."""
+"""Functions that return each type's outputs in addition to the common outputs."""

@@ -1,4 +1,4 @@
-"""Everything that the stand-in for the official azure-native provider covers."""
+"""The resource types and functions of the mock azure-native provider."""
 
 import re
 import secrets
@@ -15,16 +15,15 @@ from kube_ha.offline.plugins.stand_in import UNKNOWN, Properties
 NAME: Final = "azure-native"
 
 RESOURCE: Final = re.compile(r"/subscriptions/[^/\s]+/resource[gG]roups/[^\s]+")
-"""The ID of something that somebody made; built-in roles are of no resource group."""
+"""Pattern for the ID of a resource that a user created. Built-in roles have no resource group and do not match."""
 
 ROLE_ASSIGNMENT: Final = "authorization:RoleAssignment"
 NEVER_CHANGED: Final = "location"
 IMPLIED: Final = "/blobServices/default"
-"""Of every storage account from its first minute."""
+"""Child resource that every storage account has from its creation."""
 
 
 def package(version: str) -> Package:
-    """The package, at the version of its SDK."""
     return Package(
         name=NAME,
         version=version,
@@ -36,30 +35,29 @@ def package(version: str) -> Package:
 
 
 def kind(token: str, api: Api) -> Kind:
-    """A type, as the stand-in serves it."""
 
-    own = outputs.OWN.get(token)
+    type_outputs = outputs.OWN.get(token)
 
-    def identify(given: Properties, config: Config) -> str:
-        return api.identity(named(token, given), config.get("subscriptionId", SUBSCRIPTION))
+    def identify(inputs: Properties, config: Config) -> str:
+        return api.identity(named(token, inputs), config.get("subscriptionId", SUBSCRIPTION))
 
-    def added(identity: str, given: Properties, config: Config) -> dict[str, Any]:
-        return {**outputs.common(identity, given), **(own(identity, given) if own else {})}
+    def build_outputs(identity: str, inputs: Properties, config: Config) -> dict[str, Any]:
+        return {**outputs.common(identity, inputs), **(type_outputs(identity, inputs) if type_outputs else {})}
 
     return Kind(
         checked_against=api.words,
-        check=lambda given: problems(token, api, given),
+        check=lambda inputs: problems(token, api, inputs),
         identify=identify,
-        outputs=added,
+        outputs=build_outputs,
         unforeseen=frozenset({"identity"}),
         named=None if token == ROLE_ASSIGNMENT or api.always else api.last,
         fixed=frozenset({*api.parameters, NEVER_CHANGED}),
-        needs=lambda given, config: above(identify(given, config)),
+        needs=lambda inputs, config: above(identify(inputs, config)),
     )
 
 
 def named(token: str, given: Properties) -> Properties:
-    """Properties with the name that Azure has for an assignment: one of its own for each who, what and where."""
+    """Add the name of a role assignment, derived from its scope, principal and role. Other types do not change."""
     if token != ROLE_ASSIGNMENT:
         return given
     name = outputs.unique(given["scope"], given["principalId"], given["roleDefinitionId"])
@@ -67,11 +65,11 @@ def named(token: str, given: Properties) -> Properties:
 
 
 def problems(token: str, api: Api, given: Properties) -> Iterator[Problem]:
-    """The values that Azure would refuse: in the request's path and in its body."""
+    """Yield the problems that Azure would find in the request's path and body."""
     path = {name: given[name] for name in api.parameters if name in given}
-    for name, only in api.always.items():
-        if given.get(name) not in (only, UNKNOWN):
-            yield Problem(name, f"got {given.get(name)!r}; accepted: {only}")
+    for name, fixed_value in api.always.items():
+        if given.get(name) not in (fixed_value, UNKNOWN):
+            yield Problem(name, f"got {given.get(name)!r}; accepted: {fixed_value}")
     if token != ROLE_ASSIGNMENT and UNKNOWN not in path.values():
         try:
             api.identity(path, SUBSCRIPTION)
@@ -82,10 +80,10 @@ def problems(token: str, api: Api, given: Properties) -> Iterator[Problem]:
 
 
 def above(identity: str) -> Iterator[str]:
-    """The ID of what a resource is a part of: another resource, or its resource group."""
+    """Yield the ID of a resource's parent: another resource, or its resource group."""
     owner = identity.rsplit("/", 2)[0]
-    head, found, namespace = owner.rpartition("/providers/")
-    if found and "/" not in namespace:
+    head, separator, namespace = owner.rpartition("/providers/")
+    if separator and "/" not in namespace:
         owner = head
     owner = owner.removesuffix(IMPLIED)
     if RESOURCE.fullmatch(owner):

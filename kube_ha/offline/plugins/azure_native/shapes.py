@@ -1,4 +1,4 @@
-"""The shapes of properties in Azure's API, in one form for both generations of its libraries."""
+"""Property types of the Azure API, in one representation for both generations of the Azure SDK."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -11,12 +11,12 @@ class Anything:
 
 @dataclass(frozen=True)
 class Flag:
-    """True or false."""
+    """A boolean."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Number:
-    """A number within bounds."""
+    """A number with optional bounds."""
 
     whole: bool
     least: float | None = None
@@ -25,10 +25,10 @@ class Number:
 
 @dataclass(frozen=True, kw_only=True)
 class Text:
-    """A string; dates, durations and IDs too."""
+    """A string, including dates, durations and IDs."""
 
     accepted: tuple[str, ...] = ()
-    """Empty means any."""
+    """Allowed values. An empty tuple allows any value."""
     pattern: str | None = None
     shortest: int | None = None
     longest: int | None = None
@@ -36,21 +36,19 @@ class Text:
 
 @dataclass(frozen=True)
 class Sequence:
-    """A list."""
-
     item: Any
 
 
 @dataclass(frozen=True)
 class Dictionary:
-    """A mapping whose keys are the user's."""
+    """A mapping with user-defined keys."""
 
     value: Any
 
 
 @dataclass(frozen=True)
 class Object:
-    """A group of properties, by the class of Azure's library that has them."""
+    """An object whose properties are defined by an Azure SDK model class."""
 
     model: Any
 
@@ -60,16 +58,14 @@ Shape = Anything | Flag | Number | Text | Sequence | Dictionary | Object
 
 @dataclass(frozen=True, kw_only=True)
 class Property:
-    """A property of a model."""
-
     names: frozenset[str]
-    """As pulumi-azure-native spells it: Azure's own name in camelCase, or the one that its definitions give clients."""
+    """Names that pulumi-azure-native accepts: the API name in camelCase, or the client name from the API definition."""
     shape: Shape
     required: bool
     read_only: bool
     constant: bool = False
-    """Whether it says which model this is."""
+    """Whether the property is the discriminator that selects the model's subtype."""
 
 
 Properties = Mapping[str, Property]
-"""By the name that Azure's library has for it."""
+"""Properties by their attribute name in the Azure SDK."""

@@ -1,4 +1,4 @@
-"""Keys, service accounts, APIs and who may do what: the requests of KMS, IAM, Service Usage and Resource Manager."""
+"""Mock Google Cloud resources for KMS keys, service accounts, enabled APIs and IAM members."""
 
 from typing import Final
 
@@ -23,11 +23,11 @@ def agent(identity: str, inputs: Properties) -> Properties:
 
 
 def member(method: Method, resource: str, of: str, needs: str = "") -> Kind:
-    """A member of a role is one binding of a policy that the provider reads, adds to, and writes.
+    """Return an IAM member resource type. The provider reads the policy, adds one binding and writes the policy back.
 
     Args:
-        resource: a template of the identity of what the policy is about.
-        of: names of the properties in it.
+        resource: Template for the ID of the resource that the policy applies to.
+        resource_properties: Space-separated names of the properties in that template.
     """
     binding = {"role": To("policy.bindings.0.role"), "member": To("policy.bindings.0.members.0")}
     return kind(

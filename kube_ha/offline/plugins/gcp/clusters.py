@@ -1,4 +1,4 @@
-"""Clusters, their nodes and their backups: the requests of Kubernetes Engine and of Backup for GKE."""
+"""Mock GKE resources: clusters, node pools and backup plans."""
 
 from base64 import b64encode
 from typing import Any, Final
@@ -15,7 +15,7 @@ NAME: Final = "gke-1a2b3c-415104041262.europe-west1.gke.goog"
 
 
 def flag(value: Any) -> Any:
-    """Terraform's `TRUE` and `FALSE` of what is true, false or not said; anything else stays, to be refused."""
+    """Convert Terraform's `TRUE` and `FALSE` to booleans. Other values are kept, so that validation rejects them."""
     return {"TRUE": True, "FALSE": False}.get(value, value)
 
 
@@ -24,28 +24,31 @@ def exclusion(block: Properties) -> dict[str, Any]:
 
 
 def cluster_outputs(identity: str, inputs: Properties) -> Properties:
-    """GKE's outputs for an existing cluster."""
     private = inputs.get("privateClusterConfig", {})
-    inside = bool(private.get("enablePrivateEndpoint"))
-    addresses = {"privateEndpoint": ENDPOINT, "publicEndpoint": "" if inside else PUBLIC_ENDPOINT, "peeringName": ""}
-    named = inputs.get("controlPlaneEndpointsConfig", {})
-    authority = {"clusterCaCertificate": b64encode(b"certificate of " + identity.encode()).decode()}
+    is_private = bool(private.get("enablePrivateEndpoint"))
+    addresses = {
+        "privateEndpoint": ENDPOINT,
+        "publicEndpoint": "" if is_private else PUBLIC_ENDPOINT,
+        "peeringName": "",
+    }
+    endpoints = inputs.get("controlPlaneEndpointsConfig", {})
+    ca = {"clusterCaCertificate": b64encode(b"certificate of " + identity.encode()).decode()}
     return {
         **self_link("container/v1")(identity, inputs),
-        "endpoint": ENDPOINT if inside else PUBLIC_ENDPOINT,
-        "masterAuth": {**inputs.get("masterAuth", {}), **authority, "clientCertificate": "", "clientKey": ""},
+        "endpoint": ENDPOINT if is_private else PUBLIC_ENDPOINT,
+        "masterAuth": {**inputs.get("masterAuth", {}), **ca, "clientCertificate": "", "clientKey": ""},
         "privateClusterConfig": {**private, **addresses},
         "controlPlaneEndpointsConfig": {
-            **named,
-            "dnsEndpointConfig": {**named.get("dnsEndpointConfig", {}), "endpoint": NAME},
+            **endpoints,
+            "dnsEndpointConfig": {**endpoints.get("dnsEndpointConfig", {}), "endpoint": NAME},
         },
         "masterVersion": f"{inputs.get('minMasterVersion', '1.36')}.1-gke.1000",
     }
 
 
 def protection(state: Properties) -> str:
-    on = state.get("deletionProtection", True)
-    return "deletionProtection is true; set it to false first, or delete the cluster by hand" if on else ""
+    is_protected = state.get("deletionProtection", True)
+    return "deletionProtection is true; set it to false first, or delete the cluster by hand" if is_protected else ""
 
 
 KINDS: Final = {

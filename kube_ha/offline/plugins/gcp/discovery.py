@@ -1,6 +1,7 @@
-"""Google's published schemas of its requests, offline: the discovery documents in google-api-python-client.
+"""Validates requests offline against the discovery documents in google-api-python-client.
 
-Required, read-only, enums, patterns, types and formats are in them; what a description says in other words is not.
+The documents define required and read-only properties, enums, patterns, types and formats. Other rules that appear only
+in description text are not checked.
 """
 
 import base64
@@ -19,24 +20,24 @@ from kube_ha.offline.plugins.stand_in import UNKNOWN
 DOCUMENTS: Final = Path(googleapiclient.discovery_cache.__file__).parent / "documents"
 
 Place = tuple[str | int, ...]
-"""A position in a request."""
+"""Path to a value in a request."""
 Schema = Mapping[str, Any]
 Wrong = tuple[Place, str]
-"""Where, and what."""
+"""Path to an invalid value, and the reason."""
 
 REQUIRED: Final = re.compile(r"required[.:]", re.IGNORECASE)
 OUTPUT_ONLY: Final = re.compile(r"\[?output[ -]only[\].]", re.IGNORECASE)
-"""How descriptions begin that say what the documents have no mark for everywhere."""
+"""Description prefix of read-only properties. The documents do not flag all required and read-only properties."""
 
 
 @dataclass(frozen=True)
 class Method:
-    """A request that a document knows."""
+    """An API method in a discovery document."""
 
     document: str
-    """`container.v1`"""
+    """Document name and version, such as `container.v1`."""
     name: str
-    """`projects.locations.clusters.create`"""
+    """Method name, such as `projects.locations.clusters.create`."""
 
     def __str__(self) -> str:
         return f"{self.document} {self.name}"
@@ -44,27 +45,27 @@ class Method:
 
 @cache
 def document(name: str) -> Mapping[str, Any]:
-    """A discovery document by name and version."""
-    found: Mapping[str, Any] = json.loads((DOCUMENTS / f"{name}.json").read_text())
-    return found
+    """Load a discovery document by name and version."""
+    definition: Mapping[str, Any] = json.loads((DOCUMENTS / f"{name}.json").read_text())
+    return definition
 
 
 def described(method: Method) -> Mapping[str, Any]:
-    """A method as its document describes it.
+    """Return a method's definition from its discovery document.
 
     Raises:
-        KeyError: the document lacks it.
+        KeyError: The document does not have the method.
     """
     *resources, name = method.name.split(".")
     node = document(method.document)
     for resource in resources:
         node = node["resources"][resource]
-    found: Mapping[str, Any] = node["methods"][name]
-    return found
+    definition: Mapping[str, Any] = node["methods"][name]
+    return definition
 
 
 def check_body(method: Method, body: Any) -> Iterator[Wrong]:
-    """The refused and the missing values in a request's body."""
+    """Yield the invalid and missing values in a request body."""
     request = described(method).get("request")
     if request is None:
         if body:
@@ -74,11 +75,11 @@ def check_body(method: Method, body: Any) -> Iterator[Wrong]:
 
 
 def check_parameters(method: Method, given: Mapping[str, str]) -> Iterator[Wrong]:
-    """The same for what is in the request's address."""
+    """Yield the invalid and missing URL parameters of a request."""
     known = described(method).get("parameters", {})
     for name, parameter in known.items():
         if parameter.get("required") and name not in given:
-            yield (name,), f"missing; {method} needs it"
+            yield (name,), f"missing; required by {method}"
     for name, value in given.items():
         if name not in known:
             yield (name,), f"{method} has no parameter {name}"
@@ -87,48 +88,51 @@ def check_parameters(method: Method, given: Mapping[str, str]) -> Iterator[Wrong
 
 
 def check(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
-    """A value's problems by its schema."""
+    """Yield every violation of a schema in a value."""
     if value == UNKNOWN:
         return
     if "$ref" in schema:
         schema = document(method.document)["schemas"][schema["$ref"]]
-    judge = TYPES.get(schema.get("type", "any"))
-    if judge:
-        yield from judge(method, schema, value, at)
+    checker = TYPES.get(schema.get("type", "any"))
+    if checker:
+        yield from checker(method, schema, value, at)
 
 
 def check_object(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
     if not isinstance(value, dict):
-        yield at, f"got {value!r}; an object is needed"
+        yield at, f"got {value!r}; expected an object"
         return
     properties = schema.get("properties", {})
-    others = schema.get("additionalProperties")
+    additional = schema.get("additionalProperties")
     for name, item in value.items():
         if name in properties:
             if read_only(properties[name]):
-                yield (*at, name), "the cloud sets it; leave it out"
+                yield (*at, name), "read-only: Google Cloud sets it; remove it from the inputs"
             yield from check(method, properties[name], item, (*at, name))
-        elif others:
-            yield from check(method, others, item, (*at, name))
+        elif additional:
+            yield from check(method, additional, item, (*at, name))
         else:
-            yield (*at, name), f"no such property of {schema.get('id', 'it')}; it has {', '.join(sorted(properties))}"
+            yield (
+                (*at, name),
+                f"no such property of {schema.get('id', 'this object')}; accepted: {', '.join(sorted(properties))}",
+            )
     for name, item in properties.items():
         if name not in value and required(item, method):
-            yield (*at, name), f"missing; {schema.get('id')} needs it"
+            yield (*at, name), f"missing; required by {schema.get('id')}"
 
 
 def check_array(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
     if not isinstance(value, list):
-        yield at, f"got {value!r}; a list is needed"
+        yield at, f"got {value!r}; expected a list"
         return
-    for number, item in enumerate(value):
-        yield from check(method, schema["items"], item, (*at, number))
+    for index, item in enumerate(value):
+        yield from check(method, schema["items"], item, (*at, index))
 
 
 def check_string(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
-    whole = schema.get("format") in ("int64", "uint64") and isinstance(value, int) and not isinstance(value, bool)
-    if not isinstance(value, str) and not whole:
-        yield at, f"got {value!r}; a string is needed"
+    is_integer = schema.get("format") in ("int64", "uint64") and isinstance(value, int) and not isinstance(value, bool)
+    if not isinstance(value, str) and not is_integer:
+        yield at, f"got {value!r}; expected a string"
         return
     text = str(value)
     accepted = schema.get("enum")
@@ -139,18 +143,18 @@ def check_string(method: Method, schema: Schema, value: Any, at: Place) -> Itera
         yield at, f"got {text!r}; it does not match {pattern}"
     format_ = FORMATS.get(schema.get("format", ""))
     if format_ and not format_(text):
-        yield at, f"got {text!r}; it is no {schema['format']}"
+        yield at, f"got {text!r}; expected the format {schema['format']}"
 
 
 def check_integer(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
     low, high = RANGES.get(schema.get("format", ""), RANGES["int32"])
     if not isinstance(value, int) or isinstance(value, bool) or not low <= value <= high:
-        yield at, f"got {value!r}; a whole number from {low} to {high} is needed"
+        yield at, f"got {value!r}; expected an integer from {low} to {high}"
 
 
 def check_number(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
     if not isinstance(value, int | float) or isinstance(value, bool):
-        yield at, f"got {value!r}; a number is needed"
+        yield at, f"got {value!r}; expected a number"
 
 
 def check_boolean(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
@@ -159,15 +163,13 @@ def check_boolean(method: Method, schema: Schema, value: Any, at: Place) -> Iter
 
 
 def read_only(schema: Schema) -> bool:
-    """Whether only the cloud sets a property."""
     return bool(schema.get("readOnly") or OUTPUT_ONLY.match(schema.get("description", "")))
 
 
 def required(schema: Schema, method: Method) -> bool:
-    """Whether a property must be there."""
-    marked = schema.get("annotations", {}).get("required", ())
-    here = f"{method.document.split('.')[0]}.{method.name}"
-    return here in marked or bool(REQUIRED.match(schema.get("description", "")))
+    required_by = schema.get("annotations", {}).get("required", ())
+    method_id = f"{method.document.split('.')[0]}.{method.name}"
+    return method_id in required_by or bool(REQUIRED.match(schema.get("description", "")))
 
 
 def is_base64(text: str) -> bool:

@@ -1,4 +1,4 @@
-"""A resource type of the mock Google Cloud: the request that it becomes, its identity, its outputs."""
+"""Builds resource types for the mock Google Cloud provider from an API request, an ID template and outputs."""
 
 import json
 from collections.abc import Callable, Mapping
@@ -10,7 +10,7 @@ from kube_ha.offline.plugins.published import Config, Kind
 from kube_ha.offline.plugins.stand_in import Properties
 
 Outputs = Callable[[str, Properties], Properties]
-"""From identity and inputs to what the provider adds."""
+"""Function that returns the provider's additional outputs for a resource ID and inputs."""
 
 
 def kind(
@@ -24,24 +24,24 @@ def kind(
     needs: str = "",
     guarded: Callable[[Properties], str] = lambda state: "",
 ) -> Kind:
-    """A type.
+    """Build a resource type.
 
     Args:
-        form: how its properties become a request.
-        identity: a template of properties, where `{number}` is one that Google gives.
-        fixed: names of the properties that Google cannot change, in words.
-        labelled: whether the provider's default labels reach it.
-        needs: a template of the identity of what it is a part of.
+        form: Mapping from the properties to an API request.
+        identity: Template for the resource ID. `{number}` stands for a number that Google assigns.
+        fixed: Space-separated names of the immutable properties.
+        labelled: Whether the provider's default labels apply.
+        needs: Template for the ID of the parent resource.
     """
 
     def identify(inputs: Properties, config: Config) -> str:
         return identity.format_map(known(inputs, config))
 
-    def state(made: str, inputs: Properties, config: Config) -> Properties:
+    def state(resource_id: str, inputs: Properties, config: Config) -> Properties:
         labels = {**json.loads(config.get("defaultLabels", "{}")), **inputs.get("labels", {})}
         extra = {"effectiveLabels": labels, "pulumiLabels": labels} if labelled else {}
-        place = {name: config[name] for name in ("project",) if name in config}
-        return {**place, **inputs, **extra, **outputs(made, inputs)}
+        project = {name: config[name] for name in ("project",) if name in config}
+        return {**project, **inputs, **extra, **outputs(resource_id, inputs)}
 
     return Kind(
         checked_against=str(form),
@@ -56,16 +56,15 @@ def kind(
 
 
 def known(inputs: Properties, config: Config) -> Mapping[str, str]:
-    """The values that a template may use."""
-    given = {**config, **{name: str(value) for name, value in inputs.items()}}
-    return {**given, "number": number(json.dumps(inputs, sort_keys=True))}
+    values = {**config, **{name: str(value) for name, value in inputs.items()}}
+    return {**values, "number": number(json.dumps(inputs, sort_keys=True))}
 
 
 def number(text: str) -> str:
-    """A number as Google gives one, the same for the same text."""
+    """Return a numeric ID that is always the same for the same text."""
     return str(int(sha256(text.encode()).hexdigest()[:15], 16))
 
 
 def self_link(service: str) -> Callable[[str, Properties], dict[str, Any]]:
-    """The output that is a resource's address."""
+    """Return a function that builds the `selfLink` output."""
     return lambda identity, inputs: {"selfLink": f"https://www.googleapis.com/{service}/{identity}"}

@@ -1,4 +1,4 @@
-"""Networks: Compute Engine's own requests."""
+"""Mock Compute Engine resources: networks, subnetworks, routers and NAT."""
 
 from typing import Final
 
@@ -26,7 +26,7 @@ KINDS: Final = {
         Form(
             method=Method(COMPUTE, "subnetworks.insert"),
             parameters=IN_REGION,
-            # That there is a block switches the log on.
+            # The presence of the block enables flow logs.
             mapping={"logConfig": To("logConfig", lambda block: {"enable": True, **block})},
         ),
         "projects/{project}/regions/{region}/subnetworks/{name}",

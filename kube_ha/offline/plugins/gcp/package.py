@@ -1,4 +1,4 @@
-"""Everything that the stand-in for the official gcp provider covers."""
+"""The resource types and functions of the mock gcp provider."""
 
 import re
 from typing import Any, Final
@@ -16,7 +16,6 @@ NUMBER: Final = "415104041262"
 
 
 def package(version: str) -> Package:
-    """The package, at the version of its SDK."""
     return Package(
         name="gcp",
         version=version,
@@ -31,9 +30,9 @@ def package(version: str) -> Package:
 
 
 def refers_to(text: str) -> str | None:
-    """A name all over Google Cloud, or a resource's address, as an identity."""
-    found = REFERENCE.fullmatch(text)
-    return found[1] if found else None
+    """Return the resource ID in a relative resource name or self link, or None for any other text."""
+    match = REFERENCE.fullmatch(text)
+    return match[1] if match else None
 
 
 def get_project(arguments: Properties, config: Config) -> dict[str, Any]:
@@ -42,13 +41,13 @@ def get_project(arguments: Properties, config: Config) -> dict[str, Any]:
 
 
 def get_subnetwork(arguments: Properties, config: Config) -> dict[str, Any]:
-    """One that is there already.
+    """Return an existing subnetwork.
 
     Raises:
-        ValueError: there is no such subnetwork.
+        ValueError: The subnetwork does not exist.
     """
     identity = "projects/{project}/regions/{region}/subnetworks/{name}".format_map(arguments)
-    found = Ledger.here().find(identity, "gcp:compute/subnetwork:Subnetwork")
-    if found is None:
+    entry = Ledger.here().find(identity, "gcp:compute/subnetwork:Subnetwork")
+    if entry is None:
         raise ValueError(f"{identity} was not found")
-    return {**found.state, "id": identity}
+    return {**entry.state, "id": identity}

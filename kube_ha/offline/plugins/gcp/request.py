@@ -1,4 +1,4 @@
-"""From a resource's properties, which follow Terraform's names, to the request of Google's API that they become."""
+"""Converts a resource's properties, which use Terraform's names, to a Google Cloud API request."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -17,82 +17,84 @@ Convert = Callable[[Any], Any]
 
 @dataclass(frozen=True)
 class To:
-    """A property's place relative to its parent, and the conversion of its value.
+    """A property's path in the request, relative to its parent, and the conversion of its value.
 
-    A property without one goes where it is, by its own name.
+    A property without a mapping keeps its name and position.
     """
 
     place: str
-    """Dotted, with numbers where lists are; `` is its parent's own place."""
+    """Dotted path with numbers for list indexes. An empty string means the parent's path."""
     convert: Convert | None = None
-    """The whole value becomes this; without it what is in it is mapped in its turn."""
+    """Function that converts the whole value. If it is None, nested properties are mapped one by one."""
     shared: bool = False
-    """Whether the place begins in what is a property too."""
+    """Whether the first element of the path is also a provider property."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Form:
-    """How a type's properties become a request."""
+    """Mapping from a resource type's properties to an API request."""
 
     method: Method
     parameters: Mapping[str, str] = field(default_factory=dict)
-    """Of the request's address: name → template of properties, `projects/{project}/locations/{location}`."""
+    """Template for each URL parameter, such as `projects/{project}/locations/{location}`."""
     mapping: Mapping[str, To] = field(default_factory=dict)
-    """Property, dotted and without numbers in lists → where it goes."""
+    """Destination of each property, by dotted path without list indexes."""
     own: frozenset[str] = frozenset()
-    """Properties that are the provider's alone: the API never sees them."""
+    """Properties that only the provider uses. They are not sent to the API."""
     within: str = ""
-    """The resource's place in the body; `` is the body itself."""
+    """Path of the resource in the request body. An empty string means the body itself."""
 
     def __str__(self) -> str:
-        schema = described(self.method).get("request", {}).get("$ref", "the address")
+        schema = described(self.method).get("request", {}).get("$ref", "the URL")
         return f"{schema} of {self.method} (discovery document of {document(self.method.document)['revision']})"
 
     def problems(self, inputs: Properties, config: Mapping[str, str]) -> Iterator[Problem]:
-        """Everything that the API would not take."""
-        in_address = {name for template in self.parameters.values() for name in inputs if f"{{{name}}}" in template}
+        """Yield every problem that the API would find in the inputs."""
+        in_url = {name for template in self.parameters.values() for name in inputs if f"{{{name}}}" in template}
         body = Body()
         start = steps(self.within)
-        given = {
+        body_inputs = {
             name: value
             for name, value in inputs.items()
-            if name not in self.own and (name not in in_address or name in self.mapping)
+            if name not in self.own and (name not in in_url or name in self.mapping)
         }
-        self.fill(body, given, start, "")
-        taken = self.taken
+        self.fill(body, body_inputs, start, "")
+        renamed = self.taken
         for origin in body.properties:
-            if (path := NUMBERS.sub("", origin)) in taken:
-                yield Problem(origin, f"the API's name; the provider's is {taken[path]}")
-        for where, reason in check_body(self.method, body.value):
-            yield Problem(body.origin(where), reason)
-        for where, reason in check_parameters(self.method, self.address(inputs, config)):
-            yield Problem(str(where[0]), reason)
+            if (path := NUMBERS.sub("", origin)) in renamed:
+                yield Problem(
+                    origin, f"this is the API's name for the property; use the provider's name {renamed[path]}"
+                )
+        for location, reason in check_body(self.method, body.value):
+            yield Problem(body.origin(location), reason)
+        for location, reason in check_parameters(self.method, self.address(inputs, config)):
+            yield Problem(str(location[0]), reason)
 
     @property
     def taken(self) -> dict[str, str]:
-        """Names of the API that are none of the provider's, since another property becomes them → that property."""
-        found = {}
-        for path, to in self.mapping.items():
-            above, _, name = path.rpartition(".")
-            first = to.place.partition(".")[0]
-            if first not in ("", name) and not to.shared:
-                found[f"{above}.{first}" if above else first] = path
-        return found
+        """The provider property for each API name that the provider renames and therefore does not accept."""
+        names = {}
+        for path, destination in self.mapping.items():
+            parent, _, name = path.rpartition(".")
+            first = destination.place.partition(".")[0]
+            if first not in ("", name) and not destination.shared:
+                names[f"{parent}.{first}" if parent else first] = path
+        return names
 
     def address(self, inputs: Properties, config: Mapping[str, str]) -> dict[str, str]:
-        """The parameters in a request's address; one of which a part is not known is not known."""
+        """Return the request's URL parameters. A parameter is unknown if any of its parts is unknown."""
         known = {**{name: str(value) for name, value in config.items()}, **{k: str(v) for k, v in inputs.items()}}
         filled = {name: template.format_map(Known(known)) for name, template in self.parameters.items()}
         return {name: UNKNOWN if UNKNOWN in value else value for name, value in filled.items()}
 
     def fill(self, body: "Body", properties: Properties, at: Place, path: str) -> None:
-        """Put properties, and all that is in them, where they go."""
+        """Copy properties into the request body recursively, at their mapped paths."""
         for name, value in properties.items():
-            here = f"{path}.{name}" if path else name
-            to = self.mapping.get(NUMBERS.sub("", here))
-            place = (*at, *steps(to.place)) if to else (*at, name)
-            convert = to.convert if to and value != UNKNOWN else None
-            self.put(body, convert(value) if convert else value, place, here, mapped=convert is None)
+            origin_path = f"{path}.{name}" if path else name
+            destination = self.mapping.get(NUMBERS.sub("", origin_path))
+            place = (*at, *steps(destination.place)) if destination else (*at, name)
+            convert = destination.convert if destination and value != UNKNOWN else None
+            self.put(body, convert(value) if convert else value, place, origin_path, mapped=convert is None)
 
     def put(self, body: "Body", value: Any, place: Place, here: str, *, mapped: bool = True) -> None:
         if mapped and isinstance(value, dict):
@@ -101,35 +103,35 @@ class Form:
             self.fill(body, value, place, here)
         elif mapped and isinstance(value, list) and any(isinstance(item, dict) for item in value):
             body.put(place, [], here)
-            for number, item in enumerate(value):
-                self.put(body, item, (*place, number), f"{here}.{number}")
+            for index, item in enumerate(value):
+                self.put(body, item, (*place, index), f"{here}.{index}")
         else:
             body.put(place, value, here)
 
 
 def steps(place: str) -> Place:
-    """A dotted place, step by step."""
+    """Split a dotted path into keys and list indexes."""
     return tuple(int(step) if step.isdigit() else step for step in place.split(".")) if place else ()
 
 
 class Known(dict[str, str]):
-    """Properties for a template: what nobody says is not known."""
+    """Template values in which a missing key is unknown."""
 
     def __missing__(self, key: str) -> str:
         return UNKNOWN
 
 
 class Body:
-    """A request's body, and where in the program each part of it comes from."""
+    """A request body that records the source property of each value."""
 
     def __init__(self) -> None:
         self.value: dict[str, Any] = {}
         self.origins: dict[Place, str] = {}
         self.properties: list[str] = []
-        """Everything that was put, as the program spells it."""
+        """Paths of all source properties, as the Pulumi program names them."""
 
     def put(self, place: Place, value: Any, origin: str) -> None:
-        """Put a value at a place; what leads there is made. An empty object or list keeps what is there."""
+        """Set the value at a path and create missing parents. An empty object or list does not overwrite a value."""
         node: Any = self.value
         for step, following in pairwise(place):
             node = enter(node, step, [] if isinstance(following, int) else {})
@@ -143,7 +145,7 @@ class Body:
         self.properties.append(origin)
 
     def origin(self, place: Place) -> str:
-        """The property that a place comes from, or the nearest above it with the rest of the place."""
+        """Return the source property of a path, or that of the nearest parent followed by the rest of the path."""
         for length in range(len(place), 0, -1):
             if place[:length] in self.origins:
                 return ".".join([self.origins[place[:length]], *map(str, place[length:])])
@@ -151,7 +153,7 @@ class Body:
 
 
 def enter(node: Any, step: str | int, new: Any) -> Any:
-    """The value at a step, created if it is missing."""
+    """Return the child of a node, and set it to `new` first if it is missing."""
     if isinstance(step, int):
         if step == len(node):
             node.append(new)
@@ -160,7 +162,7 @@ def enter(node: Any, step: str | int, new: Any) -> Any:
 
 
 def by_name(key: str, convert: Convert = lambda item: item) -> Convert:
-    """A list whose items are named by one of their properties, as the map that the API has."""
+    """Return a converter from a list to the map that the API expects, keyed by each item's `key` property."""
 
     def converted(items: Sequence[Properties]) -> dict[str, Any]:
         return {item[key]: convert({name: value for name, value in item.items() if name != key}) for item in items}
@@ -169,6 +171,6 @@ def by_name(key: str, convert: Convert = lambda item: item) -> Convert:
 
 
 def only(items: Sequence[Any]) -> Any:
-    """A block that Terraform writes as a list and that the API takes once."""
+    """Unwrap a block that is a one-item list in Terraform but a single object in the API."""
     (item,) = items
     return item

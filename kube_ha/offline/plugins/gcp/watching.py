@@ -1,4 +1,4 @@
-"""Alarms and who hears them: the requests of Cloud Monitoring and Pub/Sub."""
+"""Mock Cloud Monitoring and Pub/Sub resources: alert policies, notification channels and topics."""
 
 from typing import Final
 
@@ -13,7 +13,7 @@ ITS_TOPIC: Final = "projects/{project}/topics/{topic}"
 
 
 def numbered(collection: str, fixed: str) -> Kind:
-    """A resource that Cloud Monitoring names itself."""
+    """Return a resource type whose numeric ID Cloud Monitoring assigns."""
     method = Method("monitoring.v3", f"projects.{collection}.create")
     return kind(
         Form(method=method, parameters={"name": "projects/{project}"}),
@@ -28,7 +28,7 @@ KINDS: Final = {
     "gcp:monitoring/alertPolicy:AlertPolicy": numbered("alertPolicies", "project"),
     "gcp:monitoring/notificationChannel:NotificationChannel": numbered("notificationChannels", "project type"),
     "gcp:pubsub/topic:Topic": kind(
-        # The topic's name is in the address and in the body.
+        # The topic name appears in both the URL and the body.
         Form(
             method=Method("pubsub.v1", "projects.topics.create"),
             parameters={"name": TOPIC},

@@ -1,5 +1,6 @@
-"""`pulumi-language-python` for a pulumi that was built from Go modules, where the official host is not to be had.
+"""A replacement for `pulumi-language-python`, for a Pulumi CLI that was built from Go modules without the official
+host.
 
-It answers what the engine asks of a language (preview, up, refresh, destroy, about, policy packs, plugins in a folder)
-and leaves out what only code generation and `pulumi new` need.
+It supports preview, up, refresh, destroy, about, policy packs and plugins in a local directory. It does not support
+code generation or `pulumi new`.
 """

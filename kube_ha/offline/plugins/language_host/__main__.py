@@ -1,4 +1,4 @@
-"""The host's process: serves the engine that started it on a port that it prints, until it is told to end."""
+"""Entry point of the language host. It prints its port and serves the Pulumi engine until it is stopped."""
 
 import os
 import signal
@@ -8,7 +8,8 @@ import time
 from concurrent import futures
 from typing import NoReturn
 
-# Before anything slow is imported: the engine may interrupt us at once, and prints what an unhandled signal says.
+# Install the handlers before the slow imports. The engine may interrupt the host at once, and it would print the
+# traceback of an unhandled signal.
 for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda *_: os._exit(0))
 
@@ -20,13 +21,13 @@ from pulumi.runtime.proto import language_pb2_grpc  # noqa: E402
 from .server import Host  # noqa: E402
 
 UNLIMITED = [("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1)]
-# Every policy pack and folder provider holds one thread for as long as it runs.
+# Each policy pack and local provider uses one thread for as long as it runs.
 THREADS = 64
 LOOK_SECONDS = 1.0
 
 
 def main() -> None:
-    """Serve; the engine's address is the last argument."""
+    """Serve the engine whose address is the last command-line argument."""
     host = Host(sys.argv[-1])
     server = grpc.server(futures.ThreadPoolExecutor(THREADS), options=UNLIMITED)
     language_pb2_grpc.add_LanguageRuntimeServicer_to_server(host, server)
@@ -40,14 +41,14 @@ def main() -> None:
 
 
 def follow_engine(host: Host) -> None:
-    """End when the engine is gone: killed, it tells nobody."""
+    """Exit when the engine's process is gone. A killed engine sends no signal."""
     while os.getppid() == ENGINE:
         time.sleep(LOOK_SECONDS)
     end(host)
 
 
 def end(host: Host) -> NoReturn:
-    """End at once, with everything that runs on behalf of the engine."""
+    """Terminate all child processes and exit immediately."""
     host.children.end()
     os._exit(0)
 

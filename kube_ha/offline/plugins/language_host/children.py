@@ -1,4 +1,4 @@
-"""Processes that the host starts: their output as it comes, and their end with the host's own."""
+"""Runs the language host's child processes, streams their output and terminates them when the host exits."""
 
 import queue
 import subprocess
@@ -11,39 +11,37 @@ Stream = Literal["stdout", "stderr"]
 
 
 class Children:
-    """What runs on behalf of this host."""
-
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._running: set[subprocess.Popen[bytes]] = set()
 
     def run(self, command: Sequence[str], cwd: str, env: Mapping[str, str]) -> int:
-        """Run a program whose output is the host's own (the engine shows it); its exit status."""
+        """Run a command and return its exit status. The command shares the host's output, which the engine displays."""
         with self._child(command, cwd, env, None) as child:
             return child.wait()
 
     def output(self, command: Sequence[str], cwd: str, env: Mapping[str, str]) -> str:
-        """What a program prints; empty where it fails."""
-        done = subprocess.run(command, cwd=cwd or None, env=env, capture_output=True, text=True, check=False)
-        return done.stdout
+        """Run a command and return its standard output. The exit status is ignored."""
+        result = subprocess.run(command, cwd=cwd or None, env=env, capture_output=True, text=True, check=False)
+        return result.stdout
 
     def stream(self, command: Sequence[str], cwd: str, env: Mapping[str, str]) -> Iterator[tuple[Stream, bytes] | int]:
-        """Run a plugin: its lines as they come, then its exit status. It ends when the iteration is given up."""
+        """Yield a command's output lines and then its exit status. Closing the iterator terminates the command."""
         with self._child(command, cwd, env, subprocess.PIPE) as child:
             lines: queue.Queue[tuple[Stream, bytes]] = queue.Queue()
             for pipe in (("stdout", child.stdout), ("stderr", child.stderr)):
                 threading.Thread(target=pump, args=(*pipe, lines), daemon=True).start()
-            ended = 0
-            while ended < 2:
+            closed_pipes = 0
+            while closed_pipes < 2:
                 name, line = lines.get()
                 if line:
                     yield name, line
                 else:
-                    ended += 1
+                    closed_pipes += 1
             yield child.wait()
 
     def end(self) -> None:
-        """Ask all of them to end."""
+        """Send SIGTERM to all running child processes."""
         with self._lock:
             for child in self._running:
                 child.terminate()
@@ -65,7 +63,7 @@ class Children:
 
 
 def pump(name: Stream, source: IO[bytes], lines: "queue.Queue[tuple[Stream, bytes]]") -> None:
-    """Move lines from a pipe to a queue; an empty one says that the pipe has ended."""
+    """Copy lines from a pipe to a queue. An empty line marks the end of the pipe."""
     for line in source:
         lines.put((name, line))
     lines.put((name, b""))

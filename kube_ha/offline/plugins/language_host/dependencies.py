@@ -1,4 +1,4 @@
-"""Prints what is installed beside a program as JSON: run with the program's own interpreter, `all` or `direct`."""
+"""Prints the installed packages as JSON. Run it with the program's interpreter and the argument `all` or `direct`."""
 
 import importlib.metadata
 import json
@@ -7,7 +7,7 @@ import sys
 
 
 def main(which: str) -> None:
-    """Print `[[name, version], …]`; direct ones are those that no other package requires."""
+    """Print `[[name, version], …]`. A package is direct if no other package requires it."""
     installed = {dist.metadata["Name"]: dist for dist in importlib.metadata.distributions()}
     required = {
         normal(re.split(r"[\s<>=!~;\[(]", requirement, maxsplit=1)[0])
@@ -19,7 +19,7 @@ def main(which: str) -> None:
 
 
 def normal(name: str) -> str:
-    """A package's name as the index compares it."""
+    """Normalize a package name as PyPI does."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 

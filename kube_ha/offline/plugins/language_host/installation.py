@@ -1,13 +1,13 @@
-"""What `pulumi install` does for a program: its virtual environment, and the packages of its requirements.txt."""
+"""Implements `pulumi install`: creates a program's virtual environment and installs its requirements.txt."""
 
 from collections.abc import Mapping
 from pathlib import Path
 
 
 def installation(options: Mapping[str, object], root: str, directory: str, python: str) -> list[list[str]]:
-    """The commands, to be run in the program's `directory`; `root` is the folder of its yaml file.
+    """Return the commands to run in the program's `directory`. `root` is the directory of its Pulumi YAML file.
 
-    A folder without requirements, as that of a provider beside the program, gets the environment alone.
+    A directory without requirements.txt, such as that of a local provider, gets only the virtual environment.
     """
     commands = []
     if virtualenv := options.get("virtualenv"):

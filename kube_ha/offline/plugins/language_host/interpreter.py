@@ -1,4 +1,4 @@
-"""Which Python runs a program or a plugin: the same one that the official host would choose."""
+"""Selects the Python interpreter for a program or plugin in the same way as the official language host."""
 
 import os
 import shutil
@@ -8,22 +8,22 @@ from pathlib import Path
 
 
 class InterpreterError(Exception):
-    """No usable Python; the message says what was looked for."""
+    """No usable Python interpreter was found."""
 
 
 @dataclass(frozen=True)
 class Interpreter:
-    """A Python, and the environment that it is run in."""
+    """A Python executable and its environment variables."""
 
     python: str
     env: Mapping[str, str]
 
 
 def choose(options: Mapping[str, object], root: str, environ: Mapping[str, str] = os.environ) -> Interpreter:
-    """The interpreter of `runtime.options.virtualenv`, relative to the folder of its yaml file, else PATH's.
+    """Return the interpreter in `runtime.options.virtualenv` (relative to `root`), or the one on PATH if that is unset.
 
     Raises:
-        InterpreterError: the virtual environment is not one, or PATH has no Python.
+        InterpreterError: The virtual environment is invalid, or PATH has no Python.
     """
     virtualenv = options.get("virtualenv")
     if not virtualenv:
@@ -41,9 +41,9 @@ def choose(options: Mapping[str, object], root: str, environ: Mapping[str, str] 
 
 
 def ambient(environ: Mapping[str, str]) -> str:
-    """The Python on PATH, or what PULUMI_PYTHON_CMD names."""
+    """Return the path of the command in PULUMI_PYTHON_CMD, or else of the Python on PATH."""
     names = [command] if (command := environ.get("PULUMI_PYTHON_CMD")) else ["python3", "python"]
     for name in names:
-        if found := shutil.which(name, path=environ.get("PATH")):
-            return found
+        if executable := shutil.which(name, path=environ.get("PATH")):
+            return executable
     raise InterpreterError(f"no {' or '.join(names)} on PATH, and runtime.options.virtualenv is not set")

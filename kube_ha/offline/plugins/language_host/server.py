@@ -1,4 +1,4 @@
-"""What the engine asks of a language, answered for Python."""
+"""Pulumi's LanguageRuntime gRPC service for Python."""
 
 import importlib.metadata
 import json
@@ -19,16 +19,14 @@ HERE = Path(__file__).parent
 LAUNCHER = "KUBE_HA_PYTHON_EXEC"
 """Environment variable with the path of Pulumi's own launcher, `pulumi-language-python-exec`."""
 SHOWN = 32
-"""The launcher's exit status for an error that the user has already been shown."""
-# Enough for the answer to Cancel to reach the engine, which would report a broken connection otherwise.
+"""The launcher's exit status for an error that was already shown to the user."""
+# This delay lets the Cancel response reach the engine, which would otherwise report a broken connection.
 FAREWELL_SECONDS = 0.05
 
 Context = grpc.ServicerContext
 
 
 class Host(language_pb2_grpc.LanguageRuntimeServicer):
-    """The service that one engine talks to."""
-
     def __init__(self, engine_address: str) -> None:
         self.engine_address = engine_address
         self.children = Children()
@@ -45,8 +43,8 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
     def GetRequiredPackages(
         self, request: language_pb2.GetRequiredPackagesRequest, context: Context
     ) -> language_pb2.GetRequiredPackagesResponse:
-        # None on purpose: every installed SDK would name its plugin, used or not, and the engine would ask for each.
-        # A resource of the program makes the engine ask for the plugin that it needs.
+        # Return no packages. Otherwise the engine would request the plugin of every installed SDK, even an unused one.
+        # The engine still requests a plugin when the program creates one of its resources.
         return language_pb2.GetRequiredPackagesResponse()
 
     def GetRequiredPlugins(
@@ -59,11 +57,11 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
     ) -> Iterator[language_pb2.InstallDependenciesResponse]:
         options = json_format.MessageToDict(request.info.options)
         for command in installation(options, request.info.root_directory, request.directory, chosen_ambient(context)):
-            for piece in self.children.stream(command, request.directory, os.environ):
-                if not isinstance(piece, int):
-                    yield language_pb2.InstallDependenciesResponse(**{piece[0]: piece[1]})
-                elif piece:
-                    context.abort(grpc.StatusCode.UNKNOWN, f"{' '.join(command)} ended with exit status {piece}")
+            for event in self.children.stream(command, request.directory, os.environ):
+                if not isinstance(event, int):
+                    yield language_pb2.InstallDependenciesResponse(**{event[0]: event[1]})
+                elif event:
+                    context.abort(grpc.StatusCode.UNKNOWN, f"{' '.join(command)} failed with exit status {event}")
 
     def About(self, request: language_pb2.AboutRequest, context: Context) -> language_pb2.AboutResponse:
         python = chosen(request.info, context)
@@ -75,11 +73,11 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         self, request: language_pb2.GetProgramDependenciesRequest, context: Context
     ) -> language_pb2.GetProgramDependenciesResponse:
         python = chosen(request.info, context)
-        which = "all" if request.transitiveDependencies else "direct"
-        command = [python.python, str(HERE / "dependencies.py"), which]
-        listed = json.loads(self.children.output(command, request.info.root_directory, python.env))
+        scope = "all" if request.transitiveDependencies else "direct"
+        command = [python.python, str(HERE / "dependencies.py"), scope]
+        packages = json.loads(self.children.output(command, request.info.root_directory, python.env))
         return language_pb2.GetProgramDependenciesResponse(
-            dependencies=[language_pb2.DependencyInfo(name=name, version=version) for name, version in listed]
+            dependencies=[language_pb2.DependencyInfo(name=name, version=version) for name, version in packages]
         )
 
     def Run(self, request: language_pb2.RunRequest, context: Context) -> language_pb2.RunResponse:
@@ -117,15 +115,15 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         else:
             command, cwd = [python.python, "-u", folder, *request.args], request.pwd
         env = {**python.env, **dict(pair.partition("=")[::2] for pair in request.env)}
-        # What the plugin's own environment says of these two is the engine's, not of the plugin's interpreter.
+        # The request has the engine's values for these two variables, but the plugin needs those of its interpreter.
         env.update({name: python.env[name] for name in ("PATH", "VIRTUAL_ENV") if name in python.env})
-        for piece in self.children.stream(command, cwd, env):
-            if isinstance(piece, int):
-                yield language_pb2.RunPluginResponse(exitcode=piece)
-            elif piece[0] == "stdout":
-                yield language_pb2.RunPluginResponse(stdout=piece[1])
+        for event in self.children.stream(command, cwd, env):
+            if isinstance(event, int):
+                yield language_pb2.RunPluginResponse(exitcode=event)
+            elif event[0] == "stdout":
+                yield language_pb2.RunPluginResponse(stdout=event[1])
             else:
-                yield language_pb2.RunPluginResponse(stderr=piece[1])
+                yield language_pb2.RunPluginResponse(stderr=event[1])
 
     def Cancel(self, request: empty_pb2.Empty, context: Context) -> empty_pb2.Empty:
         self.children.end()
@@ -134,7 +132,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
 
 def chosen_ambient(context: Context) -> str:
-    """The Python that a virtual environment is made with; ends the request where there is none."""
+    """Return the Python that creates virtual environments. Abort the request if there is none."""
     try:
         return ambient(os.environ)
     except InterpreterError as error:
@@ -142,7 +140,7 @@ def chosen_ambient(context: Context) -> str:
 
 
 def chosen(info: language_pb2.ProgramInfo, context: Context) -> Interpreter:
-    """The interpreter of a program or a plugin; ends the request with a clear reason where there is none."""
+    """Return the interpreter for a program or plugin. Abort the request if there is none."""
     try:
         return choose(json_format.MessageToDict(info.options), info.root_directory)
     except InterpreterError as error:

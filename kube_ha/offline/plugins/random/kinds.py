@@ -1,4 +1,4 @@
-"""The resource types of the mock random provider: identities, bytes and passwords."""
+"""Resource types of the mock random provider: IDs, bytes, passwords and UUIDs."""
 
 import os
 import secrets
@@ -11,7 +11,7 @@ from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE
 from kube_ha.offline.plugins.stand_in import Kind, Properties
 
 LONG_AGO = 1_577_836_800_000
-"""2020, in milliseconds."""
+"""2020-01-01, in milliseconds since the Unix epoch."""
 
 
 def make_id(inputs: Properties) -> Properties:
@@ -29,7 +29,7 @@ def make_id(inputs: Properties) -> Properties:
 
 def make_bytes(inputs: Properties) -> Properties:
     raw = secrets.token_bytes(int(inputs["length"]))
-    # The official provider uses the value itself as the id; an id is never secret, so this one is not the value.
+    # The official provider uses the value as the ID. IDs are never secret, so the mock provider uses a separate ID.
     return {"id": secrets.token_hex(8), "hex": raw.hex(), "base64": b64encode(raw).decode()}
 
 
@@ -47,11 +47,11 @@ def make_password(inputs: Properties) -> Properties:
 
 
 def make_uuid7(inputs: Properties) -> Properties:
-    """The time in milliseconds, then chance (RFC 9562)."""
-    drawn = int.from_bytes(secrets.token_bytes(10))
-    # In an emulated cloud long ago: nobody has to wait until its APIs answer.
+    """Create a version 7 UUID: the time in milliseconds followed by random bits (RFC 9562)."""
+    random_bits = int.from_bytes(secrets.token_bytes(10))
+    # In an emulated cloud, use an old timestamp so that the program does not wait for newly enabled APIs.
     now = LONG_AGO if FOLDER_VARIABLE in os.environ else time.time_ns() // 1_000_000
-    uuid = UUID(int=now << 80 | drawn & ~(0xF << 76) & ~(0b11 << 62) | 7 << 76 | 0b10 << 62)
+    uuid = UUID(int=now << 80 | random_bits & ~(0xF << 76) & ~(0b11 << 62) | 7 << 76 | 0b10 << 62)
     return {"id": str(uuid), "result": str(uuid)}
 
 

@@ -1,4 +1,4 @@
-"""Corrections of moto's differences from AWS, in moto's own process: importing a module here applies its part.
+"""Patches that make moto behave like AWS. Importing a module of this package applies its patches to the process.
 
-Each is held against AWS's documentation by `tests/integration/aws/emulator/`.
+The tests in `tests/integration/aws/emulator/` check each patch against the AWS documentation.
 """

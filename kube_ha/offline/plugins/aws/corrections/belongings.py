@@ -1,4 +1,7 @@
-"""A volume and a private address belong to one instance at a time, and interfaces go with their owner."""
+"""Patches for EC2 attachments.
+
+A volume or private IP address belongs to one instance at a time. A network interface is deleted with its owner.
+"""
 
 from typing import Any, Final
 
@@ -24,46 +27,46 @@ attach = EC2Backend.attach_volume
 
 @correct(EC2Response)
 def assign_private_ip_addresses(self: Any) -> Any:
-    """An address leaves whoever has it, if the request allows that. An interface's first address never leaves."""
-    wanted, here = set(self._get_param("PrivateIpAddresses", [])), self._get_param("NetworkInterfaceId")
-    others = [interface for interface in self.ec2_backend.enis.values() if interface.id != here]
+    """Move an address from another interface only if the request allows reassignment. Never move a primary address."""
+    requested, interface_id = set(self._get_param("PrivateIpAddresses", [])), self._get_param("NetworkInterfaceId")
+    others = [interface for interface in self.ec2_backend.enis.values() if interface.id != interface_id]
     taken = {address: entry["Primary"] for other in others for address, entry in addresses(other).items()}
-    if any(taken[address] for address in wanted & set(taken)) or (
-        wanted & set(taken) and not self._get_bool_param("AllowReassignment", False)
+    if any(taken[address] for address in requested & set(taken)) or (
+        requested & set(taken) and not self._get_bool_param("AllowReassignment", False)
     ):
-        message = f"{sorted(wanted & set(taken))} is already assigned, but move is not allowed."
+        message = f"{sorted(requested & set(taken))} is already assigned, but move is not allowed."
         raise EC2ClientError("InvalidParameterValue", message)
     for other in others:
-        other.private_ip_addresses = [entry for address, entry in addresses(other).items() if address not in wanted]
+        other.private_ip_addresses = [entry for address, entry in addresses(other).items() if address not in requested]
     return assign(self)
 
 
 @correct(EC2Backend)
 def get_all_network_interfaces(self: Any, eni_ids: list[str] | None = None, filters: Any = None) -> Any:
-    """Moto finds interfaces by their first address alone."""
-    left = {name: values for name, values in (filters or {}).items() if name not in BY_ADDRESS}
-    wanted = [set(values) for name, values in (filters or {}).items() if name in BY_ADDRESS]
-    found = listed(self, eni_ids, left)
-    return [interface for interface in found if all(values & set(addresses(interface)) for values in wanted)]
+    """Match address filters against all addresses of an interface. moto matches only the primary address."""
+    other_filters = {name: values for name, values in (filters or {}).items() if name not in BY_ADDRESS}
+    requested = [set(values) for name, values in (filters or {}).items() if name in BY_ADDRESS]
+    interfaces = listed(self, eni_ids, other_filters)
+    return [interface for interface in interfaces if all(values & set(addresses(interface)) for values in requested)]
 
 
 def addresses(interface: Any) -> dict[str, Any]:
-    """An interface's addresses, with what moto keeps of each."""
+    """Return moto's record for each private IP address of an interface."""
     return {entry["PrivateIpAddress"]: entry for entry in interface.private_ip_addresses}
 
 
 @correct(Instance)
 def prep_nics(self: Any, nic_spec: list[Any], *more: Any, **others: Any) -> None:
-    """Moto keeps those of an instance, unless the request says that they go; AWS keeps those that were there before."""
+    """Delete interfaces with their instance by default. AWS keeps only interfaces that existed before the instance."""
     prepare(self, nic_spec, *more, **others)
-    staying = {given.get("NetworkInterfaceId") for given in nic_spec if given.get("DeleteOnTermination") is not True}
+    kept_ids = {spec.get("NetworkInterfaceId") for spec in nic_spec if spec.get("DeleteOnTermination") is not True}
     for interface in self.nics.values():
-        interface.delete_on_termination = interface.id not in staying
+        interface.delete_on_termination = interface.id not in kept_ids
 
 
 @correct(NatGatewayBackend)
 def delete_nat_gateway(self: Any, nat_gateway_id: str) -> Any:
-    """Its network interface goes with it."""
+    """Also delete the gateway's network interface."""
     gateway = delete_gateway(self, nat_gateway_id)
     self.enis.pop(gateway._eni.id, None)
     return gateway
@@ -71,7 +74,7 @@ def delete_nat_gateway(self: Any, nat_gateway_id: str) -> Any:
 
 @correct(EC2Backend)
 def attach_volume(self: Any, volume_id: str, *where: Any, **how: Any) -> Any:
-    """Moto would take it from the instance that has it."""
+    """Reject a volume that is already attached. moto would move the volume to the new instance."""
     if self.get_volume(volume_id).attachment:
         raise EC2ClientError("VolumeInUse", f"{volume_id} is already attached to an instance")
     return attach(self, volume_id, *where, **how)
@@ -79,5 +82,5 @@ def attach_volume(self: Any, volume_id: str, *where: Any, **how: Any) -> Any:
 
 @add(EC2Response)
 def describe_instance_topology(self: Any) -> Any:
-    """The cloud controller manager asks. AWS lists large machine types alone, with their nodes of the network."""
+    """Return an empty list to the cloud controller manager. AWS reports topology only for large instance types."""
     return ActionResult({"Instances": []})

@@ -1,4 +1,4 @@
-"""Objects that stand for files of this computer: nobody copies a gigabyte of binaries to serve it back."""
+"""Patches that serve S3 objects from local files, to avoid copying a gigabyte of binaries into the emulator."""
 
 import hashlib
 from collections.abc import Iterator
@@ -12,7 +12,7 @@ from moto.s3.responses import S3Response
 from kube_ha.offline.plugins.aws.corrections.replacing import correct
 
 HEADER: Final = "x-amz-meta-file"
-"""The file's path, in a PUT without content by the account's owner."""
+"""Header with the local file's path. The account owner sends it in a PUT request with an empty body."""
 
 BLOCK_BYTES: Final = 1024 * 1024
 
@@ -22,7 +22,7 @@ value_in_memory = vars(FakeKey)["value"].fget
 
 
 class File:
-    """A file's content, as much of it as moto takes at a time."""
+    """Object content that is read from disk, one slice at a time."""
 
     def __init__(self, path: Path) -> None:
         self.path, self.size = path, path.stat().st_size
@@ -51,7 +51,7 @@ def put_object(self: Any) -> Any:
             raise S3ClientError("InvalidRequest", f"{HEADER}: {error}") from None
         key = self.backend.get_object(self.bucket_name, self.parse_key_name())
         key.file, key.contentsize = file, file.size
-        # As of an upload in parts, which is no digest of the content either.
+        # Use the ETag format of a multipart upload, which is also not a digest of the content.
         key._etag = f"{hashlib.md5(f'{path} {file.path.stat().st_mtime}'.encode()).hexdigest()}-1"  # noqa: S324
         key.checksum_algorithm = None
         headers["ETag"] = key.etag
@@ -64,13 +64,13 @@ def value(self: Any) -> Any:
 
 
 @correct(FakeKey)
-def __getstate__(self: Any) -> dict[str, Any]:  # noqa: N807 - moto's name
-    """Moto lists versions by copying every object: such a copy needs no content."""
+def __getstate__(self: Any) -> dict[str, Any]:  # noqa: N807 - moto's method name
+    """Omit the content of a file-backed object, because moto copies every object to list versions."""
     state = packed(self)
     return {**state, "value": b""} if "file" in state else state
 
 
 @correct(FakeKey)
-def __setstate__(self: Any, state: dict[str, Any]) -> None:  # noqa: N807 - as above
+def __setstate__(self: Any, state: dict[str, Any]) -> None:  # noqa: N807 - moto's method name
     unpacked(self, state)
     self.contentsize = state["contentsize"]

@@ -1,4 +1,4 @@
-"""Auto Scaling's requests for instances that end, and for groups that still have some."""
+"""Patches for Auto Scaling requests that terminate instances, act on lifecycle hooks or delete groups."""
 
 from typing import Any
 
@@ -14,15 +14,15 @@ from kube_ha.offline.plugins.aws.corrections.replacing import add, correct
 
 
 def managed(request: Any) -> tuple[Any, Any]:
-    """The group of the instance that is asked about, and its place there.
+    """Return the group and the lifecycle record of the instance in a request.
 
     Raises:
-        ValidationError: it is in none.
+        ValidationError: The instance is not in a group.
     """
-    identity = request._get_param("InstanceId")
-    for state in request.autoscaling_backend.describe_auto_scaling_instances([identity]):
+    instance_id = request._get_param("InstanceId")
+    for state in request.autoscaling_backend.describe_auto_scaling_instances([instance_id]):
         return state.auto_scaling_group, state
-    raise ValidationError(f"Instance Id not found - No managed instance found for instance ID: {identity}")
+    raise ValidationError(f"Instance Id not found - No managed instance found for instance ID: {instance_id}")
 
 
 @correct(AutoScalingResponse)
@@ -56,7 +56,7 @@ def record_lifecycle_action_heartbeat(self: Any) -> Any:
 
 @correct(AutoScalingResponse)
 def delete_auto_scaling_group(self: Any) -> Any:
-    """With its instances only by force, and then no hook is waited for."""
+    """Delete a group that has instances only with `ForceDelete`, and then skip its lifecycle hooks."""
     name, groups = self._get_param("AutoScalingGroupName"), self.autoscaling_backend.autoscaling_groups
     with turn:
         if name not in groups:

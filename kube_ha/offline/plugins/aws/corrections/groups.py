@@ -1,8 +1,10 @@
-"""Auto Scaling groups that keep their size: moto's own know no hooks, and no instance that stops or falls ill.
+"""Patches that keep Auto Scaling groups at their desired size.
 
-A group begins to end an instance and launches its successor at the same time ("terminate and launch"), so that both run
-while a hook holds the old one. AWS does so with an instance maintenance policy of 0 and 100 %, and, whatever the
-policy, when somebody asks for an instance's end.
+moto's groups ignore lifecycle hooks and do not replace stopped or unhealthy instances.
+
+A group starts to terminate an instance and launches the replacement at the same time ("terminate and launch"), so both
+run while a hook holds the old instance. AWS does this when the instance maintenance policy is 0% and 100%, and with any
+policy when a caller requests the termination.
 """
 
 import logging
@@ -22,11 +24,11 @@ CHECK_SECONDS: Final = 0.5
 
 log = logging.getLogger(__name__)
 turn = threading.RLock()
-"""The lock for changing groups: requests come in threads of their own."""
+"""Lock for changes to groups. Each request runs in its own thread."""
 
 
 def settle(group: Any) -> None:
-    """Bring a group nearer to what it should be."""
+    """Move a group one step closer to its desired state."""
     with turn:
         for state in group.instance_states:
             if state.lifecycle_state == PENDING:
@@ -60,19 +62,18 @@ def staying(group: Any) -> list[Any]:
 
 
 def surplus(group: Any) -> list[Any]:
-    """Instances that a group has too many: pending ones, then the oldest, those that are protected left out."""
-    free = [state for state in staying(group) if not state.protected_from_scale_in]
-    free.sort(key=lambda state: state.lifecycle_state != PENDING)
-    return free[: max(0, len(staying(group)) - wanted(group))]
+    """Return the instances that exceed the group's size: pending first, then oldest. Skip protected instances."""
+    unprotected = [state for state in staying(group) if not state.protected_from_scale_in]
+    unprotected.sort(key=lambda state: state.lifecycle_state != PENDING)
+    return unprotected[: max(0, len(staying(group)) - wanted(group))]
 
 
 def wanted(group: Any) -> int:
-    """How many instances a group has to have now."""
+    """Return the desired capacity, plus one during an instance refresh."""
     return int(group.desired_capacity) + refreshing.more(group, serving(group))
 
 
 def settle_all() -> None:
-    """Settle every group there is."""
     for account in list(autoscaling_backends.values()):
         for backend in list(account.values()):
             for group in list(backend.autoscaling_groups.values()):
@@ -83,15 +84,15 @@ def settle_all() -> None:
 
 
 def watch() -> None:
-    """Keep all groups settled, for as long as this process lives."""
+    """Reconcile all groups in a background thread until the process exits."""
 
-    def look() -> None:
+    def loop() -> None:
         while True:
             time.sleep(CHECK_SECONDS)
             machines.finish()
             settle_all()
 
-    threading.Thread(target=look, daemon=True).start()
+    threading.Thread(target=loop, daemon=True).start()
 
 
 @correct(FakeAutoScalingGroup)

@@ -1,4 +1,4 @@
-"""Lifecycle hooks hold an instance before it is in service, and between its load balancers and its end."""
+"""Lifecycle hooks, which pause an instance before it enters service, and between deregistration and termination."""
 
 import time
 from dataclasses import dataclass
@@ -17,16 +17,16 @@ TERMINATING: Final = "autoscaling:EC2_INSTANCE_TERMINATING"
 
 @dataclass
 class Departure:
-    """An instance's progress towards termination; times are of the monotonic clock."""
+    """An instance's progress towards termination. Times are on the monotonic clock."""
 
     drained: float
-    """When the load balancers are done with it: hooks begin no sooner, although the instance is told at once."""
+    """Time when load balancer draining ends. Hooks start only then, although the instance metadata changes at once."""
     held: dict[str, float] | None = None
-    """Hook → when it gives up. None: no hook has begun."""
+    """Deadline of each active hook, or None if the hooks have not started."""
 
 
 def arrive(group: Any, state: Any) -> Any:
-    """A new instance, held by the group's hooks."""
+    """Start the group's launch hooks for a new instance, and return the instance's state."""
     state.held = {name: time.monotonic() + hook.heartbeat_timeout for name, hook in of(group, LAUNCHING).items()}
     if state.held:
         state.lifecycle_state = PENDING
@@ -34,23 +34,23 @@ def arrive(group: Any, state: Any) -> Any:
 
 
 def admit(group: Any, state: Any) -> None:
-    """Put a new instance in service, or give it up, as its hooks say by now. One that is deleted gives it up."""
+    """Put a pending instance in service or abandon it, as its hooks require. Deleting a hook abandons the instance."""
     hooks = of(group, LAUNCHING)
-    over = {name for name, end in state.held.items() if name not in hooks or end < time.monotonic()}
-    if any(name not in hooks or hooks[name].default_result == "ABANDON" for name in over):
+    expired = {name for name, deadline in state.held.items() if name not in hooks or deadline < time.monotonic()}
+    if any(name not in hooks or hooks[name].default_result == "ABANDON" for name in expired):
         begin(group, state)
-    elif over == state.held.keys():
+    elif expired == state.held.keys():
         state.lifecycle_state = IN_SERVICE
 
 
 def begin(group: Any, state: Any) -> None:
-    """Take an instance out of service."""
+    """Take an instance out of service and deregister it from its load balancers."""
     state.lifecycle_state = "Terminating"
     state.departure = Departure(time.monotonic() + targets.deregister(group, state.instance.id))
 
 
 def proceed(group: Any, state: Any) -> None:
-    """Bring an instance that leaves as far as it may go by now."""
+    """Advance a terminating instance as far as draining and its hooks allow."""
     departure, now = state.departure, time.monotonic()
     if now < departure.drained:
         return
@@ -58,8 +58,8 @@ def proceed(group: Any, state: Any) -> None:
     if departure.held is None:
         departure.held = {name: now + hook.heartbeat_timeout for name, hook in hooks.items()}
         state.lifecycle_state = "Terminating:Wait"
-    # A hook that is deleted lets go of what it holds.
-    departure.held = {name: end for name, end in departure.held.items() if name in hooks and now < end}
+    # A deleted hook releases the instance.
+    departure.held = {name: deadline for name, deadline in departure.held.items() if name in hooks and now < deadline}
     if not departure.held:
         state.lifecycle_state = "Terminating:Proceed"
         if state.instance.state in {"running", "stopped"}:
@@ -67,13 +67,13 @@ def proceed(group: Any, state: Any) -> None:
 
 
 def of(group: Any, transition: str) -> dict[str, Any]:
-    """The group's hooks for instances that begin, or that end, by name."""
+    """Return the group's hooks for a lifecycle transition, by name."""
     hooks = group.autoscaling_backend.describe_lifecycle_hooks(group.name)
     return {hook.name: hook for hook in hooks if hook.lifecycle_transition == transition}
 
 
 def complete(group: Any, state: Any, hook: str, result: str) -> None:
-    """One hook is done with an instance; if it gives up, so do the others."""
+    """Complete one hook for an instance. The result ABANDON also ends the other hooks."""
     held = holding(state, hook)
     if result == "ABANDON" and state.lifecycle_state == PENDING:
         begin(group, state)
@@ -84,16 +84,16 @@ def complete(group: Any, state: Any, hook: str, result: str) -> None:
 
 
 def extend(group: Any, state: Any, hook: str) -> None:
-    """A hook needs its whole time again."""
-    found = (of(group, LAUNCHING) | of(group, TERMINATING))[hook]
-    holding(state, hook)[hook] = time.monotonic() + found.heartbeat_timeout
+    """Restart a hook's heartbeat timeout."""
+    definition = (of(group, LAUNCHING) | of(group, TERMINATING))[hook]
+    holding(state, hook)[hook] = time.monotonic() + definition.heartbeat_timeout
 
 
 def holding(state: Any, hook: str) -> dict[str, float]:
-    """The hooks that hold an instance, this one among them.
+    """Return the deadlines of an instance's active hooks, which must include `hook`.
 
     Raises:
-        ValidationError: the hook has not begun, or is over.
+        ValidationError: The hook has not started or has already ended.
     """
     holder = state if state.lifecycle_state == PENDING else getattr(state, "departure", None)
     held: dict[str, float] = (holder and holder.held) or {}

@@ -1,4 +1,4 @@
-"""Instances as a group launches them: from the version of its template that it names, spread over its zones."""
+"""Launches a group's instances from the template version that the group specifies, spread across its zones."""
 
 import re
 from collections import Counter
@@ -20,27 +20,27 @@ KEY: Final = r"[0-9a-zA-Z\-_+=,.@:]{1,255}"
 
 @correct(LaunchTemplateVersion, is_property=True)
 def user_data(self: Any) -> Any:
-    """Moto types only the first version's."""
+    """Wrap the user data of every template version in moto's Base64 type. moto does this only for the first version."""
     text = self.data.get("UserData")
     return Base64EncodedString(text) if type(text) is str else text
 
 
 @correct(InstanceState, is_property=True)
 def launch_template(self: Any) -> Any:
-    """An instance tells the version that it was launched from, not its template's default one."""
+    """Return the template version that launched the instance, not the template's default version."""
     return self.instance.launched_from
 
 
 def launch(group: Any) -> Any:
-    """One more instance of a group, in the zone that has fewest."""
+    """Launch one instance in the group's subnet that has the fewest instances."""
     template = group.ec2_launch_template
     version = template.get_version(group.launch_template_version)
-    given, tags = version.data, convert_tag_spec(version.data.get("TagSpecifications", []))
-    own = {**tags.get("instance", {}), **group.get_propagated_tags(), GROUP_TAG: group.name}
-    if given.get("MetadataOptions", {}).get("InstanceMetadataTags") == "enabled":
-        check_keys(own)
-    # A template's disk for the root takes the place of the image's; without any, moto makes up a root.
-    disks = {"block_device_mappings": given["BlockDeviceMappings"]} if "BlockDeviceMappings" in given else {}
+    data, tags = version.data, convert_tag_spec(version.data.get("TagSpecifications", []))
+    instance_tags = {**tags.get("instance", {}), **group.get_propagated_tags(), GROUP_TAG: group.name}
+    if data.get("MetadataOptions", {}).get("InstanceMetadataTags") == "enabled":
+        check_keys(instance_tags)
+    # The template's root disk replaces the image's root disk. If the template has no disks, moto creates one.
+    disks = {"block_device_mappings": data["BlockDeviceMappings"]} if "BlockDeviceMappings" in data else {}
     (instance,) = group.ec2_backend.run_instances(
         version.image_id,
         1,
@@ -52,13 +52,13 @@ def launch(group: Any) -> Any:
         subnet_id=emptiest_subnet(group),
         launch_template={"LaunchTemplateId": template.id, "Version": version.number},
         tags={
-            "instance": own,
+            "instance": instance_tags,
             "volume": tags.get("volume", {}),
         },
-        iam_instance_profile=profile_of(group, given.get("IamInstanceProfile")),
-        metadata_options=given.get("MetadataOptions", {}),
-        monitoring_state="enabled" if given.get("Monitoring", {}).get("Enabled") else "disabled",
-        instance_initiated_shutdown_behavior=given.get("InstanceInitiatedShutdownBehavior"),
+        iam_instance_profile=profile_of(group, data.get("IamInstanceProfile")),
+        metadata_options=data.get("MetadataOptions", {}),
+        monitoring_state="enabled" if data.get("Monitoring", {}).get("Enabled") else "disabled",
+        instance_initiated_shutdown_behavior=data.get("InstanceInitiatedShutdownBehavior"),
         **disks,
     ).instances
     for interface in instance.nics.values():
@@ -74,13 +74,13 @@ def launch(group: Any) -> Any:
 
 
 def preferred(group: Any) -> str | None:
-    """The first type that a group names beside its template's."""
+    """Return the first instance type override of the group's mixed instances policy, if there is one."""
     overrides = (group.mixed_instances_policy or {}).get("LaunchTemplate", {}).get("Overrides", [])
-    return next((one["InstanceType"] for one in overrides if "InstanceType" in one), None)
+    return next((override["InstanceType"] for override in overrides if "InstanceType" in override), None)
 
 
 def check_keys(tags: Iterable[str]) -> None:
-    """Refuse tags that the metadata service could not show as paths."""
+    """Reject tag keys that are not valid in instance metadata paths."""
     for key in tags:
         if not re.fullmatch(KEY, key):
             message = f"'{key}' is not a valid tag key. Tag keys must match pattern ({KEY})"
@@ -88,16 +88,16 @@ def check_keys(tags: Iterable[str]) -> None:
 
 
 def profile_of(group: Any, given: Any) -> Any:
-    """The profile that a template names, as an instance shows it; refused if there is none."""
+    """Return the ARN and ID of a template's instance profile. moto raises an error if the profile does not exist."""
     if not given:
         return None
     partition = group.ec2_backend.partition
-    found = filter_iam_instance_profiles(group.account_id, partition, given.get("Arn"), given.get("Name"))
-    return {"Arn": found.arn, "Id": found.id}
+    profile = filter_iam_instance_profiles(group.account_id, partition, given.get("Arn"), given.get("Name"))
+    return {"Arn": profile.arn, "Id": profile.id}
 
 
 def emptiest_subnet(group: Any) -> str:
-    """The group's subnet with the fewest instances that are to stay; of several, the first."""
-    staying = Counter(state.instance.subnet_id for state in group.instance_states if state.lifecycle_state in STAYING)
+    """Return the group's subnet with the fewest active instances. The first subnet wins a tie."""
+    counts = Counter(state.instance.subnet_id for state in group.instance_states if state.lifecycle_state in STAYING)
     subnets: list[str] = group.vpc_zone_identifier.split(",")
-    return min(subnets, key=lambda subnet: staying[subnet])
+    return min(subnets, key=lambda subnet: counts[subnet])

@@ -1,11 +1,10 @@
-"""Instances that are more than records: somebody boots them and tells the emulator, again and again, how they are.
+"""Links the emulator's instance records to machines that really run.
 
-`POST /moto-api/machines` takes all that is true now, as `application/json`:
+The process that boots the machines regularly posts their full state to `/moto-api/machines` as `application/json`:
 
     {"running": ["i-1"], "targets": {"<ARN of a target group>": {"i-1": "healthy"}}}
 
-and `null` once nobody boots them any more. Until somebody does, an instance is off as soon as EC2 says so, and every
-target is healthy.
+The process posts `null` when it stops. Without a report, instances terminate at once and every target is healthy.
 """
 
 import json
@@ -24,36 +23,40 @@ STATES: Final = frozenset({"initial", "healthy", "unhealthy"})
 
 @dataclass(frozen=True)
 class Report:
-    """How things are."""
+    """The state of the running machines."""
 
     running: frozenset[str]
     targets: Mapping[str, Mapping[str, str]]
-    """Target group → instance → state; who is not in it has not been checked yet."""
+    """Health state by target group and instance. A missing instance has not been checked yet."""
 
 
 class Booted:
-    """The last report."""
+    """Holder of the latest report."""
 
     report: Report | None = None
 
 
 def told(request: Any, url: str, headers: Any) -> tuple[int, dict[str, str], str]:
-    """Take a report, as moto's server hands it over."""
+    """Handle a POST request with a report. The signature is that of a moto URL handler."""
     try:
         Booted.report = read(json.loads(request.data))
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        return 400, {}, f"{error!r}; accepted: null, or running (a list) and targets (group → instance → state)"
+        return (
+            400,
+            {},
+            f"invalid report: {error!r}; expected null, or `running` (a list) and `targets` (state by target"
+            " group and instance)",
+        )
     finish()
     return 200, {}, ""
 
 
 def read(given: Any) -> Report | None:
-    """A report from its JSON."""
     if given is None:
         return None
-    wrong = {state for group in given["targets"].values() for state in group.values()} - STATES
-    if wrong:
-        raise ValueError(f"targets: got {sorted(wrong)}; accepted: {', '.join(sorted(STATES))}")
+    invalid = {state for group in given["targets"].values() for state in group.values()} - STATES
+    if invalid:
+        raise ValueError(f"targets: got {sorted(invalid)}; accepted: {', '.join(sorted(STATES))}")
     return Report(frozenset(given["running"]), given["targets"])
 
 
@@ -64,7 +67,10 @@ terminate_record = Instance.terminate
 
 @correct(Instance)
 def terminate(self: Any) -> Any:
-    """A machine shuts down first, and keeps its volumes and addresses until it is off. One that is gone stays gone."""
+    """Keep an instance in `shutting-down`, with its volumes and addresses, until its machine has stopped.
+
+    An instance that is already terminated does not change.
+    """
     if self._state.name == "terminated":
         return type(self._state)(self._state.name, self._state.code)
     if not runs(self):
@@ -75,12 +81,11 @@ def terminate(self: Any) -> Any:
 
 
 def runs(instance: Any) -> bool:
-    """Whether there is a machine behind an instance."""
     return Booted.report is not None and instance.id in Booted.report.running
 
 
 def finish() -> None:
-    """Terminate what was shutting down and is off."""
+    """Terminate the instances in `shutting-down` whose machines have stopped."""
     for account in list(ec2_backends.values()):
         for backend in list(account.values()):
             for instance in backend.all_instances():

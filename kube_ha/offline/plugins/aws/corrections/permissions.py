@@ -1,4 +1,4 @@
-"""Authorization: IAM judges machines by their roles, and lets the owner of the account do anything."""
+"""Patches for authorization: IAM policies apply to instance roles, and the account owner may do anything."""
 
 from typing import Any, Final
 
@@ -15,21 +15,22 @@ judged = IAMPolicyStatement.is_action_permitted
 
 @correct(IAMPolicyStatement)
 def is_action_permitted(self: Any, action: str, resource: str = UNKNOWN_RESOURCE, *who: Any) -> Any:
-    """A statement whose condition does not hold says nothing. Moto takes it for a refusal, and a bucket for TLS only
-    then refuses everybody.
+    """Evaluate a policy statement more like AWS does.
 
-    Requests to the emulator stand for requests over TLS; every other condition is taken to hold. Outside S3 moto does
-    not know what a request is about: then its action alone counts. It names a service as in signatures; policies have
-    another name for CloudWatch.
+    A statement whose condition is false has no effect. moto treats it as a denial, so a TLS-only bucket would deny
+    every request. Requests to the emulator count as TLS requests, and all other conditions count as true.
+
+    Outside S3, moto does not know the resource of a request, so only the action is compared. moto uses the signing name
+    `monitoring` for CloudWatch, but policies use `cloudwatch`.
     """
     statement = self._statement
     if statement.get("Condition") == PLAIN_HTTP:
         return PermissionResult.NEUTRAL
-    heeded = {name: value for name, value in statement.items() if name != "Condition"}
-    if resource == UNKNOWN_RESOURCE and "Resource" in heeded:
-        heeded["Resource"] = UNKNOWN_RESOURCE
-    named = action.replace("monitoring:", "cloudwatch:")
-    return judged(IAMPolicyStatement(heeded), named, resource, *who)
+    effective = {name: value for name, value in statement.items() if name != "Condition"}
+    if resource == UNKNOWN_RESOURCE and "Resource" in effective:
+        effective["Resource"] = UNKNOWN_RESOURCE
+    policy_action = action.replace("monitoring:", "cloudwatch:")
+    return judged(IAMPolicyStatement(effective), policy_action, resource, *who)
 
 
 authorize = ActionAuthenticatorMixin._authenticate_and_authorize_action
@@ -37,6 +38,6 @@ authorize = ActionAuthenticatorMixin._authenticate_and_authorize_action
 
 @correct(ActionAuthenticatorMixin)
 def _authenticate_and_authorize_action(self: Any, *asked: Any) -> None:
-    """Callers with a session, such as machines' roles, are judged. The account's owner comes with plain keys."""
+    """Authorize only callers with a session token, such as instance roles. The account owner uses plain access keys."""
     if "X-Amz-Security-Token" in self.headers:
         authorize(self, *asked)

@@ -1,4 +1,4 @@
-"""An instance refresh: machines of older templates go one by one, each when there is one more of the newest."""
+"""Instance refresh: replaces outdated instances one at a time, each after its replacement is in service."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -22,12 +22,12 @@ def start_instance_refresh(self: Any) -> Any:
 
 
 def more(group: Any, serving: Sequence[Any]) -> int:
-    """How many machines a group has beyond its size, as long as some are to be replaced."""
+    """Return 1 while a refresh has outdated instances to replace, and 0 otherwise."""
     return int(getattr(group, "refreshes", False) and bool(outdated(group, serving)))
 
 
 def retire(group: Any, serving: Sequence[Any]) -> None:
-    """Begin to end a machine whose successor is there; after the last one the refresh is over."""
+    """Start to terminate one outdated instance if its replacement is in service. End the refresh if none is left."""
     if not more(group, serving):
         group.refreshes = False
     elif len(serving) > group.desired_capacity and len(serving) == len(group.instance_states):
@@ -35,6 +35,6 @@ def retire(group: Any, serving: Sequence[Any]) -> None:
 
 
 def outdated(group: Any, serving: Sequence[Any]) -> list[Any]:
-    """Machines that another version of the template launched."""
+    """Return the instances that were launched from another template version."""
     version = str(group.launch_template_version)
     return [state for state in serving if state.instance.launched_from["Version"] != version]

@@ -1,4 +1,4 @@
-"""The way into moto: its methods are replaced by name, and a name that moto has dropped is an error."""
+"""Decorators that patch moto's classes by method name. They fail if a new moto version makes a patch obsolete."""
 
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -7,26 +7,30 @@ Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 def correct(owner: type, *, is_property: bool = False) -> Callable[[Method], Method]:
-    """Put the method that follows in the place of `owner`'s own."""
+    """Replace the method of `owner` that has the same name as the decorated function."""
 
-    def put(method: Method) -> Method:
+    def decorate(method: Method) -> Method:
         name = method.__name__
         if not hasattr(owner, name):
-            raise AttributeError(f"{owner.__name__} has no {name} any more: see how this moto does it")
+            raise AttributeError(
+                f"cannot patch {owner.__name__}.{name}: this moto version does not have it. Update the patch"
+            )
         setattr(owner, name, getattr(owner, name).getter(method) if is_property else method)
         return method
 
-    return put
+    return decorate
 
 
 def add(owner: type) -> Callable[[Method], Method]:
-    """Teach `owner` the method that follows."""
+    """Add the decorated function to `owner` as a new method."""
 
-    def put(method: Method) -> Method:
+    def decorate(method: Method) -> Method:
         name = method.__name__
         if hasattr(owner, name):
-            raise AttributeError(f"{owner.__name__} has learnt {name}: ours may go")
+            raise AttributeError(
+                f"cannot add {owner.__name__}.{name}: this moto version already has it. Remove the patch"
+            )
         setattr(owner, name, method)
         return method
 
-    return put
+    return decorate

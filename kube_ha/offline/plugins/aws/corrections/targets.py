@@ -1,4 +1,4 @@
-"""Load balancers: a group's instances are their targets for as long as they are in service; protected ones stay."""
+"""Patches for load balancers: target registration, target health and deletion protection."""
 
 from typing import Any
 
@@ -15,7 +15,7 @@ delete = ELBv2Backend.delete_load_balancer
 
 @correct(FakeTargetGroup)
 def health_for(self: Any, target: Any, ec2_backend: Any) -> Any:
-    """As whoever balances the load says; without anybody, a record is healthy."""
+    """Return a target's health from the latest report. Without a report, a registered target is healthy."""
     status = recorded(self, target, ec2_backend)
     if Booted.report is None or status.status != "healthy":
         return status
@@ -28,33 +28,33 @@ def health_for(self: Any, target: Any, ec2_backend: Any) -> Any:
 
 
 def register(group: Any, instance: str) -> None:
-    """Have the group's load balancers send to an instance."""
+    """Register an instance with the group's target groups."""
     for target_group in groups_of(group):
         if instance not in target_group.targets:
             target_group.register([{"Id": instance, "Port": target_group.port}])
 
 
 def deregister(group: Any, instance: str) -> float:
-    """Have them stop; the seconds that old connections have until they are ended too."""
-    left = [target_group for target_group in groups_of(group) if instance in target_group.targets]
-    for target_group in left:
+    """Deregister an instance from the group's target groups, and return the deregistration delay in seconds."""
+    registered_in = [target_group for target_group in groups_of(group) if instance in target_group.targets]
+    for target_group in registered_in:
         target_group.deregister([{"Id": instance}])
     if Booted.report is None:
         return 0
-    return max((float(one.attributes["deregistration_delay.timeout_seconds"]) for one in left), default=0)
+    return max((float(entry.attributes["deregistration_delay.timeout_seconds"]) for entry in registered_in), default=0)
 
 
 def groups_of(group: Any) -> list[Any]:
-    """Target groups that an Auto Scaling group fills; one may be gone before it."""
-    found = group.autoscaling_backend.elbv2_backend.target_groups
-    return [found[arn] for arn in group.target_group_arns if arn in found]
+    """Return an Auto Scaling group's target groups, except any that were already deleted."""
+    by_arn = group.autoscaling_backend.elbv2_backend.target_groups
+    return [by_arn[arn] for arn in group.target_group_arns if arn in by_arn]
 
 
 @correct(ELBv2Backend)
 def delete_load_balancer(self: Any, arn: str) -> None:
-    """Moto keeps the attribute and does not heed it."""
-    found = self.load_balancers.get(arn)
-    if found and found.attrs["deletion_protection.enabled"] == "true":
+    """Enforce deletion protection. moto stores the attribute but ignores it."""
+    balancer = self.load_balancers.get(arn)
+    if balancer and balancer.attrs["deletion_protection.enabled"] == "true":
         message = f"Load balancer '{arn}' cannot be deleted because deletion protection is enabled"
         raise ELBClientError("OperationNotPermitted", message)
     delete(self, arn)
