@@ -1,6 +1,6 @@
-"""A stack's demand on an AWS account, as far as quotas and prices know it. Pure.
+"""Compute the AWS resources that a stack requires, for quota checks and cost estimates. Makes no API calls.
 
-tests/integration/aws/test_needs.py compares the list with what the stacks register.
+tests/integration/aws/test_needs.py compares the result with the resources that the stacks register.
 """
 
 from collections import Counter
@@ -22,59 +22,66 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.settings.stack import Settings
 
 NODE_GIB: Final = 50
-"""A node's disk (components/aws/managed/node_group.py, which has the reason)."""
+"""Disk size of an EKS node. Must equal `ROOT_GIB` in components/aws/managed/node_group.py."""
 
 SETTINGS: Final = {Role.MASTER: "machines.masterType", Role.MEMBER: "machines.memberType"}
-"""The setting that names the type of a role's machines."""
+"""Role → name of the setting that selects its instance type."""
 NODES: Final = "nodes.type"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """How much of what."""
+    """Quantities of the AWS resources that a stack requires."""
 
     machines: Mapping[str, int]
-    """Type → how many."""
+    """Instance type → number of on-demand instances."""
     spot: Mapping[str, int] = field(default_factory=dict)
-    """The same of spot machines, for which AWS has quotas and prices of their own."""
+    """Instance type → number of Spot instances, which have separate quotas and prices."""
     zones: tuple[str, ...]
     networks: int
     gateways: int
-    """NAT gateways, each with a public address, and none in the same zone as another."""
+    """Number of NAT gateways. Each gateway has a public address and is in a different zone."""
     endpoints: int
-    """Interface endpoints, counted in every zone."""
+    """Number of interface endpoints, counted once per zone."""
     balancers: int
     public_zones: int
-    """In which a public load balancer has an address; no quota counts it."""
+    """Number of zones in which a public load balancer has an address. No quota counts these addresses."""
     disk_gib: int
     secrets: int
     managed: str | None
-    """Tier of the control plane that EKS runs."""
+    """EKS control plane tier, or None for a self-managed control plane."""
 
 
 def types(settings: Settings) -> Mapping[str, Sequence[str]]:
-    """Setting → the types of machines that it may be, best first: the first that all zones of the stack have."""
+    """Return each instance type setting with its candidate types, best first.
+
+    The stack uses the first candidate that all of its zones offer.
+    """
     if settings.control_plane is Management.MANAGED:
         return {NODES: [settings.nodes.type] if settings.nodes.type else LEVERS[settings.scenario].node_types}
-    named = {Role.MASTER: settings.machines.master_type, Role.MEMBER: settings.machines.member_type}
+    configured = {Role.MASTER: settings.machines.master_type, Role.MEMBER: settings.machines.member_type}
     roles = (Role.MASTER, Role.MEMBER) if settings.topology.external_etcd else (Role.MASTER,)
     defaults = next(iter(DEFAULTS.values()))
-    return {SETTINGS[role]: [name] if (name := named[role]) else defaults[settings.scenario, role] for role in roles}
+    return {
+        SETTINGS[role]: [name] if (name := configured[role]) else defaults[settings.scenario, role] for role in roles
+    }
 
 
 def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequence[str]]]:
-    """Of the groups of workers on EKS: setting, the types that their machines may be as in `types`, and their zones. A
-    group may name several, and takes them all.
+    """Yield (setting, candidate instance types, zones) for the EKS worker groups.
+
+    A group that lists several types uses all of them, so it yields one entry per type.
     """
     for pool in node_pools(settings) if settings.control_plane is Management.MANAGED else ():
-        named: list[Sequence[str]] = [(name,) for name in pool.types]
-        for names in named or [LEVERS[settings.scenario].node_types]:
+        configured: list[Sequence[str]] = [(name,) for name in pool.types]
+        for names in configured or [LEVERS[settings.scenario].node_types]:
             yield f"{pool.setting}.types", names, pool.zones
 
 
 def types_of_workers(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
-    """Of the groups of workers beside a control plane of our own: setting → the types that their machines may be, best
-    first, and its zones, each of which has to have one of them.
+    """Return setting → (candidate instance types, zones) for the worker groups of a self-managed cluster.
+
+    The best candidate is first. Each zone must offer at least one candidate.
     """
     if settings.control_plane is Management.MANAGED:
         return {}
@@ -86,15 +93,15 @@ def types_of_workers(settings: Settings) -> Mapping[str, tuple[Sequence[str], Se
 
 
 def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown: bool = False) -> Needs:
-    """Of a stack with these settings.
+    """Return the AWS resources that a stack with these settings requires.
 
     Args:
-        chosen: the types of machines that were chosen from `types`, `pool_types` and `types_of_workers`.
-        grown: whether each group of workers is as large as an autoscaler may make it.
+        chosen: Setting → instance type, selected from `candidate_types`, `pool_types` and `worker_types`.
+        at_max_size: Whether to count each worker group at its autoscaling maximum.
     """
     chosen = chosen or first_choice(settings)
     spot: Counter[str] = Counter()
-    topology, frugal = settings.topology, settings.scenario is Scenario.DEVELOPMENT
+    topology, is_development = settings.topology, settings.scenario is Scenario.DEVELOPMENT
     zones = topology.zones
     own_network = settings.network.existing is None
     public = settings.load_balancer.public and settings.control_plane is Management.SELF_MANAGED
@@ -111,19 +118,22 @@ def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown:
         groups = machine_groups.groups(topology)
         machines = Counter(chosen[SETTINGS[group.role]] for group in groups for _ in group.machines)
         disk = sum(ROOT_GIB[group.role] * len(group.machines) + VOLUME_GIB * group.durable for group in groups)
-        for workers, (setting, (_, within)) in zip(settings.workers, types_of_workers(settings).items(), strict=True):
-            size = workers.sizes(len(within))[grown]
+        for workers, (setting, (_, group_zones)) in zip(
+            settings.workers, types_of_workers(settings).items(), strict=True
+        ):
+            size = workers.sizes(len(group_zones))[grown]
             (spot if workers.spot else machines)[chosen[setting]] += size
             disk += WORKER_GIB * size
-        secrets = len(readers(external_etcd=topology.external_etcd)) + 1  # that of the workers
+        # The extra secret holds the workers' join token.
+        secrets = len(readers(external_etcd=topology.external_etcd)) + 1
         services = endpoints.SELF_MANAGED[settings.scenario]
     return Needs(
         machines=machines,
         spot=spot,
         zones=tuple(zones),
         networks=int(own_network),
-        gateways=(1 if frugal else len(zones)) if own_network else 0,
-        endpoints=len(services) * len(zones) if own_network and not frugal else 0,
+        gateways=(1 if is_development else len(zones)) if own_network else 0,
+        endpoints=len(services) * len(zones) if own_network and not is_development else 0,
         balancers=int(topology.load_balancer) + public + (settings.load_balancer.certificate is not None),
         public_zones=len(zones) * public,
         disk_gib=disk,
@@ -133,41 +143,48 @@ def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown:
 
 
 def first_choice(settings: Settings) -> dict[str, str]:
-    """Setting → the best type of machines that it may be, whatever the region has."""
+    """Return setting → preferred instance type, without checking what the region offers."""
     pools = {setting: names[0] for setting, names, _ in reversed([*pool_types(settings)])}
     workers = {setting: names[0] for setting, (names, _) in types_of_workers(settings).items()}
     return {setting: names[0] for setting, names in types(settings).items()} | pools | workers
 
 
 def tier(settings: Settings) -> str | None:
-    """Of a control plane that EKS runs."""
+    """Return the EKS control plane tier, or None for a self-managed control plane."""
     managed = settings.control_plane is Management.MANAGED
     return PLANES[settings.cloud][settings.scenario].tier if managed else None
 
 
 def month(needs: Needs, region: str, *, extended: bool = False) -> Bill:
-    """Its cost, dearest first; `extended` if the version of EKS is past its standard support."""
-    whose, price = prices.of(region)
+    """Return the monthly cost, most expensive item first. Set `extended` if the EKS version is in extended support."""
+    price_region, price = prices.of(region)
     hours = prices.HOURS
     items = [
-        Item.of_machines(kind, count, price.machine[kind] * count * hours if kind in price.machine else None, spot=spot)
+        Item.of_machines(
+            instance_type,
+            count,
+            price.machine[instance_type] * count * hours if instance_type in price.machine else None,
+            spot=spot,
+        )
         for spot, machines in ((False, needs.machines), (True, needs.spot))
-        for kind, count in machines.items()
+        for instance_type, count in machines.items()
         if count
     ]
     if needs.managed:
         items.append(Item(f"EKS, {needs.managed}", prices.EKS_HOUR[needs.managed] * hours))
     if extended:
         items.append(Item("EKS, extended support", prices.EKS_EXTENDED_HOUR * hours))
-    counted = {
-        "interface endpoints, counted in every zone": (needs.endpoints, price.endpoint * hours),
-        "NAT gateways with their addresses": (needs.gateways, (price.gateway + price.address) * hours),
+    counted_items = {
+        "interface endpoints, counted per zone": (needs.endpoints, price.endpoint * hours),
+        "NAT gateways and their public addresses": (needs.gateways, (price.gateway + price.address) * hours),
         "load balancers": (needs.balancers, price.balancer * hours),
         "public addresses of the load balancer": (needs.public_zones, price.address * hours),
         "GiB of disk": (needs.disk_gib, price.disk),
         "secrets": (needs.secrets, prices.SECRET_MONTH),
         "keys": (1, prices.KEY_MONTH),
     }
-    items += [Item(f"{what}: {count}", count * each) for what, (count, each) in counted.items() if count]
-    source = f"AWS's price list of {prices.AS_OF} for {whose}"
-    return Bill.of(items, source if whose == region else f"an estimate for {region} by {source}")
+    items += [
+        Item(f"{label}: {count}", count * unit_price) for label, (count, unit_price) in counted_items.items() if count
+    ]
+    source = f"AWS's price list of {prices.AS_OF} for {price_region}"
+    return Bill.of(items, source if price_region == region else f"an estimate for {region} by {source}")

@@ -1,4 +1,4 @@
-"""The network of a control plane on AWS: a VPC with a public and a private subnet per zone."""
+"""VPC for a control plane on AWS, with one public and one private subnet per zone."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -12,49 +12,49 @@ from kube_ha.components.aws import policies
 from kube_ha.components.aws.addresses import Subnets
 
 FLOW_LOG_DAYS: Final = 30
-"""As long as audit logs are kept (kube_ha/node/kubernetes/audit.py): who reached what, beside who changed what."""
+"""Retention of flow logs. It matches that of audit logs (kube_ha/node/kubernetes/audit.py), so the two can be compared.
+"""
 
 SUBNET_ROLES: Final = {"public": "kubernetes.io/role/elb", "private": "kubernetes.io/role/internal-elb"}
-"""Tags by which the controllers of a cluster find the subnets for load balancers of Services."""
+"""Tags that Kubernetes controllers use to find subnets for the load balancers of Services."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """The inputs of a network."""
-
     region: str
     cidr: str
     zones: Mapping[str, Subnets]
     frugal: bool
-    """One NAT gateway for all zones: cost first."""
     has_members: bool
-    """Whether etcd members take addresses by number."""
+    """Whether to reserve fixed addresses for etcd members."""
     endpoints: Sequence[str]
-    """Services that machines call. With a private endpoint each, machines work while the way to the internet is cut."""
+    """AWS services that get an interface endpoint, so that machines keep working without internet access."""
     key_arn: pulumi.Input[str]
 
 
 class Network(pulumi.ComponentResource):
-    """A VPC whose machines have no public address.
+    """VPC in which machines have no public address.
 
-    A dependency on a component covers its own children only, not theirs: routes are its own.
+    Routes are direct children of this component, because a dependency on a component does not cover grandchildren.
     """
 
     vpc_id: pulumi.Output[str]
     machines_cidr: str
     public_subnets: Mapping[str, pulumi.Output[str]]
-    """Zone → id."""
+    """Zone → subnet ID."""
     private_subnets: Mapping[str, pulumi.Output[str]]
-    """Zone → id."""
+    """Zone → subnet ID."""
     route_tables: Sequence[pulumi.Output[str]]
-    """ARNs of the private subnets' route tables: machines write the routes to their pods there."""
+    """ARNs of the private subnets' route tables, to which machines add pod routes."""
     groundwork: Sequence[pulumi.Resource]
-    """The resources needed before AWS gives out addresses in the subnets: a reservation takes back none that is in use,
-    and a public load balancer is refused without the internet gateway."""
+    """Resources that must exist before AWS assigns addresses in the subnets.
+
+    A reservation does not reclaim an address that is in use, and a public load balancer requires the internet gateway.
+    """
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        flow = policies.outline(policies.flow_log(policies.NotYet()))
-        super().__init__("kube-ha:aws:Network", name, {"policy": flow}, opts)
+        flow_log_policy = policies.outline(policies.flow_log(policies.NotYet()))
+        super().__init__("kube-ha:aws:Network", name, {"policy": flow_log_policy}, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
         self.vpc = ec2.Vpc(
@@ -66,7 +66,7 @@ class Network(pulumi.ComponentResource):
             opts=self.child,
         )
         self.vpc_id, self.machines_cidr = self.vpc.id, args.cidr
-        # A resource that names no security group gets one that lets nothing through.
+        # Remove all rules from the default security group, which applies to resources that specify no group.
         ec2.DefaultSecurityGroup(name, vpc_id=self.vpc_id, opts=self.child)
         public = {zone: self.subnet("public", zone, str(ranges.public)) for zone, ranges in args.zones.items()}
         private = {zone: self.subnet("private", zone, str(ranges.private)) for zone, ranges in args.zones.items()}
@@ -108,7 +108,10 @@ class Network(pulumi.ComponentResource):
     def routes_inside(
         self, public: Mapping[str, ec2.Subnet], private: Mapping[str, ec2.Subnet]
     ) -> list[ec2.RouteTable]:
-        """A table and a NAT gateway per zone, so that the loss of a zone takes nobody else's way out."""
+        """Create a route table per zone, and a NAT gateway per zone unless `single_nat_gateway` is set.
+
+        With a gateway per zone, a zone outage does not cut off the other zones' internet access.
+        """
         zones_with_gateway = list(public)[:1] if self.args.frugal else list(public)
         gateways = [self.nat_gateway(zone, public[zone]) for zone in zones_with_gateway]
         tables = []
@@ -130,9 +133,9 @@ class Network(pulumi.ComponentResource):
         )
 
     def route_table(self, name: str, tags: Mapping[str, str] | None = None) -> ec2.RouteTable:
-        # Routes are resources of their own: the machines add those of their pods to the same table.
-        full = f"{self.name}-{name}"
-        return ec2.RouteTable(full, vpc_id=self.vpc_id, tags={"Name": full, **(tags or {})}, opts=self.child)
+        # Routes are separate resources, not inline, because machines add pod routes to the same table.
+        full_name = f"{self.name}-{name}"
+        return ec2.RouteTable(full_name, vpc_id=self.vpc_id, tags={"Name": full_name, **(tags or {})}, opts=self.child)
 
     def default_route(
         self,
@@ -159,7 +162,7 @@ class Network(pulumi.ComponentResource):
         )
 
     def s3_endpoint(self, tables: Sequence[ec2.RouteTable]) -> None:
-        """The only one that costs nothing."""
+        """Create the S3 gateway endpoint. Unlike interface endpoints, it is free."""
         ec2.VpcEndpoint(
             f"{self.name}-s3",
             vpc_id=self.vpc_id,
@@ -220,7 +223,7 @@ class Network(pulumi.ComponentResource):
             log_destination_type="cloud-watch-logs",
             log_destination=logs.arn,
             iam_role_arn=role.arn,
-            # A minute, AWS' shortest: an outage is over within its default of ten.
+            # Use the shortest interval. The default of ten minutes is longer than a typical outage.
             max_aggregation_interval=60,
             tags={"Name": self.name},
             opts=self.child,
@@ -230,7 +233,7 @@ class Network(pulumi.ComponentResource):
 def reserve(
     name: str, zone: str, subnet_id: pulumi.Input[str], block: IPv4Network, opts: pulumi.ResourceOptions
 ) -> ec2.SubnetCidrReservation:
-    """Keep a part of a zone's private subnet for members."""
+    """Reserve an address block in a zone's private subnet for etcd members."""
     return ec2.SubnetCidrReservation(
         f"{name}-members-{zone}",
         subnet_id=subnet_id,

@@ -1,4 +1,4 @@
-"""The registry's entries for AWS."""
+"""Platform registry entries for AWS."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ AWS: Final = CloudSpec(
     provider="aws",
     machine_type=(re.compile(r"[a-z][a-z0-9-]*\.[a-z0-9-]+"), "m7i.large"),
     network_id=(re.compile(r"vpc-\w+"), "vpc-0a1b2c3d"),
-    # Amazon EC2 User Guide, "Tag restrictions".
+    # Source: Amazon EC2 User Guide, "Tag restrictions".
     tagging=Tagging(
         re.compile(r"(?!(?i:aws:))[\w .:/=+@-]{1,128}"),
         re.compile(r"[\w .:/=+@-]{0,256}"),
-        "a tag of AWS has letters, digits, spaces and . : / = + @ - _, at most 128 in its key, which does not begin "
-        "with aws:, and 256 in its value",
+        "an AWS tag may contain letters, digits, spaces and . : / = + @ - _. The key has at most 128"
+        " characters and must not start with aws:. The value has at most 256 characters",
     ),
     account=AccountSource("AWS account", "aws:kms/key:Key", "{}", "arn", r":(\d{12}):"),
     placeholders={

@@ -1,7 +1,7 @@
-"""IAM policy documents: what each kind of machine may do, and with what. Pure; values may be unknown yet.
+"""IAM policy documents for each kind of machine. Makes no API calls, and accepts ARNs that are not known yet.
 
-An action has `*` for its resource only where the API cannot be narrowed: `READ_ONLY`, `SESSION_MANAGER`, and metrics,
-which their namespace narrows. In a key's own policy `*` is that key.
+A statement uses the resource `*` only if AWS cannot restrict the action: `READ_ONLY`, `SESSION_MANAGER`, and metrics,
+which are restricted by namespace. In a KMS key policy, `*` means that key.
 """
 
 import json
@@ -11,7 +11,7 @@ from typing import Any, Final
 
 Statement = dict[str, Any]
 Text = Any
-"""A string, or an output of one."""
+"""A string or a Pulumi output of a string."""
 
 OWN_GROUP: Final = (
     "autoscaling:DescribeAutoScalingGroups",
@@ -21,7 +21,7 @@ OWN_GROUP: Final = (
 OWN_VOLUME: Final = ("ec2:DescribeNetworkInterfaces", "ec2:DescribeVolumes")
 ROUTES: Final = ("ec2:DescribeNetworkInterfaces", "ec2:DescribeRouteTables")
 INSTANCES: Final = ("ec2:DescribeAvailabilityZones", "ec2:DescribeInstanceTopology", "ec2:DescribeInstances")
-"""The actions that the cloud controller manager needs to tell Nodes what their machines are."""
+"""Actions that the cloud controller manager needs to match Nodes to instances."""
 VOLUMES: Final = (
     "ec2:DescribeAvailabilityZones",
     "ec2:DescribeInstances",
@@ -29,9 +29,9 @@ VOLUMES: Final = (
     "ec2:DescribeVolumes",
     "ec2:DescribeVolumesModifications",
 )
-"""The actions that the EBS CSI driver needs to make and attach the volumes of pods."""
+"""Actions that the EBS CSI driver needs to create and attach persistent volumes."""
 BALANCERS: Final = (
-    # For the first load balancer of an account, Elastic Load Balancing asks for these two in its caller's name.
+    # Elastic Load Balancing calls the first two actions as the caller when it creates an account's first load balancer.
     "ec2:DescribeAccountAttributes",
     "ec2:DescribeInternetGateways",
     "ec2:DescribeRouteTables",
@@ -44,7 +44,7 @@ BALANCERS: Final = (
     "elasticloadbalancing:DescribeTargetGroups",
     "elasticloadbalancing:DescribeTargetHealth",
 )
-"""The further actions that it needs to make load balancers for Services."""
+"""Additional actions that the cloud controller manager needs to create load balancers for Services."""
 SCALING: Final = (
     "autoscaling:DescribeLaunchConfigurations",
     "autoscaling:DescribeScalingActivities",
@@ -53,12 +53,12 @@ SCALING: Final = (
     "ec2:DescribeLaunchTemplateVersions",
     "ec2:GetInstanceTypesFromInstanceRequirements",
 )
-"""The further actions that cluster-autoscaler needs."""
+"""Additional actions that cluster-autoscaler needs."""
 LOG_GROUPS: Final = ("logs:DescribeLogGroups",)
 READ_ONLY: Final = tuple(
     dict.fromkeys((*OWN_GROUP, *OWN_VOLUME, *ROUTES, *INSTANCES, *VOLUMES, *BALANCERS, *SCALING, *LOG_GROUPS))
 )
-"""AWS offers no resource or condition for these."""
+"""Read-only actions that AWS cannot restrict by resource or condition."""
 
 SESSION_MANAGER: Final = (
     "ssm:UpdateInstanceInformation",
@@ -73,86 +73,88 @@ METRICS_NAMESPACE: Final = "kube-ha"
 CLUSTER_TAG: Final = "kube-ha:cluster"
 MACHINE_TAG: Final = "kube-ha:machine"
 VOLUME_TAG: Final = "ebs.csi.aws.com/cluster-name"
-"""By which the EBS CSI driver marks the volumes that it makes."""
+"""Tag that the EBS CSI driver sets on the volumes that it creates."""
 PODS_TAG: Final = "kube-ha:pods"
-"""Marks the route tables that machines write the routes to their pods into."""
+"""Tag on the route tables to which machines add pod routes."""
 ROLE_TAG: Final = "kube-ha:role"
 UID_TAG: Final = "kube-ha:uid"
 WORKER: Final = "worker"
-"""Value of `ROLE_TAG` of workers' groups. Their machines have no such tag: whoever looks for the control plane's looks
-for it."""
+"""Value of `ROLE_TAG` on the workers' Auto Scaling groups.
+
+Worker instances do not have the tag, because it is used to find the control plane's instances.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Machine:
-    """The resources that the policy of a kind of machine names."""
+    """Resources and capabilities that determine the IAM policy of one kind of machine."""
 
     partition: str
     region: str
     account: str
     cluster: str
-    """Value of the tag that marks what is this cluster's."""
+    """Value of `CLUSTER_TAG` on this cluster's resources."""
     bucket_arn: Text
     key_arn: Text
     secret_arns: Sequence[Text]
     carries_members: bool
-    """Whether such a machine has a volume and a reserved address."""
+    """Whether the machine runs an etcd member, and so has a data volume and a reserved address."""
     runs_controllers: bool
-    """Whether the cluster's controllers run on it: the cloud's too."""
+    """Whether the machine runs the cluster's controllers, including the cloud controller manager."""
     makes_volumes: bool
-    """Whether pods' volumes are made from there."""
+    """Whether the machine creates persistent volumes."""
     makes_balancers: bool
-    """Whether the load balancers of Services are."""
+    """Whether the machine creates load balancers for Services."""
     scales_workers: bool
-    """Whether the number of workers is decided there."""
+    """Whether the machine runs cluster-autoscaler."""
     route_table_arns: Sequence[Text]
-    """Empty for machines without pods."""
+    """Route tables to which the machine adds pod routes. Empty if it adds none."""
     worker_token_arn: Text | None
-    """Of the secret that such a machine keeps a token for workers in; None where it does not."""
+    """ARN of the secret to which the machine writes the workers' join token, or None."""
 
     def arn(self, service: str, resource: str) -> str:
         return f"arn:{self.partition}:{service}:{self.region}:{self.account}:{resource}"
 
 
 def document(*statements: Statement) -> dict[str, Any]:
-    """A policy of these statements."""
     return {"Version": "2012-10-17", "Statement": list(statements)}
 
 
 class NotYet:
-    """Stands for an ARN before the thing is there."""
+    """Placeholder for the ARN of a resource that does not exist yet."""
 
     def apply(self, change: Any) -> "NotYet":
-        """A value derived from it is unknown too."""
         return self
 
 
 def outline(policy: Mapping[str, Any]) -> str:
-    """A document without what is not known before things are made: what a component declares to the policy pack."""
+    """Return a policy as JSON with placeholders for unknown values, so that the policy pack can check it in a preview."""
     return json.dumps(policy, default=lambda _: "not known yet")
 
 
 def allow(actions: Sequence[str], resources: Any, condition: Mapping[str, Any] | None = None) -> Statement:
-    """A statement that allows."""
     statement = {"Effect": "Allow", "Action": list(actions), "Resource": resources}
     return {**statement, "Condition": condition} if condition else statement
 
 
 def assumed_by(service: str, *actions: str) -> str:
-    """The trust policy of a role that a service takes; `actions` where it does more than assume it."""
+    """Return a trust policy for an AWS service. `actions` defaults to `sts:AssumeRole`."""
     action = list(actions) or "sts:AssumeRole"
     statement = {"Effect": "Allow", "Action": action, "Principal": {"Service": service}}
     return json.dumps(document(statement))
 
 
 def flow_log(group_arn: Text) -> dict[str, Any]:
-    """The VPC User Guide's policy for a flow log's role, but `logs:CreateLogGroup`: the stack makes the group."""
+    """Return the policy of a flow log's role, from the VPC User Guide.
+
+    `logs:CreateLogGroup` is omitted because the stack creates the log group.
+    """
     actions = ["logs:CreateLogStream", "logs:DescribeLogStreams", "logs:PutLogEvents"]
     return document(allow(actions, [group_arn, group_arn.apply(lambda arn: f"{arn}:*")]), allow(LOG_GROUPS, "*"))
 
 
 def machine(about: Machine) -> dict[str, Any]:
-    """Everything that the agent calls, no more."""
+    """Return the least-privilege policy for a control plane node or an etcd member."""
     return document(
         *objects(about),
         *secrets(about),
@@ -170,31 +172,36 @@ def machine(about: Machine) -> dict[str, Any]:
 
 
 def objects(about: Machine) -> list[Statement]:
-    """Agent and artifacts are read; what the members agree on, and snapshots, are written too. Locks stay locked."""
+    """Allow reading the agent and artifacts, and reading and writing shared cluster state and snapshots.
+
+    The statements do not allow bypassing an object lock.
+    """
 
     def under(prefix: str) -> Text:
         return about.bucket_arn.apply(lambda arn: f"{arn}/{prefix}/*")
 
-    written = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:PutObject", "s3:PutObjectRetention"]
+    write_actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:PutObject", "s3:PutObjectRetention"]
     return [
         allow(["s3:ListBucket", "s3:ListBucketVersions"], about.bucket_arn),
         allow(["s3:GetObject"], [under("agent"), under("artifacts"), under("clusters")]),
-        # The first version of a snapshot that somebody has overwritten.
+        # Needed to read the original version of a snapshot that was overwritten.
         allow(["s3:GetObjectVersion"], under("clusters")),
-        allow(written, under("clusters")),
+        allow(write_actions, under("clusters")),
     ]
 
 
 def secrets(about: Machine) -> list[Statement]:
-    """Those that are read, and the one that is kept for workers."""
-    kept = [] if about.worker_token_arn is None else [about.worker_token_arn]
-    writing = [allow(["secretsmanager:PutSecretValue"], kept)] if kept else []
-    return [allow(["secretsmanager:GetSecretValue"], [*about.secret_arns, *kept]), *writing]
+    """Allow reading the machine's secrets, and writing the workers' join token."""
+    token_arns = [] if about.worker_token_arn is None else [about.worker_token_arn]
+    write_statements = [allow(["secretsmanager:PutSecretValue"], token_arns)] if token_arns else []
+    return [allow(["secretsmanager:GetSecretValue"], [*about.secret_arns, *token_arns]), *write_statements]
 
 
 def key_use(about: Machine) -> list[Statement]:
-    """A machine encrypts what it likes, and opens what it may read of S3 and Secrets Manager: not the recovery keys,
-    which are encrypted once more in the bucket, for the account's owner alone."""
+    """Allow encryption, and allow decryption only through S3 and Secrets Manager.
+
+    A machine therefore cannot decrypt the recovery keys, which are encrypted a second time for the account's owner.
+    """
     return [
         allow(["kms:GenerateDataKey"], about.key_arn),
         opened_by("secretsmanager", about.region, about.key_arn),
@@ -203,57 +210,60 @@ def key_use(about: Machine) -> list[Statement]:
 
 
 def opened_by(service: str, region: str, key_arn: Text, context: Mapping[str, Text] | None = None) -> Statement:
-    """Decryption by a service that acts for the caller, of what has this encryption context."""
-    only = {f"kms:EncryptionContext:{name}": value for name, value in (context or {}).items()}
-    only["kms:ViaService"] = f"{service}.{region}.amazonaws.com"
-    return allow(["kms:Decrypt"], key_arn, {"StringEquals": only})
+    """Allow decryption through an AWS service, optionally limited to an encryption context."""
+    conditions = {f"kms:EncryptionContext:{name}": value for name, value in (context or {}).items()}
+    conditions["kms:ViaService"] = f"{service}.{region}.amazonaws.com"
+    return allow(["kms:Decrypt"], key_arn, {"StringEquals": conditions})
 
 
 def worker(region: str, token_arn: Text, bucket_arn: Text, key_arn: Text, *more: Statement) -> dict[str, Any]:
-    """A worker reads the token that it joins with, and binaries; whatever runs on it may speak with its role."""
+    """Return a worker's policy, which allows reading the join token and binaries.
+
+    Keep this policy small: any workload on the worker may be able to use the role.
+    """
     return document(
         allow(["secretsmanager:GetSecretValue"], token_arn),
         opened_by("secretsmanager", region, key_arn, {"SecretARN": token_arn}),
         allow(["s3:GetObject"], bucket_arn.apply(lambda arn: f"{arn}/artifacts/*")),
-        # The bucket's own key stands between its objects and the stack's.
+        # With an S3 Bucket Key, the encryption context is the bucket's ARN, not the object's.
         opened_by("s3", region, key_arn, {"aws:s3:arn": bucket_arn}),
         *more,
     )
 
 
 def drained(partition: str, region: str, account: str, cluster: str) -> Statement:
-    """Saying that a machine of this cluster's groups of workers may end."""
+    """Allow completing the termination lifecycle hook of this cluster's worker groups."""
     groups = f"arn:{partition}:autoscaling:{region}:{account}:autoScalingGroup:*:autoScalingGroupName/*"
     return to_workers("autoscaling:CompleteLifecycleAction", groups, cluster)
 
 
 def to_workers(action: str, groups: str, cluster: str) -> Statement:
-    """An action on this cluster's groups of workers; those of masters and members are others'."""
+    """Allow an action on this cluster's worker groups, but not on its control plane or etcd groups."""
     tags = {CLUSTER_TAG: cluster, ROLE_TAG: WORKER}
-    ours = {"StringEquals": {f"autoscaling:ResourceTag/{key}": value for key, value in tags.items()}}
-    return allow([action], groups, ours)
+    condition = {"StringEquals": {f"autoscaling:ResourceTag/{key}": value for key, value in tags.items()}}
+    return allow([action], groups, condition)
 
 
 def own_group(about: Machine) -> list[Statement]:
-    """Finding oneself, asking for one's own replacement, and saying whether one is ready to end."""
+    """Allow a machine to find its Auto Scaling group, request its replacement and complete lifecycle hooks."""
     actions = [
         "autoscaling:CompleteLifecycleAction",
         "autoscaling:RecordLifecycleActionHeartbeat",
         "autoscaling:TerminateInstanceInAutoScalingGroup",
     ]
     groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
-    ours = {"StringEquals": {f"autoscaling:ResourceTag/{CLUSTER_TAG}": about.cluster}}
-    return [allow(OWN_GROUP, "*"), allow(actions, groups, ours)]
+    condition = {"StringEquals": {f"autoscaling:ResourceTag/{CLUSTER_TAG}": about.cluster}}
+    return [allow(OWN_GROUP, "*"), allow(actions, groups, condition)]
 
 
 def scaling(about: Machine) -> list[Statement]:
-    """cluster-autoscaler's permissions (its README for AWS). `own_group` allows ending a group's machines."""
+    """Return cluster-autoscaler's permissions, from its AWS README. `own_group` already allows terminating instances."""
     groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
     return [allow(SCALING, "*"), to_workers("autoscaling:SetDesiredCapacity", groups, about.cluster)]
 
 
 def own_volume(about: Machine) -> list[Statement]:
-    """A member's volume and its address, among those of this cluster."""
+    """Allow an etcd member to attach its data volume and assign its reserved address, within this cluster."""
     instances, volumes = about.arn("ec2", "instance/*"), about.arn("ec2", "volume/*")
     interfaces = about.arn("ec2", "network-interface/*")
     return [
@@ -264,31 +274,40 @@ def own_volume(about: Machine) -> list[Statement]:
 
 
 def volumes_of_pods(about: Machine) -> list[Statement]:
-    """Making volumes that carry the cluster's name, and changing those alone: members' have no such tag. The key's own
-    policy lets EBS encrypt them."""
+    """Allow creating persistent volumes that are tagged with the cluster's name, and changing only those volumes.
+
+    etcd data volumes do not have the tag. The KMS key policy lets EBS encrypt the volumes.
+    """
     instances, volumes = about.arn("ec2", "instance/*"), about.arn("ec2", "volume/*")
-    named = {"StringEquals": {f"aws:RequestTag/{VOLUME_TAG}": about.cluster}}
-    own = {"StringEquals": {f"aws:ResourceTag/{VOLUME_TAG}": about.cluster}}
+    has_request_tag = {"StringEquals": {f"aws:RequestTag/{VOLUME_TAG}": about.cluster}}
+    has_resource_tag = {"StringEquals": {f"aws:ResourceTag/{VOLUME_TAG}": about.cluster}}
     return [
         allow(VOLUMES, "*"),
-        allow(["ec2:CreateVolume"], volumes, named),
+        allow(["ec2:CreateVolume"], volumes, has_request_tag),
         allow(["ec2:CreateTags"], volumes, {"StringEquals": {"ec2:CreateAction": "CreateVolume"}}),
-        allow(["ec2:AttachVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume"], volumes, own),
+        allow(
+            ["ec2:AttachVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume"], volumes, has_resource_tag
+        ),
         allow(["ec2:AttachVolume", "ec2:DetachVolume"], instances, tagged(about)),
     ]
 
 
 def kubernetes_tag(cluster: str) -> str:
-    """On what Kubernetes makes for a cluster, as `OWNED`; its load balancers lead to instances that have it."""
+    """Return the key of the tag that Kubernetes sets to `OWNED` on the AWS resources that it creates.
+
+    Load balancers of Services send traffic to instances that have this tag.
+    """
     return f"kubernetes.io/cluster/{cluster}"
 
 
 def balancers_of_services(about: Machine) -> list[Statement]:
-    """Making Network Load Balancers that carry Kubernetes' mark of this cluster, with their security groups, and
-    changing those alone: the one of the API has no such mark."""
+    """Allow managing Network Load Balancers and security groups that have this cluster's Kubernetes tag.
+
+    The API load balancer does not have the tag, so these statements do not cover it.
+    """
     tag = kubernetes_tag(about.cluster)
-    new = {"StringEquals": {f"aws:RequestTag/{tag}": OWNED}}
-    own = {"StringEquals": {f"aws:ResourceTag/{tag}": OWNED}}
+    has_request_tag = {"StringEquals": {f"aws:RequestTag/{tag}": OWNED}}
+    has_resource_tag = {"StringEquals": {f"aws:ResourceTag/{tag}": OWNED}}
     groups, networks = about.arn("ec2", "security-group/*"), about.arn("ec2", "vpc/*")
     balancers, listeners, targets = (
         about.arn("elasticloadbalancing", f"{kind}/*") for kind in ("loadbalancer/net", "listener/net", "targetgroup")
@@ -297,28 +316,30 @@ def balancers_of_services(about: Machine) -> list[Statement]:
     def elb(*actions: str) -> list[str]:
         return [f"elasticloadbalancing:{action}" for action in actions]
 
-    created = {"elasticloadbalancing:CreateAction": ["CreateListener", "CreateLoadBalancer", "CreateTargetGroup"]}
-    # AWS makes it with the first load balancer of an account.
+    create_actions = {
+        "elasticloadbalancing:CreateAction": ["CreateListener", "CreateLoadBalancer", "CreateTargetGroup"]
+    }
+    # AWS creates this service-linked role with an account's first load balancer.
     service = "elasticloadbalancing.amazonaws.com"
-    linked = f"role/aws-service-role/{service}/AWSServiceRoleForElasticLoadBalancing"
+    linked_role = f"role/aws-service-role/{service}/AWSServiceRoleForElasticLoadBalancing"
     return [
         allow(BALANCERS, "*"),
-        allow(["ec2:CreateSecurityGroup"], groups, new),
+        allow(["ec2:CreateSecurityGroup"], groups, has_request_tag),
         allow(["ec2:CreateSecurityGroup"], networks),
         allow(["ec2:CreateTags"], groups, {"StringEquals": {"ec2:CreateAction": "CreateSecurityGroup"}}),
         allow(
             ["ec2:AuthorizeSecurityGroupIngress", "ec2:DeleteSecurityGroup", "ec2:RevokeSecurityGroupIngress"],
             groups,
-            own,
+            has_resource_tag,
         ),
-        allow(elb("CreateLoadBalancer", "CreateTargetGroup"), [balancers, targets], new),
-        allow(elb("AddTags"), [balancers, listeners, targets], {"StringEquals": created}),
+        allow(elb("CreateLoadBalancer", "CreateTargetGroup"), [balancers, targets], has_request_tag),
+        allow(elb("AddTags"), [balancers, listeners, targets], {"StringEquals": create_actions}),
         allow(
             elb("CreateListener", "DeleteLoadBalancer", "ModifyLoadBalancerAttributes", "SetSecurityGroups"),
             balancers,
-            own,
+            has_resource_tag,
         ),
-        allow(elb("DeleteListener", "ModifyListener"), listeners, own),
+        allow(elb("DeleteListener", "ModifyListener"), listeners, has_resource_tag),
         allow(
             elb(
                 "DeleteTargetGroup",
@@ -328,15 +349,15 @@ def balancers_of_services(about: Machine) -> list[Statement]:
                 "RegisterTargets",
             ),
             targets,
-            own,
+            has_resource_tag,
         ),
-        allow(["iam:CreateServiceLinkedRole"], f"arn:{about.partition}:iam::{about.account}:{linked}"),
+        allow(["iam:CreateServiceLinkedRole"], f"arn:{about.partition}:iam::{about.account}:{linked_role}"),
     ]
 
 
 def pod_routes(about: Machine) -> list[Statement]:
-    """The routes to a node's pods, and that its interface takes what is for them."""
-    # A change of an interface may also be judged by its instance and its security groups.
+    """Allow managing pod routes, and changing a node's network interface to accept pod traffic."""
+    # IAM may also evaluate a change of an interface against its instance and its security groups.
     interfaces = [about.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
     return [
         allow(ROUTES, "*"),
@@ -346,12 +367,12 @@ def pod_routes(about: Machine) -> list[Statement]:
 
 
 def tagged(about: Machine) -> dict[str, Any]:
-    """The condition that something of EC2 is this cluster's."""
+    """Return the condition that an EC2 resource has this cluster's tag."""
     return {"StringEquals": {f"aws:ResourceTag/{CLUSTER_TAG}": about.cluster}}
 
 
 def key(partition: str, region: str, account: str) -> dict[str, Any]:
-    """The KMS key's policy: the account's owner decides by IAM; EBS, CloudWatch and its alarms use it for us."""
+    """Return the KMS key policy. It delegates access to IAM, and lets EBS, CloudWatch Logs and alarms use the key."""
 
     def service(principal: str, condition: Mapping[str, Any]) -> Statement:
         actions = ["kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GenerateDataKey*", "kms:ReEncrypt*"]
@@ -360,8 +381,8 @@ def key(partition: str, region: str, account: str) -> dict[str, Any]:
     root = {"AWS": f"arn:{partition}:iam::{account}:root"}
     source = {"StringEquals": {"aws:SourceAccount": account}}
     group = f"arn:{partition}:logs:{region}:{account}:log-group:*"
-    # As in the policy of AWS's own EBS key: whoever of this account may use EBS, so the role of Auto Scaling, which in
-    # a new account is not there yet to be named.
+    # Like the AWS managed EBS key, allow every principal of the account to use the key through EC2. The Auto Scaling
+    # role cannot be named here, because it does not exist yet in a new account.
     volumes = {"StringEquals": {"kms:CallerAccount": account, "kms:ViaService": f"ec2.{region}.amazonaws.com"}}
     ebs = ["kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:GenerateDataKey*", "kms:ReEncrypt*"]
     return document(
@@ -373,18 +394,18 @@ def key(partition: str, region: str, account: str) -> dict[str, Any]:
 
 
 def tls_only(bucket_arn: Text, *allowed: Statement) -> dict[str, Any]:
-    """A bucket's policy that refuses what comes unencrypted."""
-    refused = {
+    """Return a bucket policy that denies requests without TLS."""
+    deny_plaintext = {
         "Effect": "Deny",
         "Principal": "*",
         "Action": "s3:*",
         "Resource": [bucket_arn, bucket_arn.apply(lambda arn: f"{arn}/*")],
         "Condition": {"Bool": {"aws:SecureTransport": "false"}},
     }
-    return document(refused, *allowed)
+    return document(deny_plaintext, *allowed)
 
 
 def published(bucket_arn: Text, keys: Sequence[str]) -> dict[str, Any]:
-    """A bucket's policy that lets everybody read these objects."""
+    """Return a bucket policy that allows public read access to the given objects."""
     objects = [bucket_arn.apply(lambda arn, key=key: f"{arn}/{key}") for key in keys]
     return tls_only(bucket_arn, {**allow(["s3:GetObject"], objects), "Principal": "*"})

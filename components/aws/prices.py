@@ -1,6 +1,6 @@
-"""AWS's prices for things that cost by the hour whether they are used or not. Pure.
+"""AWS prices of the resources that are billed by time, whether or not they are used.
 
-On-demand prices in US dollars without tax, from the lists that AWS publishes for every service and region
+Prices are on-demand, in US dollars, without tax. They come from the AWS price lists
 (https://pricing.us-east-1.amazonaws.com/offers/v1.0/aws/<service>/current/<region>/index.json).
 """
 
@@ -9,38 +9,41 @@ from dataclasses import dataclass
 from typing import Final
 
 HOURS: Final = 730
-"""In a month, as AWS counts."""
+"""Hours per month, as AWS counts them."""
 
 AS_OF: Final = "October 2026"
-"""AmazonEC2 of 23 October 2026, AWSELB of 11 September 2026, AmazonVPC; machines in us-east-1 are of 20 July 2026."""
+"""Date of the price lists: AmazonEC2 (23 October 2026), AWSELB (11 September 2026) and AmazonVPC.
+
+Instance prices in us-east-1 are from 20 July 2026.
+"""
 
 KEY_MONTH: Final = 1.0
 """https://aws.amazon.com/kms/pricing/"""
 SECRET_MONTH: Final = 0.40
 """https://aws.amazon.com/secrets-manager/pricing/"""
 EKS_HOUR: Final[Mapping[str, float]] = {"standard": 0.10, "tier-xl": 0.10 + 1.65}
-"""Tier → a cluster whose version is in standard support (https://aws.amazon.com/eks/pricing/)."""
+"""Tier → hourly price of a cluster in standard support (https://aws.amazon.com/eks/pricing/)."""
 
 EKS_EXTENDED_HOUR: Final = 0.50
-"""On top, once the version's standard support is over."""
+"""Hourly surcharge after standard support for the cluster's version ends."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Prices:
-    """Of a region."""
+    """Prices in one region."""
 
     machine: Mapping[str, float]
-    """Type → an hour of Linux."""
+    """Instance type → hourly price with Linux."""
     gateway: float
-    """An hour of a NAT gateway, without its address."""
+    """Hourly price of a NAT gateway, without its public address."""
     endpoint: float
-    """An hour of an interface endpoint in one zone."""
+    """Hourly price of an interface endpoint in one zone."""
     balancer: float
-    """An hour of a network load balancer."""
+    """Hourly price of a Network Load Balancer."""
     disk: float
-    """A month of a GiB of gp3."""
+    """Monthly price of one GiB of gp3 storage."""
     address: float = 0.005
-    """An hour of a public IPv4 address; the same everywhere."""
+    """Hourly price of a public IPv4 address, which is the same in all regions."""
 
 
 PRICES: Final[Mapping[str, Prices]] = {
@@ -117,10 +120,10 @@ PRICES: Final[Mapping[str, Prices]] = {
 }
 
 NEAREST: Final = {"us": "us-east-1", "ca": "us-east-1"}
-"""Begin of a region's name → whose prices are an estimate for it; elsewhere eu-west-1's."""
+"""Region prefix → region whose prices serve as an estimate. Other prefixes use eu-west-1."""
 
 
 def of(region: str) -> tuple[str, Prices]:
-    """A region's own prices, or those that come nearest, and whose they are."""
-    whose = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
-    return whose, PRICES[whose]
+    """Return (source region, prices). If `region` has no price list, use the nearest region that has one."""
+    price_region = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
+    return price_region, PRICES[price_region]

@@ -1,4 +1,4 @@
-"""The public components for AWS."""
+"""Public Pulumi components for AWS."""
 
 from typing import Unpack
 
@@ -10,7 +10,7 @@ from kube_ha.components.typed import TypedComponent
 
 
 class SelfManagedControlPlane(TypedComponent):
-    """A control plane on EC2 machines across availability zones, with its own etcd, behind a network load balancer."""
+    """A Kubernetes control plane and etcd on EC2 instances across availability zones, behind a Network Load Balancer."""
 
     _resource_type = "kube-ha:index:AwsSelfManagedControlPlane"
     _platform = Cloud.AWS, Management.SELF_MANAGED
@@ -43,7 +43,7 @@ class SelfManagedControlPlane(TypedComponent):
     kms_key_arn: pulumi.Output[str]
     """ARN of the KMS key that encrypts volumes, secrets and snapshots."""
     bucket_name: pulumi.Output[str]
-    """Name of the S3 bucket with the snapshots."""
+    """Name of the S3 bucket that stores etcd snapshots."""
     load_balancer_arn: pulumi.Output[str]
     """ARN of the private API load balancer; empty without a load balancer."""
     load_balancer_dns_name: pulumi.Output[str]

@@ -1,11 +1,12 @@
-"""Regions of AWS and the zones that they publish. Pure: no SDK.
+"""AWS regions and their availability zones. Does not import the AWS SDK.
 
-Accepted are all regions of AWS's own partition for which it publishes the schemas of everything that a stack makes
-(tests/integration/aws/published compares the table with them). China, GovCloud, the European Sovereign Cloud and
-the secret regions are partitions of their own, with other names for services. Bahrain (me-south-1) has no schemas.
+The table lists each region of the standard partition for which AWS publishes schemas of all resources that a stack
+creates (checked by tests/integration/aws/published). Bahrain (me-south-1) has no schemas. China, GovCloud, the European
+Sovereign Cloud and the secret regions are separate partitions with different service names.
 
-An account has to enable those introduced since 2019 before it can use them. Which letters an account sees in the oldest
-regions (us-east-1, us-west-1, ap-northeast-1) is its own; AWS refuses a subnet in another.
+An account must enable a region that was introduced in 2019 or later before using it. In the oldest regions (us-east-1,
+us-west-1, ap-northeast-1), zone letters differ between accounts, and AWS rejects a subnet in a zone that the account
+does not have.
 """
 
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Roles that services of AWS take, with policies that AWS keeps."""
+"""IAM roles for AWS services, with AWS managed policies."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -12,24 +12,24 @@ from kube_ha.components.aws import policies
 def role(
     name: str, trust: str, managed_policies: Sequence[str], partition: str, opts: pulumi.ResourceOptions
 ) -> tuple[iam.Role, list[pulumi.Resource]]:
-    """A role, and what has to be there before anybody can act in it.
+    """Create an IAM role. Return the role and its policy attachments, which users of the role must depend on.
 
     Args:
-        trust: who takes it, as a policy document.
-        managed_policies: names with their paths, such as `service-role/AmazonEBSCSIDriverPolicy`.
+        trust_policy: Trust policy of the role, as JSON.
+        managed_policies: Policy names with their paths, such as `service-role/AmazonEBSCSIDriverPolicy`.
     """
-    taken = iam.Role(name, assume_role_policy=trust, opts=opts)
-    attached: list[pulumi.Resource] = [
+    iam_role = iam.Role(name, assume_role_policy=trust, opts=opts)
+    attachments: list[pulumi.Resource] = [
         iam.RolePolicyAttachment(
             f"{name}-{policy.rsplit('/', 1)[-1]}",
-            role=taken.name,
+            role=iam_role.name,
             policy_arn=f"arn:{partition}:iam::aws:policy/{policy}",
-            opts=pulumi.ResourceOptions(parent=taken),
+            opts=pulumi.ResourceOptions(parent=iam_role),
         )
         for policy in managed_policies
     ]
-    return taken, attached
+    return iam_role, attachments
 
 
 POD_IDENTITY: Final = policies.assumed_by("pods.eks.amazonaws.com", "sts:AssumeRole", "sts:TagSession")
-"""The trust of a role that pods of a cluster take."""
+"""Trust policy of a role that pods assume through EKS Pod Identity."""

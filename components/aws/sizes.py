@@ -1,4 +1,4 @@
-"""How large the machines of a control plane on AWS are, and their disks. Pure."""
+"""Default instance types and disk sizes on AWS."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
@@ -20,8 +20,10 @@ DEFAULTS: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]]]] =
         (Scenario.CRITICAL, Role.MEMBER): ("m7g.medium", "m6g.medium"),
     },
 }
-"""Best first: the first that all zones of the stack have. Burstable only in development: an etcd without CPU credits
-loses its leader."""
+"""Candidate instance types, best first. The stack uses the first type that all of its zones offer.
+
+Only development uses burstable types, because etcd loses its leader when CPU credits run out.
+"""
 
 WORKERS: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
     "amd64": {
@@ -35,43 +37,52 @@ WORKERS: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
         Scenario.CRITICAL: ("m7g.large", "m6g.large"),
     },
 }
-"""Of workers: two processors and 8 GiB, of which the system takes one. A group has them all and begins with the first:
-where AWS is out of one, the next is as good. An autoscaler takes machines of a group for alike."""
+"""Default worker instance types. Each has 2 vCPUs and 8 GiB of memory, of which the system uses 1 GiB.
+
+A group prefers the first type and falls back to the next when AWS has no capacity. The types have the same size because
+an autoscaler assumes that all machines in a group are alike.
+"""
 
 LEAST_MIB: Final = {Role.MASTER: 4096, Role.MEMBER: 2048}
-"""An idle stacked master uses 0.9 GiB (docs/measurements.md) and needs room for watches; etcd maps its 8 GiB quota and
-keeps what is used of it in the page cache."""
+"""Minimum memory for each role.
+
+An idle control plane node with stacked etcd uses 0.9 GiB (docs/measurements.md) and needs more for watches. etcd
+memory-maps its 8 GiB quota and keeps the used part in the page cache.
+"""
 
 LEAST_NODE_MIB: Final = 4096
-"""Of which the kubelet reserves one, and the add-ons use one."""
+"""Minimum memory of an EKS node. The kubelet reserves 1 GiB, and the add-ons use 1 GiB."""
 
 LEAST_WORKER_MIB: Final = 2048
-"""Of which the system takes half."""
+"""Minimum memory of a worker. The system uses half of it."""
 
 ROOT_DEVICE: Final = "/dev/xvda"
-"""The disk that launch templates size and encrypt."""
+"""Device name of the root volume, which launch templates size and encrypt."""
 ROOT_GIB: Final = {Role.MASTER: 30, Role.MEMBER: 20}
-"""Debian's own image has 8. A master has beside it images of containers, packed and unpacked, an audit log of at most
-1.1 GB (kube_ha/node/kubernetes/audit.py) and logs of pods; a member a snapshot or two on their way."""
+"""Root volume size for each role. The Debian image itself takes 8 GiB.
+
+A control plane node also stores container images (compressed and unpacked), pod logs and up to 1.1 GB of audit logs
+(kube_ha/node/kubernetes/audit.py). An etcd member also stores one or two snapshots in transit.
+"""
 WORKER_GIB: Final = 50
-"""Images of a few dozen pods, packed and unpacked, as on a node of EKS."""
+"""Root volume size of a worker: enough for the images of a few dozen pods, as on an EKS node."""
 VOLUME_GIB: Final = 20
-"""etcd's quota of 8 GiB, and what defragmentation and a restore need beside it."""
+"""Size of an etcd data volume: the 8 GiB quota, plus space for defragmentation and restores."""
 VOLUME_IOPS: Final = 3000
-"""gp3's IOPS without extra cost; etcd's own advice for a busy cluster is 500 sequential."""
+"""IOPS that gp3 includes at no extra cost. etcd recommends 500 sequential IOPS for a busy cluster."""
 
 
 def best(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:
-    """The first type that all zones have; `offers` says which zones have a type."""
+    """Return the first instance type that all zones offer, or None. `offers` maps each type to its zones."""
     return next((name for name in names if set(offers[name]) >= set(zones)), None)
 
 
 def lacking(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> list[str]:
-    """Zones that have none of these types: a group of workers has machines of several."""
+    """Return the zones that offer none of the instance types."""
     return [zone for zone in zones if not any(zone in offers[name] for name in names)]
 
 
 def missing(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str:
-    """The message if none of them is offered."""
-    lacking = ", ".join(zone for zone in zones if zone not in offers[names[0]])
-    return f"{lacking} has no {' and no '.join(names)}"
+    """Return the error text for candidate types of which none is offered in all zones."""
+    zone_list = ", ".join(zone for zone in zones if zone not in offers[names[0]])
+    return f"{zone_list} does not offer {' or '.join(names)}"

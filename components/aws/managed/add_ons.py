@@ -1,4 +1,4 @@
-"""The add-ons of an EKS cluster, in versions that EKS finds fit for it."""
+"""EKS add-ons, in the default versions for the cluster's Kubernetes version."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,15 +11,18 @@ from kube_ha.components.aws.roles import POD_IDENTITY, role
 from kube_ha.control_plane import spreading
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
-"""One on each node: without the first two no node becomes ready; the last tells node auto repair what the kubelet does
-not see."""
+"""Add-ons that run on every node and are installed before the nodes.
+
+A node cannot become ready without the first two. The monitoring agent reports faults that the kubelet does not detect
+to node auto repair.
+"""
 
 COREDNS_LABELS: Final = {"k8s-app": "kube-dns"}
 
 
 @dataclass(frozen=True, kw_only=True)
 class Identified:
-    """An add-on with a role of AWS."""
+    """Service account and managed policy of an add-on that needs an IAM role."""
 
     service_account: str
     policy: str
@@ -37,11 +40,9 @@ IDENTIFIED: Final[Mapping[str, Identified]] = {
 
 @dataclass(frozen=True, kw_only=True)
 class AddOnsArgs:
-    """The inputs of the add-ons."""
-
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Of Kubernetes; None leaves them as they are."""
+    """Kubernetes version. None leaves the add-on versions unchanged."""
     asking: pulumi.InvokeOptions
     partition: str
     zones: int
@@ -49,7 +50,7 @@ class AddOnsArgs:
 
 
 class AddOns(pulumi.ComponentResource):
-    """Those that nodes need to become ready, and those that need nodes."""
+    """EKS add-ons in two phases: add-ons that nodes depend on, and add-ons that depend on nodes."""
 
     before_nodes: Sequence[pulumi.Resource]
 
@@ -60,19 +61,19 @@ class AddOns(pulumi.ComponentResource):
         self.register_outputs({})
 
     def after(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
-        """The add-ons that run on nodes, and are degraded until there are some."""
-        observed = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
-        made: list[pulumi.Resource] = [
+        """Create the add-ons that stay degraded until the cluster has nodes."""
+        observability = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
+        add_ons: list[pulumi.Resource] = [
             self.add_on("coredns", coredns(self.args.zones), needs=[nodes]),
             self.add_on("metrics-server", needs=[nodes]),
         ]
-        made += [self.add_on(add_on, needs=[nodes]) for add_on in ("aws-ebs-csi-driver", *observed)]
-        return made
+        add_ons += [self.add_on(add_on, needs=[nodes]) for add_on in ("aws-ebs-csi-driver", *observability)]
+        return add_ons
 
     def add_on(
         self, add_on: str, configuration: Mapping[str, Any] | None = None, needs: Sequence[pulumi.Resource] = ()
     ) -> eks.Addon:
-        associations, attached = self.identity(add_on)
+        associations, attachments = self.identity(add_on)
         return eks.Addon(
             f"{self.name}-{add_on}",
             cluster_name=self.args.cluster_name,
@@ -82,37 +83,41 @@ class AddOns(pulumi.ComponentResource):
             pod_identity_associations=associations,
             resolve_conflicts_on_create="OVERWRITE",
             resolve_conflicts_on_update="OVERWRITE",
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[*needs, *attached]),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[*needs, *attachments]),
         )
 
     def version(self, add_on: str) -> pulumi.Output[str] | None:
-        """EKS' default for the cluster's Kubernetes: it updates no add-on by itself."""
+        """Return the add-on's default version for the cluster's Kubernetes version. EKS never updates add-ons by
+        itself.
+        """
         if self.args.version is None:
             return None
-        found = eks.get_addon_version_output(
+        result = eks.get_addon_version_output(
             addon_name=add_on, kubernetes_version=self.args.version, opts=self.args.asking
         )
-        return found.version
+        return result.version
 
     def identity(
         self, add_on: str
     ) -> tuple[Sequence[eks.AddonPodIdentityAssociationArgs] | None, Sequence[pulumi.Resource]]:
         if add_on not in IDENTIFIED:
             return None, ()
-        who = IDENTIFIED[add_on]
-        taken, attached = role(
+        identity = IDENTIFIED[add_on]
+        iam_role, attachments = role(
             f"{self.name}-{add_on}",
             POD_IDENTITY,
-            [who.policy],
+            [identity.policy],
             self.args.partition,
             pulumi.ResourceOptions(parent=self),
         )
-        association = eks.AddonPodIdentityAssociationArgs(role_arn=taken.arn, service_account=who.service_account)
-        return [association], attached
+        association = eks.AddonPodIdentityAssociationArgs(
+            role_arn=iam_role.arn, service_account=identity.service_account
+        )
+        return [association], attachments
 
 
 def coredns(zones: int) -> dict[str, Any]:
-    """A resolver in each zone, two at least: names are the first thing that everything asks for."""
+    """Return a CoreDNS configuration with one replica per zone and at least two, because all workloads depend on DNS."""
     return {
         "replicaCount": max(zones, 2),
         "affinity": spreading.anti_affinity(COREDNS_LABELS),

@@ -1,4 +1,4 @@
-"""Backups of an EKS cluster by AWS Backup: its objects and the volumes of its pods."""
+"""AWS Backup for an EKS cluster's Kubernetes objects and persistent volumes."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,10 +13,10 @@ from kube_ha.components.aws.roles import role
 from kube_ha.control_plane.scenarios import Tier
 
 SCHEDULES: Final = {timedelta(hours=1): "cron(0 * ? * * *)", timedelta(days=1): "cron(30 2 ? * * *)"}
-"""In UTC."""
+"""Backup interval → cron expression in UTC."""
 
 START_MINUTES: Final = 60
-"""AWS Backup's least; a job that has not started by then is given up."""
+"""Shortest start window that AWS Backup allows. A job that has not started by then is canceled."""
 COMPLETION_MINUTES: Final = 24 * 60
 
 POLICIES: Final = ("service-role/AWSBackupServiceRolePolicyForBackup",)
@@ -24,8 +24,6 @@ POLICIES: Final = ("service-role/AWSBackupServiceRolePolicyForBackup",)
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterBackupsArgs:
-    """The backups' source, schedule and retention."""
-
     partition: str
     cluster_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
@@ -35,7 +33,7 @@ class ClusterBackupsArgs:
 
 
 class ClusterBackups(pulumi.ComponentResource):
-    """A vault, a plan, and the cluster as what it is for."""
+    """Backup vault and backup plan for one EKS cluster."""
 
     vault_name: pulumi.Output[str]
     vault_arn: pulumi.Output[str]
@@ -47,22 +45,22 @@ class ClusterBackups(pulumi.ComponentResource):
         self.vault = backup.Vault(
             name,
             kms_key_arn=args.key_arn,
-            # AWS refuses to delete a vault with backups in it; the provider removes them first.
+            # AWS does not delete a vault that contains backups, so the provider must delete them first.
             force_destroy=not args.outlives_the_stack,
             opts=pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=args.outlives_the_stack),
         )
         if args.locked:
             self.lock()
         plan = backup.Plan(name, rules=[self.rule(tier) for tier in args.tiers], opts=child)
-        taken, attached = role(
+        iam_role, attachments = role(
             f"{name}-backup", policies.assumed_by("backup.amazonaws.com"), POLICIES, args.partition, child
         )
         backup.Selection(
             name,
             plan_id=plan.id,
-            iam_role_arn=taken.arn,
+            iam_role_arn=iam_role.arn,
             resources=[args.cluster_arn],
-            opts=pulumi.ResourceOptions(parent=plan, depends_on=attached),
+            opts=pulumi.ResourceOptions(parent=plan, depends_on=attachments),
         )
         self.vault_name, self.vault_arn = self.vault.name, self.vault.arn
         self.register_outputs({"vaultArn": self.vault_arn})
@@ -78,8 +76,11 @@ class ClusterBackups(pulumi.ComponentResource):
         )
 
     def lock(self) -> None:
-        """Nothing in the vault is deleted before the shortest tier's time. Not for ever: somebody with the right to it
-        can take the lock off again, which a lock with `changeableForDays` would never allow."""
+        """Lock the vault, so that no backup can be deleted before the shortest retention period ends.
+
+        The lock uses governance mode, so a privileged user can remove it. Setting `changeableForDays` would make it
+        permanent.
+        """
         backup.VaultLockConfiguration(
             self.name,
             backup_vault_name=self.vault.name,

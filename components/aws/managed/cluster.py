@@ -1,4 +1,4 @@
-"""The control plane that EKS runs: over all zones, private, logged, encrypted, and who may use it."""
+"""EKS control plane with its endpoint access, logging, encryption and administrators."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -15,7 +15,7 @@ from kube_ha.components.aws.roles import role
 from kube_ha.settings.stack import SettingsError
 
 LOGS: Final = ("api", "audit", "authenticator", "controllerManager", "scheduler")
-"""All that EKS has."""
+"""All log types that EKS offers."""
 
 HTTPS: Final = 443
 
@@ -26,24 +26,22 @@ ADMINISTRATOR: Final = "arn:{partition}:eks::aws:cluster-access-policy/AmazonEKS
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """The inputs of a cluster."""
-
     partition: str
     vpc_id: pulumi.Input[str]
     network_cidr: str
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → id."""
+    """Zone → subnet ID."""
     service_cidr: str
     version: str | None
-    """None is EKS' own default."""
+    """Kubernetes version. None selects the EKS default."""
     tier: str
     levers: Levers
     key_arn: pulumi.Input[str]
     public: bool
     client_cidrs: Sequence[str]
-    """Beside the network's own machines."""
+    """CIDR ranges that may reach the API, in addition to the cluster's network."""
     administrators: Sequence[str]
-    """ARNs of IAM principals, beside whoever makes the cluster."""
+    """ARNs of IAM principals that get administrator access, in addition to the cluster's creator."""
 
 
 class Cluster(pulumi.ComponentResource):
@@ -53,29 +51,29 @@ class Cluster(pulumi.ComponentResource):
     arn: pulumi.Output[str]
     endpoint: pulumi.Output[str]
     authority: pulumi.Output[str]
-    """Certificate, base64."""
+    """Base64-encoded CA certificate."""
     issuer: pulumi.Output[dict[str, str]]
-    """EKS Pod Identity knows a cluster by its name, and needs no OIDC provider in IAM."""
+    """OIDC issuer URL and cluster name. EKS Pod Identity needs only the name, and no IAM OIDC provider."""
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        allowed = use_key(policies.NotYet())
-        super().__init__("kube-ha:aws:Cluster", name, {"policy": policies.outline(allowed)}, opts)
+        policy = use_key(policies.NotYet())
+        super().__init__("kube-ha:aws:Cluster", name, {"policy": policies.outline(policy)}, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        taken, attached = role(
+        iam_role, attachments = role(
             f"{name}-cluster",
             policies.assumed_by("eks.amazonaws.com"),
             ["AmazonEKSClusterPolicy"],
             args.partition,
             self.child,
         )
-        encrypts = iam.RolePolicy(
+        key_policy = iam.RolePolicy(
             f"{name}-cluster",
-            role=taken.id,
+            role=iam_role.id,
             policy=pulumi.Output.json_dumps(use_key(args.key_arn)),
-            opts=pulumi.ResourceOptions(parent=taken),
+            opts=pulumi.ResourceOptions(parent=iam_role),
         )
-        # Made by EKS itself it would keep logs for ever, under no key of ours.
+        # If EKS created the log group, it would keep logs forever and would not use the stack's KMS key.
         logs = cloudwatch.LogGroup(
             f"{name}-control-plane",
             name=f"/aws/eks/{name}/cluster",
@@ -84,19 +82,21 @@ class Cluster(pulumi.ComponentResource):
             opts=self.child,
         )
         self.endpoint_security_group = self.clients()
-        self.resource = made = self.cluster(taken.arn, self.endpoint_security_group, [*attached, encrypts, logs])
-        self.cluster_name, self.arn, self.endpoint = made.name, made.arn, made.endpoint
-        self.authority = made.certificate_authority.apply(lambda authority: str(authority.data))
-        url = made.identities[0].oidcs[0].issuer
-        self.issuer = pulumi.Output.all(url=url, clusterName=made.name)
+        self.resource = cluster = self.cluster(
+            iam_role.arn, self.endpoint_security_group, [*attachments, key_policy, logs]
+        )
+        self.cluster_name, self.arn, self.endpoint = cluster.name, cluster.arn, cluster.endpoint
+        self.authority = cluster.certificate_authority.apply(lambda ca: str(ca.data))
+        url = cluster.identities[0].oidcs[0].issuer
+        self.issuer = pulumi.Output.all(url=url, clusterName=cluster.name)
         for principal, alias in with_aliases(f"{name}-administrator", args.administrators):
-            self.administrator(principal, alias, made)
+            self.administrator(principal, alias, cluster)
         self.register_outputs({"clusterName": self.cluster_name, "endpoint": self.endpoint})
 
     def cluster(
         self, role_arn: pulumi.Input[str], group: pulumi.Input[str], needs: list[pulumi.Resource]
     ) -> eks.Cluster:
-        args, levers = self.args, self.args.levers
+        args, availability = self.args, self.args.levers
         return eks.Cluster(
             self.name,
             name=self.name,
@@ -110,25 +110,25 @@ class Cluster(pulumi.ComponentResource):
                 public_access_cidrs=list(args.client_cidrs) if args.public else None,
             ),
             kubernetes_network_config=eks.ClusterKubernetesNetworkConfigArgs(service_ipv4_cidr=args.service_cidr),
-            # The aws-auth ConfigMap is one bad edit away from locking everybody out.
+            # Use access entries, because one bad edit of the aws-auth ConfigMap can lock out all users.
             access_config=eks.ClusterAccessConfigArgs(
                 authentication_mode="API", bootstrap_cluster_creator_admin_permissions=True
             ),
-            # The add-ons are resources of their own.
+            # The add-ons are separate resources.
             bootstrap_self_managed_addons=False,
             control_plane_scaling_config=eks.ClusterControlPlaneScalingConfigArgs(tier=args.tier),
             enabled_cluster_log_types=list(LOGS),
             encryption_config=eks.ClusterEncryptionConfigArgs(
                 resources=["secrets"], provider=eks.ClusterEncryptionConfigProviderArgs(key_arn=args.key_arn)
             ),
-            upgrade_policy=eks.ClusterUpgradePolicyArgs(support_type=levers.support),
-            zonal_shift_config=eks.ClusterZonalShiftConfigArgs(enabled=levers.zonal_shift),
-            deletion_protection=levers.deletion_protection,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=needs, protect=levers.deletion_protection),
+            upgrade_policy=eks.ClusterUpgradePolicyArgs(support_type=availability.support),
+            zonal_shift_config=eks.ClusterZonalShiftConfigArgs(enabled=availability.zonal_shift),
+            deletion_protection=availability.deletion_protection,
+            opts=pulumi.ResourceOptions(parent=self, depends_on=needs, protect=availability.deletion_protection),
         )
 
     def clients(self) -> pulumi.Output[str]:
-        """The security group of the private endpoint."""
+        """Create the security group of the private API endpoint, and return its ID."""
         args = self.args
         group = ec2.SecurityGroup(
             f"{self.name}-endpoint",
@@ -151,7 +151,7 @@ class Cluster(pulumi.ComponentResource):
         return group.id
 
     def administrator(self, principal: str, alias: pulumi.Alias, cluster: eks.Cluster) -> None:
-        # From the account on: two colons separate the parts of a URN.
+        # Drop the ARN's prefix, because `::` separates the parts of a Pulumi URN.
         name = f"{self.name}-administrator-{principal.partition('::')[2]}"
         entry = eks.AccessEntry(
             name,
@@ -171,21 +171,17 @@ class Cluster(pulumi.ComponentResource):
 
 
 def check_administrators(given: Sequence[str]) -> None:
-    """Access entries take roles and users, and nothing else.
-
-    Raises:
-        SettingsError: one of them is neither.
-    """
+    """Raise `SettingsError` unless each administrator is the ARN of an IAM role or user."""
     for principal in given:
         if not PRINCIPAL.fullmatch(principal):
             raise SettingsError(
-                f"kube-ha:administrators: got {principal!r}; EKS takes ARNs of IAM roles and users, such as "
-                "arn:aws:iam::123456789012:role/oncall."
+                f"kube-ha:administrators: invalid value {principal!r}. EKS expects the ARN of an IAM role or"
+                " user, such as arn:aws:iam::123456789012:role/oncall."
             )
 
 
 def use_key(key_arn: policies.Text) -> dict[str, object]:
-    """EKS' permissions on the key under which Secrets are encrypted."""
+    """Return the policy that lets EKS use the KMS key that encrypts Secrets."""
     return policies.document(
         policies.allow(["kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:ListGrants"], key_arn)
     )

@@ -1,4 +1,4 @@
-"""A control plane on AWS that EKS manages: network, key, cluster, nodes over zones, backups."""
+"""Managed control plane on AWS: network, KMS key, EKS cluster, nodes and backups."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -25,13 +25,13 @@ from kube_ha.control_plane.managed import PLANES
 from kube_ha.control_plane.node_pools import node_pools
 
 ENDING_PRACTICE: Final = "unschedulable"
-"""The alarm that ends a practice run at once. CloudFormation's schema of it takes a single one."""
+"""Alarm that stops a zonal shift practice run. The CloudFormation schema allows only one."""
 PREVENTING_PRACTICE: Final = "nodes"
-"""The alarm with which none begins."""
+"""Alarm that prevents a zonal shift practice run from starting."""
 
 
 class ControlPlane(ControlPlaneOnAws):
-    """Everything of a stack; done when its nodes are ready and its add-ons run."""
+    """All resources of an EKS stack. Creation completes when the nodes are ready and the add-ons are running."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
@@ -45,12 +45,12 @@ class ControlPlane(ControlPlaneOnAws):
         self.store = self.backups_of_cluster()
         self.observe()
 
-        # The endpoint and the kubeconfig resolve only once the cluster has nodes and resolves names.
-        made = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
-        self.endpoint = pulumi.Output.all(*made).apply(lambda known: str(known[0]))
-        known = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)
-        written = known.apply(lambda known: by_aws_cli(self.name, self.settings.region, *known))
-        self.kubeconfig = pulumi.Output.secret(written)
+        # Resolve the endpoint and the kubeconfig only after the cluster has nodes and working DNS.
+        dependencies = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
+        self.endpoint = pulumi.Output.all(*dependencies).apply(lambda values: str(values[0]))
+        values = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)
+        rendered = values.apply(lambda values: by_aws_cli(self.name, self.settings.region, *values))
+        self.kubeconfig = pulumi.Output.secret(rendered)
         self.backups = self.store.vault_arn
         self.issuer = self.cluster.issuer
         self.complete()
@@ -70,12 +70,14 @@ class ControlPlane(ControlPlaneOnAws):
         }
 
     def checked(self) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
-        """The types of the nodes and of each group of workers, when all that only AWS can judge is as it should be."""
+        """Validate the settings that require AWS lookups. Return the instance types of the nodes and of each worker
+        group.
+        """
         self.pools = tuple(node_pools(self.settings))
-        named = self.settings.network.existing
-        self.existing = named and self.look_up_network(
-            partial(existing_network.look, self.settings, named, self.asking),
-            partial(existing_network.assumed, self.settings, named),
+        network_settings = self.settings.network.existing
+        self.existing = network_settings and self.look_up_network(
+            partial(existing_network.look, self.settings, network_settings, self.asking),
+            partial(existing_network.assumed, self.settings, network_settings),
         )
         with checking(self.name):
             check_administrators(self.settings.administrators)
@@ -84,10 +86,10 @@ class ControlPlane(ControlPlaneOnAws):
             return nodes, [machine_types.of_pool(pool, self.levers.node_types, self.asking) for pool in self.pools]
 
     def make_network(self) -> None:
-        """The key, and the network whose flow logs are encrypted under it, unless there is one already."""
+        """Create the KMS key and, unless the stack uses an existing network, the VPC. The key encrypts the flow logs."""
         self.key = self.make_key()
         self.way_out: Sequence[pulumi.Resource] = ()
-        """Without it nodes reach neither registry nor API. In an existing network its owner's."""
+        """Resources that nodes need to reach the registry and the API. Empty for an existing network."""
         if self.existing:
             self.place = self.existing
             return
@@ -109,7 +111,7 @@ class ControlPlane(ControlPlaneOnAws):
         self.place = existing_network.Place(vpc_id=network.vpc_id, cidr=str(cidr), subnets=network.private_subnets)
 
     def make_cluster(self) -> None:
-        """Control plane, nodes and add-ons, in the order in which each finds what it needs."""
+        """Create the EKS cluster, its nodes and its add-ons in dependency order."""
         settings, subnets = self.settings, self.place.subnets
         self.cluster = Cluster(
             self.name,
@@ -141,7 +143,7 @@ class ControlPlane(ControlPlaneOnAws):
             ),
             opts=self.child,
         )
-        before = [*self.way_out, *add_ons.before_nodes]
+        prerequisites = [*self.way_out, *add_ons.before_nodes]
         self.nodes = NodeGroup(
             f"{self.name}-nodes",
             NodeGroupArgs(
@@ -155,17 +157,16 @@ class ControlPlane(ControlPlaneOnAws):
                 architecture=self.machine_type.architecture,
                 type_stays=self.settings.nodes.type is None,
                 key_arn=self.key.arn,
-                needs=before,
+                needs=prerequisites,
             ),
             opts=self.child,
         )
-        self.before_workers = [*before, *self.nodes.attached]
+        self.before_workers = [*prerequisites, *self.nodes.attached]
         self.ready = [self.nodes.made, *add_ons.after(self.nodes.made)]
 
     def make_workers(self) -> None:
-        """A pool for each group."""
         scaled = any(pool.scaled for pool in self.pools)
-        there = tuple(groups(self.name, self.asking)) if scaled else ()
+        existing_groups = tuple(groups(self.name, self.asking)) if scaled else ()
         for pool, types in zip(self.pools, self.worker_types, strict=True):
             WorkerPool(
                 f"{self.name}-workers-{pool.group}",
@@ -175,7 +176,7 @@ class ControlPlane(ControlPlaneOnAws):
                     version=self.settings.managed_version,
                     pool=pool,
                     types=types,
-                    standing=there,
+                    standing=existing_groups,
                     subnets=self.place.subnets,
                     role_arn=self.nodes.role_arn,
                     key_arn=self.key.arn,
@@ -200,7 +201,7 @@ class ControlPlane(ControlPlaneOnAws):
         )
 
     def observe(self) -> None:
-        """Alarms, and what moves by them."""
+        """Create the alarms, and the zonal autoshift and DNS failover that use them."""
         monitoring = ClusterMonitoring(
             self.name,
             ClusterMonitoringArgs(
@@ -228,7 +229,7 @@ class ControlPlane(ControlPlaneOnAws):
             )
 
     def practise_zonal_shifts(self, monitoring: ClusterMonitoring) -> None:
-        """AWS takes an impaired zone out of the cluster's traffic, and tries that once a week."""
+        """Let AWS shift traffic away from an impaired zone, with a weekly practice run."""
         alarms = monitoring.alarm_arns
         arczonalshift.ZonalAutoshiftConfiguration(
             self.name,
@@ -249,8 +250,11 @@ class ControlPlane(ControlPlaneOnAws):
 
 
 def by_aws_cli(cluster: str, region: str, endpoint: str, authority: str, said: Mapping[str, Any]) -> str:
-    """A kubeconfig whose user is whoever made the cluster: by the profile and the last role that the stack's file says,
-    else whom the AWS CLI finds."""
+    """Return a kubeconfig that authenticates as the cluster's creator through the AWS CLI.
+
+    The kubeconfig uses the profile and the last assumed role of the provider configuration. Without them, the AWS CLI
+    uses its default credentials.
+    """
     roles = [role["roleArn"] for role in said.get("assume_roles", ())][-1:]
     token = {
         "apiVersion": "client.authentication.k8s.io/v1",

@@ -1,7 +1,7 @@
-"""A public name of the workloads that Route 53 moves to another cluster when this one does not answer.
+"""Route 53 failover record that moves a workload's public DNS name to another cluster when this cluster is unhealthy.
 
-The API is not moved: an EKS endpoint's certificate takes no name of ours, so two clusters are two contexts of a
-kubeconfig.
+The Kubernetes API does not fail over, because the certificate of an EKS endpoint cannot include a custom name. Use one
+kubeconfig context per cluster.
 """
 
 from dataclasses import dataclass
@@ -14,36 +14,33 @@ from kube_ha.components.aws.alarms import MINUTE, Alarm, make
 from kube_ha.settings.managed import FailoverSettings, WatchedTargets
 
 TTL_SECONDS: Final = 30
-"""For so long resolvers remember an answer."""
 
 INTERVAL_SECONDS: Final = 10
-"""Route 53's shortest; the usual one is 30."""
+"""Shortest health check interval that Route 53 allows. The default is 30 seconds."""
 THRESHOLD: Final = 3
-"""Failures in a row."""
+"""Number of consecutive failed checks after which the target is unhealthy."""
 
 ALARM_MINUTES: Final = 1
 
 
 def failover_seconds(settings: FailoverSettings) -> int:
-    """How long at most clients go on asking a target that is down: until it is noticed, and until names are forgotten.
+    """Return the longest time for which clients keep using a failed target: the detection time plus the DNS TTL.
 
-    With an alarm the time in which CloudWatch gets its data comes on top, usually under a minute.
+    With an alarm-based check, add the delay of CloudWatch metrics, which is usually under a minute.
     """
-    noticed = ALARM_MINUTES * MINUTE if settings.watched else INTERVAL_SECONDS * THRESHOLD
-    return noticed + TTL_SECONDS
+    detection_seconds = ALARM_MINUTES * MINUTE if settings.watched else INTERVAL_SECONDS * THRESHOLD
+    return detection_seconds + TTL_SECONDS
 
 
 @dataclass(frozen=True, kw_only=True)
 class DnsFailoverArgs:
-    """The inputs of the record."""
-
     region: str
     settings: FailoverSettings
     topic_arn: pulumi.Input[str]
 
 
 class DnsFailover(pulumi.ComponentResource):
-    """One half of a pair of records; the other cluster's stack has the other half."""
+    """One record of a failover pair. The other cluster's stack creates the other record."""
 
     def __init__(self, name: str, args: DnsFailoverArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         settings = args.settings
@@ -67,7 +64,7 @@ class DnsFailover(pulumi.ComponentResource):
         self.register_outputs({"failoverSeconds": failover_seconds(settings)})
 
     def ask(self, path: str) -> route53.HealthCheck:
-        """Route 53's own checkers, from the internet."""
+        """Create a health check that Route 53 runs from the internet."""
         return route53.HealthCheck(
             f"{self.name}-failover",
             type="HTTPS",
@@ -82,7 +79,7 @@ class DnsFailover(pulumi.ComponentResource):
         )
 
     def watch(self, targets: WatchedTargets) -> route53.HealthCheck:
-        """An alarm, for a target that the internet cannot reach."""
+        """Create a health check that follows a CloudWatch alarm, for a target that is not reachable from the internet."""
         dimensions = {"LoadBalancer": targets.load_balancer, "TargetGroup": targets.target_group}
         alarm = make(f"{self.name}-failover", without_targets(dimensions), self.args.topic_arn, self.child)
         return route53.HealthCheck(
@@ -97,7 +94,6 @@ class DnsFailover(pulumi.ComponentResource):
 
 
 def without_targets(dimensions: dict[str, str]) -> Alarm:
-    """A load balancer that sends to nobody."""
     return Alarm(
         namespace="AWS/NetworkELB",
         metric="HealthyHostCount",

@@ -1,6 +1,6 @@
-"""EKS' availability settings, and their values in each scenario. Pure.
+"""EKS availability settings and their values in each scenario.
 
-The control plane's own tier is in `kube_ha.control_plane.managed.PLANES`.
+The control plane tier is defined in `kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping
@@ -14,29 +14,28 @@ from kube_ha.control_plane.scenarios import Scenario, Tier
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """A scenario's availability settings. Each field is a key of `WORTH`."""
+    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
 
     zonal_shift: bool
     support: str
-    """STANDARD: AWS upgrades a version when its 14 months are over; EXTENDED: after 12 months more."""
+    """EKS support type. With STANDARD, AWS upgrades a version after 14 months. EXTENDED adds 12 months."""
     deletion_protection: bool
     private_endpoints: bool
-    """Of the services that nodes call, in every zone; and a NAT gateway in every zone."""
+    """Whether each zone has its own NAT gateway and interface endpoints for the services that nodes call."""
     container_insights: bool
     log_days: int
     backups: tuple[Tier, ...]
-    """AWS Backup takes one an hour at most."""
+    """Backup schedules. AWS Backup runs at most one backup per hour."""
     backups_locked: bool
-    """Against deletion before their time."""
+    """Whether backups are protected from deletion until their retention period ends."""
     node_types: tuple[str, ...]
-    """The first that all zones of the stack have."""
+    """Candidate instance types. The stack uses the first type that all of its zones offer."""
 
 
 HOURLY: Final = Tier(timedelta(hours=1), timedelta(days=7))
 
 
 def daily(days: int) -> Tier:
-    """One a day."""
     return Tier(timedelta(days=1), timedelta(days=days))
 
 
@@ -80,73 +79,86 @@ LEVERS: Final[Mapping[Scenario, Levers]] = {
 
 WORTH: Final[Mapping[str, Lever]] = {
     "zonal_shift": Lever(
-        worth="AWS takes an impaired zone out of the cluster's traffic, or you do with one command; a practice run each"
-        " week shows that the others carry the load",
-        cost="nothing; the other zones must have room for the pods",
+        worth="AWS shifts traffic away from an impaired zone, and you can do the same with one command. A weekly"
+        " practice run shows that the other zones can carry the load.",
+        cost="No charge. The other zones need spare capacity for the pods.",
     ),
     "support": Lever(
-        worth="a year more before AWS upgrades a version that nobody upgraded",
-        cost="an hourly surcharge, from the end of standard support on",
+        worth="Extended support gives you one more year before AWS upgrades the cluster automatically.",
+        cost="An hourly surcharge after standard support ends.",
     ),
-    "deletion_protection": Lever(worth="no single command deletes the cluster with all its objects", cost="nothing"),
+    "deletion_protection": Lever(
+        worth="A single command cannot delete the cluster and its objects.", cost="No charge."
+    ),
     "private_endpoints": Lever(
-        worth="nodes start and pull AWS's images while the way to the internet is cut; a zone's loss takes no other's",
-        cost="12 interface endpoints and one NAT gateway for each zone, by the hour and by the gigabyte",
+        worth="Nodes can start and pull AWS images without internet access. A zone outage does not cut off the"
+        " other zones.",
+        cost="12 interface endpoints and one NAT gateway per zone, billed per hour and per gigabyte.",
     ),
     "container_insights": Lever(
-        worth="failed nodes raise an alarm, pods and nodes have graphs", cost="CloudWatch metrics, by the observation"
+        worth="Failed nodes raise an alarm. Pods and nodes have graphs.",
+        cost="CloudWatch metrics, billed per observation.",
     ),
-    "log_days": Lever(worth="what the control plane did can be read afterwards", cost="log ingestion and storage"),
+    "log_days": Lever(
+        worth="Control plane logs are available for this number of days.", cost="Log ingestion and storage."
+    ),
     "backups": Lever(
-        worth="objects and volumes come back after a deletion or a bad change; at most the interval is lost",
-        cost="AWS Backup's storage, by the gigabyte-month, and snapshots of volumes",
+        worth="You can restore objects and volumes after a deletion or a bad change. You lose at most one backup"
+        " interval.",
+        cost="AWS Backup storage per gigabyte-month, and volume snapshots.",
     ),
     "backups_locked": Lever(
-        worth="who takes over the account's backup role cannot delete the past",
-        cost="nothing; a copy cannot be freed before its time",
+        worth="An attacker who gains the account's backup role cannot delete existing backups.",
+        cost="No charge. You cannot delete a backup before its retention period ends.",
     ),
     "node_types": Lever(
-        worth="the first that all zones have; m keeps its processors for itself, t gets slow without its credits",
-        cost="m7a about half more than t3a of the same size",
+        worth="The stack uses the first type that all zones offer. M types have constant CPU performance. T types"
+        " slow down when their CPU credits run out.",
+        cost="m7a costs about 50% more than t3a of the same size.",
     ),
 }
-"""The worth and cost of each availability setting. The tier is in `kube_ha.control_plane.managed.PLANES`."""
+"""Benefit and cost of each availability setting, published in the reference documentation."""
 
 ALWAYS: Final[Mapping[str, Lever]] = {
-    "control plane over the subnets of every zone": Lever(
-        worth="nodes reach the API in their own zone, and another zone's when that is lost", cost="none"
+    "control plane subnets in every zone": Lever(
+        worth="Nodes reach the API in their own zone, or in another zone during a zone outage.", cost="No charge."
     ),
     "private endpoint": Lever(
-        worth="the API has no address in the internet, unless kube-ha:loadBalancer.public says so, for named ranges",
-        cost="a way into the network: VPN, Direct Connect or a peering",
+        worth="The API has no public address, unless `kube-ha:loadBalancer.public` enables one for the listed CIDR"
+        " ranges.",
+        cost="Clients need access to the network through a VPN, Direct Connect or VPC peering.",
     ),
-    "all five logs": Lever(
-        worth="what the control plane did is known afterwards", cost="CloudWatch Logs by the gigabyte; audit is most"
+    "all five control plane log types": Lever(
+        worth="You can investigate past control plane activity.",
+        cost="CloudWatch Logs, billed per gigabyte. The audit log is the largest.",
     ),
-    "secrets under a key of your own": Lever(
-        worth="a copy of the cluster's database is worth nothing without a key that you can revoke",
-        cost="a key of KMS and its requests; a lost key is a lost cluster",
+    "Secrets encrypted with your own key": Lever(
+        worth="Secrets in a copy of the cluster's database are unreadable without a key that you can revoke.",
+        cost="One KMS key and its requests. If you lose the key, you lose the cluster.",
     ),
     "access entries": Lever(
-        worth="who may do what is in IAM and EKS' own API; no ConfigMap that one bad edit turns into a lock-out",
-        cost="none",
+        worth="IAM and the EKS API control access, so a bad edit of a ConfigMap cannot lock you out.",
+        cost="No charge.",
     ),
-    "managed nodes over the zones, repaired": Lever(
-        worth="a broken node is replaced, also for what the kubelet does not see; one at a time is changed",
-        cost="a machine in each zone, or as many as `nodes.perZone` says, and traffic between zones",
+    "managed nodes across zones, with auto repair": Lever(
+        worth="EKS replaces an unhealthy node, even for faults that the kubelet does not detect. Updates replace"
+        " one node at a time.",
+        cost="`nodes.perZone` instances per zone (one by default), and traffic between zones.",
     ),
-    "spread add-ons": Lever(
-        worth="CoreDNS has a pod in each zone and a disruption budget: no drain and no zone's loss takes names away",
-        cost="a pod in each zone",
+    "add-ons spread across zones": Lever(
+        worth="CoreDNS has a pod in each zone and a disruption budget, so DNS survives a node drain or a zone outage.",
+        cost="One pod per zone.",
     ),
     "alarms": Lever(
-        worth="silence, errors, a full etcd and pods that find no node are told to one topic", cost="cents for each"
+        worth="One SNS topic receives alarms for missing API traffic, API errors, a nearly full etcd and"
+        " unschedulable pods.",
+        cost="A few cents per alarm.",
     ),
     "DNS failover": Lever(
-        worth="where `dns.failover` asks for it: a public name of the workloads moves to another cluster 60 s after "
-        "this one stops answering (3 checks of 10 s, TTL 30 s), a private one after 90 s (alarm of 60 s, TTL 30 s) and "
-        "the time in which CloudWatch gets its data",
-        cost="a second cluster, and a health check",
+        worth="If `dns.failover` is set, a workload's DNS name moves to another cluster when this cluster stops"
+        " responding. A public target fails over after 60 s (3 checks of 10 s, TTL 30 s). A private target"
+        " fails over after 90 s (alarm of 60 s, TTL 30 s), plus the delay of CloudWatch metrics.",
+        cost="A second cluster and a health check.",
     ),
 }
-"""Pulled in every scenario."""
+"""Availability features that every scenario enables."""

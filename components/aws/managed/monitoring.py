@@ -1,4 +1,4 @@
-"""Monitoring of an EKS cluster: alarms that fire in minutes, a topic to hear them, a dashboard."""
+"""CloudWatch alarms, an SNS topic and a dashboard for an EKS cluster."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -12,22 +12,23 @@ from kube_ha.control_plane.scenarios import Scenario, Tier
 from kube_ha.monitoring import objectives
 
 EKS: Final = "AWS/EKS"
-"""Metrics that EKS gives of every cluster from version 1.28 on, free of charge."""
+"""Namespace of the free metrics that EKS publishes for Kubernetes 1.28 and later."""
 
 INSIGHTS: Final = "ContainerInsights"
 
 STORAGE_BYTES: Final = 6 * 1024**3
-"""Under the 8 GB that EKS' best-practices guide names as etcd's limit, above which the cluster takes no more writes;
-provisioned tiers allow more."""
+"""Alarm threshold for the size of etcd.
+
+The EKS best practices guide gives a limit of 8 GB, above which the cluster rejects writes. Provisioned tiers allow
+more.
+"""
 
 LONGEST_SECONDS: Final = 24 * 3600
-"""A new cluster has no backup for as long as its alarm looks back."""
+"""Longest period of the backup alarm. A new cluster has no backups for the period that the alarm evaluates."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterMonitoringArgs:
-    """The monitored resources."""
-
     region: str
     scenario: Scenario
     cluster_name: pulumi.Input[str]
@@ -37,15 +38,15 @@ class ClusterMonitoringArgs:
     first_backup_tier: Tier
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """The recipients of alarms, beside those who subscribe by themselves."""
+    """Email addresses to subscribe to the alarm topic."""
 
 
 class ClusterMonitoring(pulumi.ComponentResource):
-    """Every alarm sends to one topic; people and pagers subscribe to it."""
+    """Alarms and a dashboard for an EKS cluster. All alarms notify one SNS topic."""
 
     topic_arn: pulumi.Output[str]
     alarm_arns: Mapping[str, pulumi.Output[str]]
-    """By what the alarms are about: `errors`."""
+    """Alarm name suffix, such as `errors` → alarm ARN."""
 
     def __init__(self, name: str, args: ClusterMonitoringArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:ClusterMonitoring", name, None, opts)
@@ -71,19 +72,25 @@ class ClusterMonitoring(pulumi.ComponentResource):
             yield "backup", no_backup(self.args.vault_name, self.args.first_backup_tier)
 
     def graphs(self) -> dict[str, list[list[Any]]]:
-        def of(namespace: str, *metrics: str) -> list[list[Any]]:
+        def cluster_metrics(namespace: str, *metrics: str) -> list[list[Any]]:
             return [[namespace, metric, "ClusterName", self.args.cluster_name] for metric in metrics]
 
-        requests = of(EKS, "apiserver_request_total", "apiserver_request_total_5XX", "apiserver_request_total_429")
-        pending = of(EKS, "scheduler_pending_pods", "scheduler_pending_pods_UNSCHEDULABLE")
-        shown = {"Requests to the API": requests, "Pods that wait": pending}
+        requests = cluster_metrics(
+            EKS, "apiserver_request_total", "apiserver_request_total_5XX", "apiserver_request_total_429"
+        )
+        pending = cluster_metrics(EKS, "scheduler_pending_pods", "scheduler_pending_pods_UNSCHEDULABLE")
+        graphs = {"Requests to the API": requests, "Pods that wait": pending}
         if self.args.container_insights:
-            shown["Nodes"] = of(INSIGHTS, "cluster_node_count", "cluster_failed_node_count")
-        return shown
+            graphs["Nodes"] = cluster_metrics(INSIGHTS, "cluster_node_count", "cluster_failed_node_count")
+        return graphs
 
 
 def silent(cluster: dict[str, Any]) -> Alarm:
-    """No request at all: kubelets alone make some each second, so nobody reaches the API, or EKS does not count."""
+    """Return an alarm for an API that receives no requests.
+
+    Kubelets send requests constantly, so no requests means that the API is unreachable or that EKS publishes no
+    metrics.
+    """
     return Alarm(
         namespace=EKS,
         metric="apiserver_request_total",
@@ -97,7 +104,7 @@ def silent(cluster: dict[str, Any]) -> Alarm:
 
 
 def burning(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, Share]]:
-    """The SLO's, as far as EKS counts: requests that failed, watches among them, and not those that took long."""
+    """Yield the SLO burn rate alarms. The EKS metrics count failed requests, including watches, but not slow requests."""
     for burn in objectives.BURNS:
         yield (
             "errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
@@ -114,7 +121,6 @@ def burning(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, Sh
 
 
 def nearly_full(cluster: dict[str, Any]) -> Alarm:
-    """An etcd that will take no more writes."""
     return Excess(
         namespace=EKS,
         metric="apiserver_storage_size_bytes",
@@ -126,7 +132,7 @@ def nearly_full(cluster: dict[str, Any]) -> Alarm:
 
 
 def unschedulable(cluster: dict[str, Any]) -> Alarm:
-    """Pods that find no place: too few nodes, or a zone is gone and the others have no room."""
+    """Return an alarm for unschedulable pods, which indicate too few nodes or a zone outage without spare capacity."""
     return Excess(
         namespace=EKS,
         metric="scheduler_pending_pods_UNSCHEDULABLE",
@@ -137,7 +143,7 @@ def unschedulable(cluster: dict[str, Any]) -> Alarm:
 
 
 def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
-    """A node that is gone and does not come back."""
+    """Return an alarm for a lost node that is not replaced."""
     return Alarm(
         namespace=INSIGHTS,
         metric="cluster_node_count",
@@ -151,8 +157,8 @@ def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
 
 
 def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
-    """None was completed in twice the time in which one should."""
-    twice = 2 * int(tier.every.total_seconds())
+    """Return an alarm that fires when no backup completes within two backup intervals."""
+    period_seconds = 2 * int(tier.every.total_seconds())
     return Alarm(
         namespace="AWS/Backup",
         metric="NumberOfBackupJobsCompleted",
@@ -160,7 +166,7 @@ def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
         statistic="Sum",
         comparison="LessThanThreshold",
         threshold=1,
-        minutes=twice // MINUTE,
-        period=twice,
-        says=f"no backup of the cluster for {twice // MINUTE} minutes: a restore would lose more than it should",
+        minutes=period_seconds // MINUTE,
+        period=period_seconds,
+        says=f"no backup of the cluster for {period_seconds // MINUTE} minutes: a restore would lose more than it should",
     )

@@ -1,4 +1,4 @@
-"""Nodes for ordinary workloads on EKS: one group over all zones, whose broken nodes EKS replaces."""
+"""Default EKS managed node group. It spans all zones, and EKS replaces its unhealthy nodes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from kube_ha.components.aws import launching, policies
 from kube_ha.components.aws.roles import role
 
 ROOT_GIB: Final = 50
-"""Images of a few dozen pods; EKS' own default is 20."""
+"""Root volume size, enough for the images of a few dozen pods. The EKS default is 20 GiB."""
 
 POLICIES: Final = (
     "AmazonEC2ContainerRegistryPullOnly",
@@ -21,54 +21,52 @@ POLICIES: Final = (
 )
 
 IMAGES: Final = {"amd64": "AL2023_x86_64_STANDARD", "arm64": "AL2023_ARM_64_STANDARD"}
-"""Architecture → the images of EKS for it."""
+"""Architecture → EKS AMI type."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NodeGroupArgs:
-    """The inputs of a group of nodes."""
-
     cluster: str
-    """Value of the tag that marks what is this cluster's."""
+    """Value of the `kube-ha:cluster` tag."""
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Of Kubernetes; None leaves it as it is."""
+    """Kubernetes version. None leaves the version unchanged."""
     partition: str
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → id."""
+    """Zone → subnet ID."""
     per_zone: int
     machine_type: str
     architecture: str
     type_stays: bool
-    """Though another one would be chosen today: the stack names none."""
+    """Whether to keep the deployed instance type when the default changes. True if the stack sets no type."""
     key_arn: pulumi.Input[str]
     needs: Sequence[pulumi.Resource]
-    """Prerequisites of the first node; children do not inherit a component's dependencies."""
+    """Resources that must exist before the first node. Children do not inherit a component's dependencies."""
 
 
 class NodeGroup(pulumi.ComponentResource):
-    """As many nodes in each zone as asked for, when all are well."""
+    """Managed node group with a fixed number of nodes per zone, and the nodes' IAM role."""
 
     count: int
     made: eks.NodeGroup
     role_arn: pulumi.Output[str]
     attached: Sequence[pulumi.Resource]
-    """The policy attachments needed before a node can act in the role."""
+    """Policy attachments that must exist before a node can use the role."""
 
     def __init__(self, name: str, args: NodeGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:NodeGroup", name, None, opts)
         self.name, self.args = name, args
         self.count = args.per_zone * len(args.subnets)
         child = pulumi.ResourceOptions(parent=self)
-        taken, attached = role(name, policies.assumed_by("ec2.amazonaws.com"), POLICIES, args.partition, child)
-        self.role_arn, self.role_name, self.attached = taken.arn, taken.name, attached
+        iam_role, attachments = role(name, policies.assumed_by("ec2.amazonaws.com"), POLICIES, args.partition, child)
+        self.role_arn, self.role_name, self.attached = iam_role.arn, iam_role.name, attachments
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
         template = launch_template(name, tags, args.key_arn, pulumi.ResourceOptions(parent=self))
         self.made = eks.NodeGroup(
             name,
             cluster_name=args.cluster_name,
             version=args.version,
-            node_role_arn=taken.arn,
+            node_role_arn=iam_role.arn,
             subnet_ids=list(args.subnets.values()),
             instance_types=[args.machine_type],
             ami_type=IMAGES[args.architecture],
@@ -81,8 +79,8 @@ class NodeGroup(pulumi.ComponentResource):
             launch_template=eks.NodeGroupLaunchTemplateArgs(id=template.id, version=template.latest_version.apply(str)),
             opts=pulumi.ResourceOptions(
                 parent=self,
-                # A node that boots before its role may do anything does not join.
-                depends_on=[*attached, *args.needs],
+                # A node that boots before its role has permissions fails to join.
+                depends_on=[*attachments, *args.needs],
                 ignore_changes=["instanceTypes"] if args.type_stays else None,
             ),
         )
@@ -96,10 +94,10 @@ def launch_template(
     opts: pulumi.ResourceOptions,
     launched: Mapping[str, str] | None = None,
 ) -> ec2.LaunchTemplate:
-    """The launch template of all nodes.
+    """Create the launch template of a node group.
 
     Args:
-        launched: tags of machines and their disks, where they have more than `tags`.
+        instance_tags: Tags of the instances and their volumes. Default: `tags`.
     """
     return ec2.LaunchTemplate(
         name,

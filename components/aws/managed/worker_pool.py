@@ -1,4 +1,4 @@
-"""A group of workers on EKS: a managed group of nodes, whose size may be an autoscaler's to say."""
+"""Worker group on EKS: a managed node group whose size an autoscaler may control."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -15,11 +15,11 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 @dataclass(frozen=True, kw_only=True)
 class Standing:
-    """A group that is there already."""
+    """Current state of a deployed node group."""
 
     name: str
     group: str
-    """Of workers."""
+    """Name of the worker group in the stack's settings."""
     fewest: int
     most: int
     now: int
@@ -27,28 +27,26 @@ class Standing:
 
 @dataclass(frozen=True, kw_only=True)
 class WorkerPoolArgs:
-    """The inputs of a pool."""
-
     cluster: str
-    """Value of the tag that marks what is this cluster's."""
+    """Value of the `kube-ha:cluster` tag."""
     cluster_name: pulumi.Input[str]
     version: str | None
-    """Of Kubernetes; None leaves it as it is."""
+    """Kubernetes version. None leaves the version unchanged."""
     pool: NodePool
     types: Sequence[MachineType]
     standing: Sequence[Standing]
     subnets: Mapping[str, pulumi.Input[str]]
-    """Zone → id."""
+    """Zone → subnet ID."""
     role_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """The user's: a provider's default tags do not reach what a group launches."""
+    """The user's tags. A provider's default tags do not reach the instances that a node group launches."""
     needs: Sequence[pulumi.Resource]
-    """Prerequisites of the first node."""
+    """Resources that must exist before the first node."""
 
 
 class WorkerPool(pulumi.ComponentResource):
-    """Machines of one group, which EKS repairs, and changes one at a time, a new one before an old one."""
+    """Managed node group with auto repair. An update replaces one node at a time and creates the new node first."""
 
     def __init__(self, name: str, args: WorkerPoolArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:WorkerPool", name, None, opts)
@@ -64,13 +62,13 @@ class WorkerPool(pulumi.ComponentResource):
             version=args.version,
             node_role_arn=args.role_arn,
             subnet_ids=[args.subnets[zone] for zone in pool.zones],
-            instance_types=[one.name for one in args.types],
+            instance_types=[machine_type.name for machine_type in args.types],
             ami_type=IMAGES[first.architecture],
             capacity_type="SPOT" if pool.spot else "ON_DEMAND",
             scaling_config=eks.NodeGroupScalingConfigArgs(
                 min_size=pool.fewest,
                 desired_size=size(pool, args.standing),
-                max_size=max(pool.most, 1),  # EKS takes no less
+                max_size=max(pool.most, 1),  # EKS requires a maximum of at least 1.
             ),
             update_config=eks.NodeGroupUpdateConfigArgs(max_unavailable=1),
             node_repair_config=eks.NodeGroupNodeRepairConfigArgs(enabled=True),
@@ -82,10 +80,10 @@ class WorkerPool(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(
                 parent=self,
                 depends_on=list(args.needs),
-                # With a name of our own the provider would else delete the old group first.
+                # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
                 delete_before_replace=False,
                 ignore_changes=[
-                    # Though another one would be chosen today.
+                    # Keep the deployed instance type when the default changes.
                     *([] if pool.types else ["instanceTypes"]),
                     *(["scalingConfig"] if is_scaled(pool, args.standing) else []),
                 ],
@@ -95,29 +93,30 @@ class WorkerPool(pulumi.ComponentResource):
 
 
 def size(pool: NodePool, standing: Sequence[Standing]) -> int:
-    """How many nodes to ask for: as many as an autoscaler last did, within what the stack says now."""
+    """Return the desired node count. For an autoscaled group, clamp the current count to the configured range."""
     if not pool.scaled:
         return pool.fewest
-    now = max((one.now for one in standing if one.group == pool.group), default=0)
-    return min(max(now, pool.fewest), pool.most)
+    current_size = max((group.now for group in standing if group.group == pool.group), default=0)
+    return min(max(current_size, pool.fewest), pool.most)
 
 
 def is_scaled(pool: NodePool, standing: Sequence[Standing]) -> bool:
-    """Whether the number of nodes is an autoscaler's alone. The provider sends it along with a new range: only then the
-    program has to say it too.
+    """Return whether only the autoscaler sets the node count in this update.
+
+    When the range changes, the provider also sends the desired count, so the program must then set it.
     """
-    same = ((one.name, one.fewest, one.most) == (pool.name, pool.fewest, pool.most) for one in standing)
-    return pool.scaled and any(same)
+    unchanged = ((group.name, group.fewest, group.most) == (pool.name, pool.fewest, pool.most) for group in standing)
+    return pool.scaled and any(unchanged)
 
 
 def groups(cluster: str, opts: pulumi.InvokeOptions) -> Iterator[Standing]:
-    """The groups of workers that a cluster has; none where there is no cluster yet."""
+    """Yield the cluster's deployed worker groups. Yield nothing if the cluster does not exist yet."""
     if cluster not in eks.get_clusters(opts=opts).names:
         return
     for name in eks.get_node_groups(cluster_name=cluster, opts=opts).names:
-        found = eks.get_node_group(cluster_name=cluster, node_group_name=name, opts=opts)
-        if group := (found.labels or {}).get(GROUP_LABEL):
-            (scaling,) = found.scaling_configs
+        node_group = eks.get_node_group(cluster_name=cluster, node_group_name=name, opts=opts)
+        if group := (node_group.labels or {}).get(GROUP_LABEL):
+            (scaling,) = node_group.scaling_configs
             yield Standing(
                 name=name, group=group, fewest=scaling.min_size, most=scaling.max_size, now=scaling.desired_size
             )

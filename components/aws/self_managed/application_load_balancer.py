@@ -1,8 +1,8 @@
-"""A second way to the API on AWS: an Application Load Balancer, which ends TLS with the team's own certificate.
+"""Optional second API endpoint on AWS: an Application Load Balancer that terminates TLS with the user's certificate.
 
-Client certificates end there too, so it is for people and pipelines with tokens; the administrator and the cluster's
-own machines take the other way. It asks and reaches every API server itself: an Nginx in each zone between them would
-be one more thing that can fail.
+Client certificates do not pass through it, so it serves only users and pipelines that have tokens. The administrator
+and the cluster's machines use the Network Load Balancer. It checks and reaches each API server directly, because an
+Nginx proxy in each zone would be another point of failure.
 """
 
 from dataclasses import dataclass
@@ -17,18 +17,16 @@ from kube_ha.node.health import API_PORT
 
 PORT: Final = 443
 TLS: Final = "ELBSecurityPolicy-TLS13-1-2-2021-06"
-"""1.2 and 1.3."""
+"""Security policy that allows TLS 1.2 and 1.3."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ApplicationLoadBalancerArgs(LoadBalancerArgs):
-    """Its inputs."""
-
     certificate_arn: str
 
 
 class ApplicationLoadBalancer(pulumi.ComponentResource):
-    """Sends HTTPS requests to the masters whose /readyz says yes."""
+    """Load balancer that forwards HTTPS requests to the control plane nodes that pass /readyz."""
 
     dns_name: pulumi.Output[str]
     target_group_arn: pulumi.Output[str]
@@ -37,7 +35,7 @@ class ApplicationLoadBalancer(pulumi.ComponentResource):
         self, name: str, args: ApplicationLoadBalancerArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
         super().__init__("kube-ha:aws:ApplicationLoadBalancer", name, None, opts)
-        # AWS takes 32 characters, of which a name of Pulumi's own would take eight more.
+        # AWS limits names to 32 characters, and Pulumi's auto-naming would add eight. So the names are explicit.
         child = pulumi.ResourceOptions(parent=self, delete_before_replace=True)
         balancer = lb.LoadBalancer(
             name,

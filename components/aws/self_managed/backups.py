@@ -1,4 +1,4 @@
-"""The bucket of a control plane on AWS: its artifacts, its membership record, its snapshots."""
+"""S3 bucket that stores a control plane's artifacts, membership record and snapshots."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ UNTAGGED: Final = s3.BucketObjectv2OverrideProviderArgs(
 
 @dataclass(frozen=True)
 class Upload:
-    """A file that machines fetch."""
+    """File that machines download from the bucket."""
 
     source: Path
     sha256: str
@@ -29,48 +29,46 @@ class Upload:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """The bucket's first objects, and its retention."""
-
     uploads: Mapping[str, Upload]
-    """Key → file."""
+    """Object key → file."""
     key_arn: pulumi.Input[str]
     snapshots: SnapshotPlan
     changes_prefix: pulumi.Input[str]
-    """Under which thousands of objects are deleted a day."""
+    """Prefix of the etcd change segments. Thousands of these objects are deleted each day."""
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
-    """One protected bucket: versioned, encrypted, for TLS only, never public."""
+    """Protected S3 bucket that is versioned, encrypted, private and accessible only over TLS."""
 
     bucket: pulumi.Output[str]
     arn: pulumi.Output[str]
     url: pulumi.Output[str]
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        refused = policies.outline(policies.tls_only(policies.NotYet()))
-        declared = {"policy": refused, "outlivesTheStack": args.outlives_the_stack}
+        policy = policies.outline(policies.tls_only(policies.NotYet()))
+        declared = {"policy": policy, "outlivesTheStack": args.outlives_the_stack}
         super().__init__("kube-ha:aws:Backups", name, declared, opts)
         self.name, self.args = name, args
         self.keep = args.outlives_the_stack
-        store = s3.Bucket(
+        bucket = s3.Bucket(
             name,
-            # Only lets objects be locked; the machines lock each snapshot for its own life.
+            # This only enables Object Lock. The machines lock each snapshot for its retention period.
             object_lock_enabled=args.snapshots.locked,
-            # The provider empties it first: nobody keeps the snapshots of a stack that was for trying things.
+            # A development stack does not keep its snapshots, so the provider empties the bucket before deleting it.
             force_destroy=not self.keep,
             opts=pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=self.keep),
         )
-        self.bucket, self.arn = store.bucket, store.arn
-        self.url = pulumi.Output.concat("s3://", store.bucket, "/clusters/")
-        # The bucket's guards stay with it.
-        self.guard = pulumi.ResourceOptions(parent=store, retain_on_delete=self.keep)
-        versioned = self.versions()
+        self.bucket, self.arn = bucket.bucket, bucket.arn
+        self.url = pulumi.Output.concat("s3://", bucket.bucket, "/clusters/")
+        # If the bucket is retained, retain its security settings too.
+        self.guard = pulumi.ResourceOptions(parent=bucket, retain_on_delete=self.keep)
+        versioning = self.versions()
         self.encryption()
         self.privacy()
-        self.lifecycle(versioned)
+        self.lifecycle(versioning)
         for key, upload in args.uploads.items():
-            # A preview may lack the file. Its key and its checksum then show whether the object changes.
+            # The file may be missing in a preview. The key and the checksum then show whether the object changes.
             missing = upload.source == NOT_DOWNLOADED
             s3.BucketObjectv2(
                 f"{name}-{key}",
@@ -78,11 +76,12 @@ class Backups(pulumi.ComponentResource):
                 key=key,
                 source=unknown() if missing else pulumi.FileAsset(str(upload.source)),
                 source_hash=upload.sha256,
-                # An object takes ten tags, and so has none of the stack's: its bucket does.
+                # S3 allows only ten tags per object, so only the bucket gets the stack's tags.
                 override_provider=UNTAGGED,
-                # Not the bucket's child, which would be protected with it: the next agent takes the place of this one.
+                # A child of the bucket would inherit its protection, and a new agent version could not replace the
+                # object.
                 opts=pulumi.ResourceOptions(
-                    parent=self, depends_on=[versioned], ignore_changes=["source"] if missing else None
+                    parent=self, depends_on=[versioning], ignore_changes=["source"] if missing else None
                 ),
             )
         self.register_outputs({"bucket": self.bucket, "url": self.url})
@@ -130,12 +129,12 @@ class Backups(pulumi.ComponentResource):
             self.name,
             bucket=self.bucket,
             policy=pulumi.Output.json_dumps(policies.tls_only(self.arn)),
-            # AWS refuses to change both at once.
+            # AWS rejects concurrent changes to the bucket policy and the public access block.
             opts=pulumi.ResourceOptions.merge(self.guard, pulumi.ResourceOptions(depends_on=[block])),
         )
 
     def lifecycle(self, versioned: s3.BucketVersioning) -> None:
-        """An object that machines deleted stays for one more snapshot life; half an upload does not."""
+        """Expire deleted objects after the longest snapshot retention period, and incomplete uploads after one day."""
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(
             self.name,
@@ -145,7 +144,7 @@ class Backups(pulumi.ComponentResource):
                     id="deleted",
                     status="Enabled",
                     filter=s3.BucketLifecycleConfigurationRuleFilterArgs(prefix=""),
-                    # Every deleted segment of changes leaves a marker, which each listing has to step over.
+                    # Each deleted change segment leaves a delete marker, and the markers slow down listings.
                     expiration=s3.BucketLifecycleConfigurationRuleExpirationArgs(expired_object_delete_marker=True),
                     noncurrent_version_expiration=(
                         s3.BucketLifecycleConfigurationRuleNoncurrentVersionExpirationArgs(noncurrent_days=longest.days)
@@ -154,7 +153,8 @@ class Backups(pulumi.ComponentResource):
                         s3.BucketLifecycleConfigurationRuleAbortIncompleteMultipartUploadArgs(days_after_initiation=1)
                     ),
                 ),
-                # Of two rules the shorter one holds. By the first there would be over a million markers.
+                # S3 applies the shorter of two matching rules. The first rule alone would leave over a million delete
+                # markers.
                 s3.BucketLifecycleConfigurationRuleArgs(
                     id="deleted-changes",
                     status="Enabled",

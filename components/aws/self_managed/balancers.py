@@ -1,4 +1,4 @@
-"""All load balancers in front of a stack's masters."""
+"""All load balancers in front of a stack's control plane nodes."""
 
 from dataclasses import dataclass
 
@@ -17,17 +17,21 @@ from kube_ha.settings.load_balancer import LoadBalancerSettings
 
 @dataclass(frozen=True)
 class Balancers:
-    """Those that the settings ask for."""
+    """A stack's API load balancers. A field is None if the settings do not enable that load balancer."""
 
     private: LoadBalancer | None
-    """Machines and pods always take this one."""
+    """Load balancer that machines and pods always use."""
     public: LoadBalancer | None
     application: ApplicationLoadBalancer | None
 
     @property
     def target_groups(self) -> list[pulumi.Output[str]]:
-        """ARNs of the groups that every master is in."""
-        return [one.target_group_arn for one in (self.private, self.public, self.application) if one is not None]
+        """ARNs of the target groups that each control plane node joins."""
+        return [
+            balancer.target_group_arn
+            for balancer in (self.private, self.public, self.application)
+            if balancer is not None
+        ]
 
 
 def balancers(
@@ -37,13 +41,12 @@ def balancers(
     groups: SecurityGroups,
     opts: pulumi.ResourceOptions,
 ) -> Balancers:
-    """Make them."""
-    asks_agents = settings.probe is not None
+    probes_agents = settings.probe is not None
 
     def subnets(*, public: bool) -> list[pulumi.Output[str]]:
         return list((network.public_subnets if public else network.private_subnets).values())
 
-    def load_balancer(called: str, *, public: bool) -> LoadBalancer | None:
+    def load_balancer(balancer_name: str, *, public: bool) -> LoadBalancer | None:
         if groups.load_balancer is None:
             return None
         args = LoadBalancerArgs(
@@ -51,10 +54,10 @@ def balancers(
             subnets=subnets(public=public),
             security_group=groups.load_balancer,
             public=public,
-            asks_agents=asks_agents,
+            asks_agents=probes_agents,
             needs=network.groundwork,
         )
-        return LoadBalancer(called, args, opts=opts)
+        return LoadBalancer(balancer_name, args, opts=opts)
 
     application = None
     if settings.certificate is not None and groups.application is not None:
@@ -63,7 +66,7 @@ def balancers(
             subnets=subnets(public=settings.public),
             security_group=groups.application,
             public=settings.public,
-            asks_agents=asks_agents,
+            asks_agents=probes_agents,
             needs=network.groundwork,
             certificate_arn=settings.certificate,
         )

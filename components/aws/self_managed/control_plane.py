@@ -1,4 +1,4 @@
-"""A self-managed control plane on AWS: network, keys, bucket, machines over zones, one load balancer."""
+"""Self-managed control plane on AWS: network, keys, bucket, machines and load balancers."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -39,11 +39,11 @@ from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
 WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
-"""The kind of machine EC2 starts."""
+"""Host properties of an EC2 worker."""
 
 
 class ControlPlane(ControlPlaneOnAws, SelfManaged):
-    """Everything of a stack; done when the load balancer finds its masters ready."""
+    """All resources of a self-managed AWS stack. Creation completes when the control plane nodes pass health checks."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
@@ -62,9 +62,9 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         workers = [self.worker_group(number, group) for number, group in enumerate(self.settings.workers)]
         self.monitor(groups, workers)
 
-        # The endpoint and the kubeconfig resolve only once the API answers.
+        # Resolve the endpoint and the kubeconfig only after the API responds.
         host = pulumi.Output.all(self.reached_at, *[group.group_name for group in groups]).apply(
-            lambda known: str(known[0])
+            lambda values: str(values[0])
         )
         self.finish(host, self.store.url)
 
@@ -92,8 +92,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         }
 
     def provide_files(self) -> None:
-        """Get the files that machines fetch from the bucket. During an upgrade, workers have another version."""
-        own = self.probe_files()
+        """Collect the files that machines download from the bucket. During an upgrade, workers use a different version."""
+        probe_files = self.probe_files()
         provide = partial(
             user_data.provisions,
             etcd=self.settings.etcd.version,
@@ -105,17 +105,17 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         provisions = provide(version)
         unused = () if self.settings.add_ons.autoscaler else (user_data.AUTOSCALER,)
         self.provisions = replace(
-            provisions, files=[*(one for one in provisions.files if one.name not in unused), *own]
+            provisions, files=[*(file for file in provisions.files if file.name not in unused), *probe_files]
         )
-        of_workers = (
+        worker_provisions = (
             self.provisions if self.args.workers_version in ("", version) else provide(self.args.workers_version)
         )
-        self.for_workers = of_workers.for_workers
-        self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **of_workers.checksums}
+        self.for_workers = worker_provisions.for_workers
+        self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **worker_provisions.checksums}
 
     @property
     def routes_pods(self) -> bool:
-        """Whether masters keep the routes to pods."""
+        """Whether the control plane nodes manage the VPC routes to pods."""
         return self.settings.network_plugin is NetworkPlugin.REFERENCE
 
     @property
@@ -123,7 +123,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         return (Role.MASTER, Role.MEMBER) if self.topology.external_etcd else (Role.MASTER,)
 
     def machine_types(self) -> Mapping[Role, machine_types.MachineType]:
-        """Of each role."""
         topology = self.topology
         with checking(self.name):
             return machine_types.of_roles(
@@ -131,23 +130,23 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             )
 
     def look_at_existing(self) -> existing_network.Found | None:
-        """The network that is there already, where the stack names one."""
-        named = self.settings.network.existing
-        if named is None:
+        """Look up the existing network, or return None if the stack creates its own."""
+        network_settings = self.settings.network.existing
+        if network_settings is None:
             return None
         return self.look_up_network(
-            partial(existing_network.look, self.settings, named, self.asking),
-            partial(existing_network.assumed, self.settings, named),
+            partial(existing_network.look, self.settings, network_settings, self.asking),
+            partial(existing_network.assumed, self.settings, network_settings),
         )
 
     def addresses_of_members(self) -> Mapping[str, str]:
-        """Member → the address reserved for it."""
+        """Return etcd member name → reserved IP address."""
         if self.existing is not None:
             return addresses.members(self.existing.reserved, self.topology)
         return addresses.plan(self.settings.network.cidr, self.topology).members
 
     def make_stores(self) -> None:
-        """The key, and what is encrypted under it: secrets and the bucket."""
+        """Create the KMS key, and the secrets and the bucket that it encrypts."""
         self.key = self.make_key()
         self.secrets = Secrets(
             self.name,
@@ -159,14 +158,14 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             ),
             opts=self.child,
         )
-        known = self.size_file()
+        size_file = self.size_file()
         self.store = Backups(
             self.name,
             BackupsArgs(
                 uploads={
                     **user_data.uploads(self.for_workers),
                     **self.provisions.uploads,
-                    size.KEY: Upload(known, sha256_of(known)),
+                    size.KEY: Upload(size_file, sha256_of(size_file)),
                 },
                 key_arn=self.key.arn,
                 snapshots=self.topology.snapshots,
@@ -177,7 +176,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def make_network(self) -> None:
-        """The network, who may talk to whom in it, the load balancer, and names."""
+        """Create the network, security groups, load balancers and DNS records."""
         settings, topology = self.settings, self.topology
         self.network = self.own_network() if self.existing is None else self.named_network(self.existing)
         self.security_groups = SecurityGroups(
@@ -199,10 +198,10 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         self.balancers = balancers(self.name, settings.load_balancer, self.network, self.security_groups, self.child)
         if self.balancers.application:
             self.application = self.balancers.application.dns_name
-        # A team's own load balancer, or else the only master.
-        there = settings.load_balancer.endpoint or f"{self.members_at[topology.members[0].name]}:{API_PORT}"
-        api: Alias | str = there.partition(":")[0]
-        self.host = pulumi.Output.from_input(there)
+        # Without a stack load balancer, use the user's own load balancer or the only control plane node.
+        address = settings.load_balancer.endpoint or f"{self.members_at[topology.members[0].name]}:{API_PORT}"
+        api: Alias | str = address.partition(":")[0]
+        self.host = pulumi.Output.from_input(address)
         if private := self.balancers.private:
             api = Alias(dns_name=private.dns_name, zone_id=private.zone_id)
             self.host = pulumi.Output.concat(private.dns_name, f":{API_PORT}")
@@ -218,7 +217,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
         public = self.balancers.public
         self.reached_at = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
-        """By clients; machines and pods always take the private way."""
+        """API address for clients. Machines and pods always use the private address, `host`."""
 
     def own_network(self) -> Network:
         cidr = self.settings.network.cidr
@@ -241,7 +240,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
     def make_identities(self) -> None:
         region = self.settings.region
-        drained = policies.drained(self.partition, region, self.account, self.name)
+        lifecycle_statement = policies.drained(self.partition, region, self.account, self.name)
         self.workers = Workers(
             self.name,
             WorkersArgs(
@@ -249,20 +248,22 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 region=region,
                 key_arn=self.key.arn,
                 bucket_arn=self.store.arn,
-                allowed=[drained] if self.settings.workers else [],
+                allowed=[lifecycle_statement] if self.settings.workers else [],
             ),
             opts=self.child,
         )
         self.identities = {role: self.identity(role) for role in self.roles}
 
     def publish_issuer(self) -> pulumi.Output[dict[str, str]]:
-        """The issuer of the tokens with which pods assume roles, for the roles' trust policies."""
+        """Publish the OIDC issuer of service account tokens. Return the values that IAM trust policies need."""
         keys = self.pki.account_keys
-        made = Issuer(self.name, IssuerArgs(uid=self.pki.uid, region=self.settings.region, keys=keys), opts=self.child)
-        return pulumi.Output.all(url=made.url, providerArn=made.provider_arn)
+        issuer = Issuer(
+            self.name, IssuerArgs(uid=self.pki.uid, region=self.settings.region, keys=keys), opts=self.child
+        )
+        return pulumi.Output.all(url=issuer.url, providerArn=issuer.provider_arn)
 
     def identity(self, role: Role) -> MachineIdentity:
-        about = policies.Machine(
+        access = policies.Machine(
             partition=self.partition,
             region=self.settings.region,
             account=self.account,
@@ -278,10 +279,13 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             worker_token_arn=self.workers.token_arn if role is Role.MASTER else None,
             route_table_arns=self.network.route_tables if role is Role.MASTER and self.routes_pods else (),
         )
-        return MachineIdentity(f"{self.name}-{role}", IdentityArgs(policy=policies.machine(about)), opts=self.child)
+        return MachineIdentity(f"{self.name}-{role}", IdentityArgs(policy=policies.machine(access)), opts=self.child)
 
     def group(self, group: machine_groups.Group) -> MachineGroup:
-        """A group of masters or members: of one in its zone where it is durable, else over all zones."""
+        """Create a group of control plane nodes or etcd members.
+
+        A group with a data volume has one machine in a fixed zone. Other groups span all zones.
+        """
         role, durable = group.role, None
         subnets = self.network.private_subnets
         if group.durable:
@@ -304,7 +308,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 instance_profile_arn=self.identities[role].instance_profile_arn,
                 security_group=self.security_groups.of_role(role),
                 key_arn=self.key.arn,
-                # A machine that boots before its secrets and its way out are there would begin with refusals.
+                # A machine that boots before its secrets and routes exist would fail its first requests.
                 needs=[self.secrets, self.store, self.network, self.security_groups],
                 tags=self.settings.tags,
                 target_groups=self.balancers.target_groups if role is Role.MASTER else [],
@@ -314,17 +318,17 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def user_data(self, identity: Identity) -> pulumi.Output[str]:
-        """The cloud-init of a machine; known once the cluster's uid, its bucket and its endpoint are."""
+        """Return a machine's cloud-init user data, which depends on the cluster's UID, bucket and endpoint."""
 
-        def render(known: list[str]) -> str:
-            uid, bucket, host, reached_at = known
-            names = (*dict.fromkeys(at.rsplit(":", 1)[0] for at in (host, reached_at)), self.dns.api)
+        def render(values: list[str]) -> str:
+            uid, bucket, host, client_address = values
+            names = (*dict.fromkeys(address.rsplit(":", 1)[0] for address in (host, client_address)), self.dns.api)
             return self.provisions.user_data(self.describe(uid, bucket, host, names), identity)
 
         return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.reached_at).apply(render)
 
     def worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
-        """Workers as the settings have them, in the private subnets of their zones."""
+        """Create a worker group in the private subnets of its zones."""
         name = f"{self.name}-workers-{group.name}"
         zones = group.zones or self.topology.zones
         master = self.types[Role.MASTER]
@@ -356,16 +360,15 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def user_data_of_workers(self, group: WorkerSettings, group_name: pulumi.Output[str]) -> pulumi.Output[str]:
-        """The cloud-init of a group's machines."""
 
-        def render(known: list[str]) -> str:
-            endpoint, authority, secret, bucket, name = known
+        def render(values: list[str]) -> str:
+            endpoint, ca_certificate, secret, bucket, name = values
             return worker.render(
                 worker_groups.described(
                     self.settings,
                     group,
                     endpoint=endpoint,
-                    authority=authority.encode(),
+                    authority=ca_certificate.encode(),
                     host=WORKER,
                     secret=secret,
                     bucket=bucket,
@@ -374,8 +377,10 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 )
             )
 
-        authority = self.pki.authorities["kubernetes-ca"].certificate
-        return pulumi.Output.all(self.host, authority, self.workers.secret, self.store.bucket, group_name).apply(render)
+        ca_certificate = self.pki.authorities["kubernetes-ca"].certificate
+        return pulumi.Output.all(self.host, ca_certificate, self.workers.secret, self.store.bucket, group_name).apply(
+            render
+        )
 
     def monitor(self, groups: list[MachineGroup], workers: list[WorkerGroup]) -> None:
         self.monitoring = Monitoring(
@@ -396,6 +401,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
 
 def snapshots_alone(uid: str) -> str:
-    """The prefix of snapshots in the bucket, whose names begin with their year: the locks beside them are written again
-    with every attempt, also with those that fail."""
+    """Return a key prefix that matches snapshots, whose names start with the year, but not their locks.
+
+    Locks are rewritten on every attempt, including failed attempts.
+    """
     return f"{SnapshotKeys(uid).prefix}2"

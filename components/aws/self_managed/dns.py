@@ -1,4 +1,4 @@
-"""The names of a control plane on AWS, for whoever is in its network: a private zone."""
+"""Private Route 53 zone with the DNS names of a control plane."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -10,12 +10,12 @@ from pulumi_aws import route53
 from kube_ha.settings.load_balancer import numeric
 
 TTL_SECONDS: Final = 60
-"""Of addresses, which outlive their machines: a name only changes with its stack."""
+"""TTL of the address records. Addresses survive machine replacement, so the records change only with the stack."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Alias:
-    """A load balancer, by the name and the hosted zone that AWS gave it."""
+    """Target of an alias record: a load balancer's DNS name and hosted zone."""
 
     dns_name: pulumi.Input[str]
     zone_id: pulumi.Input[str]
@@ -23,18 +23,18 @@ class Alias:
 
 @dataclass(frozen=True, kw_only=True)
 class DnsArgs:
-    """The inputs of the zone."""
-
     domain: str
     vpc_id: pulumi.Input[str]
     api: Alias | str
-    """The load balancer; or the address of the only master, or whatever a team calls its own load balancer."""
+    """Target of the `api` record: the stack's load balancer, the user's own load balancer, or the only control plane
+    node.
+    """
     members: Mapping[str, str]
-    """Name → address."""
+    """etcd member name → IP address."""
 
 
 class Dns(pulumi.ComponentResource):
-    """`api` and every member under `domain`."""
+    """Private zone with one record for the API and one for each etcd member."""
 
     api: str
 

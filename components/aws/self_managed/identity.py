@@ -1,4 +1,4 @@
-"""The identity of machines on AWS: a role per kind, with the actions that it calls and nothing else."""
+"""Least-privilege IAM role and instance profile for each kind of machine."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,14 +12,12 @@ from kube_ha.components.aws import policies
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """The inputs of an identity."""
-
     policy: Mapping[str, Any]
-    """The role's policy; ARNs in it may be unknown yet."""
+    """Policy document of the role. Its ARNs may still be unknown."""
 
 
 class Identity(pulumi.ComponentResource):
-    """A role that a machine has by its instance profile."""
+    """IAM role and the instance profile that gives it to machines."""
 
     instance_profile_arn: pulumi.Output[str]
 
@@ -36,7 +34,7 @@ class Identity(pulumi.ComponentResource):
             policy=pulumi.Output.json_dumps(args.policy),
             opts=pulumi.ResourceOptions(parent=role),
         )
-        # A machine that boots before its role may do anything would begin with refusals.
+        # A machine that boots before its role has permissions would fail its first requests.
         profile = iam.InstanceProfile(
             name, role=role.name, opts=pulumi.ResourceOptions(parent=role, depends_on=[policy])
         )
