@@ -1,4 +1,4 @@
-"""Checks that this host can run a local stack, before anything is downloaded or built.
+"""Check that this host can run a local stack, before anything is downloaded or built.
 
-Only the standard library is used, because `make up` runs the check before the Python environment exists.
+This package uses only the standard library, because the check runs before the Python environment exists.
 """

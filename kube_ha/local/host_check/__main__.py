@@ -1,4 +1,4 @@
-"""Check this host for the stack in the variable STACK. The Makefile runs this before it downloads anything."""
+"""Check this host for the stack named in the STACK variable. The Makefile runs this before it downloads anything."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Collects the facts about this host that the check judges."""
+"""Collect the facts about this host that the host check evaluates."""
 
 import gzip
 import os
@@ -26,12 +26,12 @@ KERNEL_FEATURES: Final = {
     "nf_conntrack": "NF_CONNTRACK",
     "nf_nat": "NF_NAT",
 }
-"""Kernel module that local machines need → its option in the kernel's configuration."""
+"""Kernel configuration option for each module that local machines need."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Facts:
-    """State of a host. The defaults describe a host that lacks nothing."""
+    """State of a host. The defaults describe a host that meets all requirements."""
 
     system: str = "Linux"
     architecture: str = "x86_64"
@@ -43,7 +43,7 @@ class Facts:
     missing_controllers: tuple[str, ...] = ()
     cgroups_writable: bool = True
     missing_packages: tuple[str, ...] = ()
-    """Debian's names of the packages whose programs are not installed."""
+    """Debian names of the required packages that are not installed."""
     memory_mb: int = 1 << 20
     """Memory available to new processes."""
     disk_mb: int = 1 << 20
@@ -52,7 +52,7 @@ class Facts:
     has_image: bool = False
     """Whether an earlier run has built the machine image."""
     is_running: bool = False
-    """Whether the stack already has machines, whose memory is then no longer available."""
+    """Whether the stack already has machines. Their memory is not included in `memory_mb`."""
 
 
 def collect(stack: str) -> Facts:
@@ -87,12 +87,12 @@ def distributions() -> tuple[str, ...]:
 
 
 def missing_modules(release: str, root: Path = Path("/")) -> tuple[str, ...]:
-    """Return the kernel features that are neither loaded, nor built in, nor installed as a module."""
+    """Return the required kernel modules that are not loaded, built in or installed."""
     configuration = kernel_configuration(release, root)
     indexes = [root / "lib/modules" / release / name for name in ("modules.dep", "modules.builtin")]
     listed = "".join(index.read_text() for index in indexes if index.exists())
     if not configuration and not listed:
-        return ()  # Nothing describes this kernel, as in some containers. A machine that cannot boot reports why.
+        return ()  # Some containers have no kernel information. If a module is missing, the machine reports it at boot.
     installed = {name.replace("-", "_") for name in re.findall(r"([\w-]+)\.ko\b", listed)}
     return tuple(
         module
@@ -115,8 +115,8 @@ def missing_packages() -> tuple[str, ...]:
     needed = (tool for tool in versions.TOOLS if not tool.on_demand and tool.name not in versions.FOR_TESTS)
     path = on_path.search_path()
     return tuple(
-        way.package
+        source.package
         for tool in needed
-        for way in tool.ways
-        if isinstance(way, DebianPackage) and not all(shutil.which(name, path=path) for name in tool.binaries)
+        for source in tool.ways
+        if isinstance(source, DebianPackage) and not all(shutil.which(name, path=path) for name in tool.binaries)
     )

@@ -1,4 +1,4 @@
-"""Decides what keeps a host from running a local stack, and which command fixes it. Pure."""
+"""Find the problems that prevent a host from running a local stack, and the fix for each problem."""
 
 import re
 import shlex
@@ -12,11 +12,11 @@ from kube_ha.toolchain.platforms import ARCHITECTURES
 SUPPORTED: Final = "Debian 12 or newer, or Ubuntu 24.04 or newer"
 
 SCENARIO_MB: Final = {"development": 2048, "production": 6144, "critical": 8704}
-"""Memory limits of the control plane nodes and etcd machines of each scenario."""
+"""Total memory limit of the control plane nodes and etcd machines in each scenario."""
 BALANCERS_MB: Final = 512
 WORKER_MB: Final = 1024
 FIRST_RUN_DISK_MB: Final = 6 * 1024
-"""Tools, images and machines. A build from source needs more, and checks that itself."""
+"""Disk space for tools, images and machines. A build from source needs more and has its own check."""
 DISK_MB: Final = 1024
 
 INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
@@ -25,7 +25,7 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
     "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
     "suse": ("zypper install", {}),
 }
-"""Distribution family → its install command, and its package names where they differ from Debian's."""
+"""For each distribution family: the install command, and the package names that differ from Debian's."""
 
 
 @dataclass(frozen=True)
@@ -35,28 +35,28 @@ class Problem:
 
 
 def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
-    """Yield every problem. `stack_file` is the text of the stack's file."""
+    """Yield every problem of the host. `stack_file` is the content of the stack's configuration file."""
     if facts.system != "Linux":
         name = "macOS" if facts.system == "Darwin" else facts.system
-        yield Problem(f"local stacks need Linux, and this is {name}", f"use a virtual machine with {SUPPORTED}")
+        yield Problem(f"local stacks need Linux, but this host runs {name}", f"use a virtual machine with {SUPPORTED}")
         return
     if facts.architecture not in ARCHITECTURES:
         yield Problem(f"there are no binaries for {facts.architecture}", "use an x86_64 or aarch64 host")
     if not facts.is_root:
-        suffix = "" if stack == "local" else f" STACK={shlex.quote(stack)}"
-        yield Problem("local machines need root for their mounts, namespaces and cgroups", f"sudo make up{suffix}")
+        suffix = "" if stack == "local" else f" --stack {shlex.quote(stack)}"
+        yield Problem("local machines need root for their mounts, namespaces and cgroups", f"sudo kube-ha up{suffix}")
     yield from of_kernel(facts)
     yield from of_packages(facts)
     if not facts.is_running and (needed := memory_mb(stack_file)) > facts.memory_mb:
-        smaller = ", or run the one-node stack: sudo make up STACK=local-development"
+        smaller = ", or run the one-node stack: sudo kube-ha up --stack local-development"
         yield Problem(
-            f"the machines need {needed} MiB of memory, and {facts.memory_mb} MiB are available",
+            f"the machines need {needed} MiB of memory, but only {facts.memory_mb} MiB are available",
             "close other programs" + (smaller if needed > SCENARIO_MB["development"] else ""),
         )
     if (needed := DISK_MB if facts.has_image else FIRST_RUN_DISK_MB) > facts.disk_mb:
         yield Problem(
-            f"{facts.cache} needs {needed} MiB of disk, and {facts.disk_mb} MiB are free",
-            "free some space, or choose another disk: sudo make up XDG_CACHE_HOME=/path/on/that/disk",
+            f"{facts.cache} needs {needed} MiB of disk space, but only {facts.disk_mb} MiB are free",
+            "free some space, or choose another disk: sudo XDG_CACHE_HOME=/path/on/that/disk kube-ha up",
         )
 
 
@@ -89,7 +89,7 @@ def of_packages(facts: Facts) -> Iterator[Problem]:
         family = "debian"
     missing = list(dict.fromkeys(facts.missing_packages))
     if family == "debian" and facts.is_root:
-        return  # `make up` installs them.
+        return  # `kube-ha up` installs the missing packages.
     if family != "debian" and "mmdebstrap" in missing:
         missing.remove("mmdebstrap")
         yield Problem(
@@ -100,21 +100,23 @@ def of_packages(facts: Facts) -> Iterator[Problem]:
         command, names = INSTALLERS.get(family or "", ("", {}))
         packages = " ".join(names.get(name, name) for name in missing)
         fix = f"sudo {command} {packages}" if command else "install them with your distribution's package manager"
-        automatic = " (`sudo make up` does this for you)" if family == "debian" else ""
+        automatic = " (`sudo kube-ha up` does this for you)" if family == "debian" else ""
         yield Problem(f"these packages are not installed: {packages}", fix + automatic)
 
 
 def value(stack_file: str, key: str) -> list[str]:
-    """Return the plain values of a key anywhere in a stack file. No YAML library is installed yet."""
+    """Return all scalar values of a key in a stack file. This uses a regular expression because no YAML library is
+    installed yet.
+    """
     text = re.sub(r"(^|\s)#.*", "", stack_file)
     return re.findall(rf"""(?<![\w-]){key}["']?[ \t]*:\s*["']?([\w.-]+)""", text)
 
 
 def memory_mb(stack_file: str) -> int:
-    """Return the least memory that a stack's machines need. The provider checks the exact amount later."""
+    """Return the minimum memory that a stack's machines need. The provider checks the exact amount later."""
     scenario = next(iter(value(stack_file, "scenario")), "")
     if scenario not in SCENARIO_MB:
-        return 0  # The program reports the error in the file.
+        return 0  # The Pulumi program reports the invalid scenario.
     workers = sum(int(count) for count in value(stack_file, "count") if count.isdecimal())
     balancers = scenario != "development" and not value(stack_file, "endpoint")
     return SCENARIO_MB[scenario] + BALANCERS_MB * balancers + WORKER_MB * workers

@@ -1,4 +1,4 @@
-"""Runs the host check for a stack and prints the result."""
+"""Run the host check for a stack and print the result."""
 
 import codecs
 import sys
@@ -10,21 +10,21 @@ from kube_ha.places import project, typed
 
 
 def passes(stack: str, known: Iterable[problems.Problem] = ()) -> bool:
-    """Print every problem with its fix, including those already `known`, and return whether there is none."""
-    found = [*problems.find(facts.collect(stack), stack, stack_file(stack)), *known]
+    """Print every problem and its fix, including the `known` problems. Return True if there are none."""
+    all_problems = [*problems.find(facts.collect(stack), stack, stack_file(stack)), *known]
     try:
         processors.extended(1)
     except ValueError as error:
-        found.append(problems.Problem(str(error), f"unset {processors.TIMEOUT_FACTOR}"))
-    if found:
-        lines = [f"  - {problem.what}\n    fix: {problem.fix}" for problem in found]
+        all_problems.append(problems.Problem(str(error), f"unset {processors.TIMEOUT_FACTOR}"))
+    if all_problems:
+        lines = [f"  - {problem.what}\n    fix: {problem.fix}" for problem in all_problems]
         head = f"error: this host cannot run stack {stack} yet. Nothing was changed."
         print(typed("\n".join([head, *lines])), file=sys.stderr)
-    return not found
+    return not all_problems
 
 
 def stack_file(stack: str) -> str:
-    """Return the text of a stack's file, or an empty string if it cannot be read."""
+    """Return the content of a stack's configuration file, or an empty string if the file cannot be read."""
     try:
         content = (project() / "stacks" / f"Pulumi.{stack}.yaml").read_bytes()
     except OSError:

@@ -1,1 +1,1 @@
-"""A Pulumi provider whose cloud is this machine: zones, machine groups, volumes, secrets and buckets."""
+"""A Pulumi provider that runs a cloud on this host, with zones, machine groups, volumes, secrets and buckets."""

@@ -1,17 +1,18 @@
-"""Started by the engine as a provider plugin, or by people: `python -m kube_ha.local.provider <command>`."""
+"""Entry point of the provider plugin and of `python -m kube_ha.local.provider <command>`."""
 
 import sys
 from pathlib import Path
 
 
 def main() -> None:
-    """Be the plugin when the engine's address is given, else run the command line."""
-    # Started as a folder, the folder itself is on the path, where its modules would hide the standard library's.
+    """Run the plugin if the engine's address is given, otherwise run the command line."""
+    # When Python runs this directory, it puts the directory on sys.path, where its modules would shadow the standard
+    # library.
     if not __package__:
         sys.path[0] = str(Path(__file__).resolve().parents[3])
         if any(not argument.startswith("-") for argument in sys.argv[1:]):
             return plugin()
-    from kube_ha.toolchain import interruption  # noqa: PLC0415 - the path is right only now
+    from kube_ha.toolchain import interruption  # noqa: PLC0415 - sys.path must be set first
 
     interruption.end_in_one_line()
     from kube_ha.local.provider.command_line import main as run  # noqa: PLC0415 - as above
@@ -20,8 +21,8 @@ def main() -> None:
 
 
 def plugin() -> None:
-    """Serve the engine whose address is given; the installed package's `pulumi-resource-local`."""
-    from kube_ha.local.provider.interrupts import end_at_once  # noqa: PLC0415 - before anything slow
+    """Serve the Pulumi engine at the given address. This is the entry point of `pulumi-resource-local`."""
+    from kube_ha.local.provider.interrupts import end_at_once  # noqa: PLC0415 - must come before slow imports
 
     end_at_once()
     from kube_ha.local.provider.provider import serve  # noqa: PLC0415 - as above

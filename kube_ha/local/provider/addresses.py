@@ -1,8 +1,8 @@
-"""A network's addresses, and its names in the kernel. Pure arithmetic.
+"""Compute a network's IP addresses, namespace names and interface names.
 
 x.y.0.0/24     edge segment, router at .1
 x.y.i.0/24     zone number i (from 1), router at .1
-x.y.254.0/24   link to the outside, which translates the router's address
+x.y.254.0/24   link to the internet, with NAT for the router's address
 x.y.255.0/30   link to the host: router .1, host .2
 """
 
@@ -19,18 +19,17 @@ HOST_LINK_NUMBER = 255
 
 @dataclass(frozen=True)
 class Segment:
-    """A bridge in a namespace of its own, joined to the router by a veth."""
+    """A bridge in its own network namespace, connected to the router by a veth pair."""
 
     name: str
     """`edge`, or the zone's name."""
     cidr: IPv4Network
     namespace: str
     router_interface: str
-    """The router's end of the veth; the segment's own end is always called `wan`."""
+    """The router's end of the veth pair. The segment's end is always named `wan`."""
 
     @property
     def gateway(self) -> IPv4Address:
-        """The router's address in this segment."""
         return self.cidr[1]
 
 
@@ -54,33 +53,31 @@ class Addresses:
 
     @property
     def segments(self) -> list[Segment]:
-        """The edge segment and all zones."""
         return [self.edge, *self.zones.values()]
 
     def segment(self, slot: Slot) -> Segment:
-        """The network segment of a slot's machine."""
         return self.edge if slot.edge else self.zones[slot.zone]
 
     def machine_namespace(self, machine: str) -> str:
-        """The network namespace of a machine."""
         return f"kha-{self.name}.m.{machine}"
 
 
 def port(slot: Slot) -> str:
-    """The machine's port on its segment's bridge: named by the last byte of its address."""
+    """Return the machine's bridge port, which is named after the last byte of the machine's address."""
     return f"port{int(slot.address) & 0xFF}"
 
 
 def host_interface(network: str) -> str:
-    """This host's end of its link to a network. Interface names end at 15 characters, which a network's may exceed."""
+    """Return the host's interface to a network. The name is a hash because interface names are limited to 15
+    characters.
+    """
     return "kha-" + hashlib.sha256(network.encode()).hexdigest()[:10]
 
 
 def router(network: str) -> str:
-    """The network namespace of a network's router."""
     return f"{prefix(network)}router"
 
 
 def prefix(network: str) -> str:
-    """The prefix of all namespaces of a network. Names have no dot, so no other network matches."""
+    """Return the prefix of all namespaces of a network. Network names contain no dot, so the prefix is unique."""
     return f"kha-{network}."

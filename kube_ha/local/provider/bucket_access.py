@@ -1,5 +1,6 @@
-"""The objects that a balancer's agent needs: what it boots from, and what it takes turns by in a roll
-(`node/agent/health/rolling.py`)."""
+"""Bucket permissions of a load balancer's agent: its boot files, and the objects that coordinate rolling updates
+(`node/agent/health/rolling.py`).
+"""
 
 import re
 from typing import Final, Literal
@@ -10,12 +11,12 @@ CLUSTER: Final = "clusters/[^/]+"
 
 
 def balancer_may(machine: str, action: Action, key: str) -> bool:
-    """Whether the balancer called `machine` may do that; the key of a listing is its prefix."""
+    """Return whether the load balancer `machine` may perform `action` on `key`. For `list`, the key is the prefix."""
     allowed = {
         "list": rf"{CLUSTER}/machines/",
         "read": rf"(agent|artifacts)/.+|{CLUSTER}/(record|lock|machines/[^/]+)\.json",
         "write": rf"{CLUSTER}/(lock|machines/{re.escape(machine)})\.json",
-        # The traces of machines that the stack has no more.
+        # The agent deletes the records of machines that were removed from the stack.
         "delete": rf"{CLUSTER}/(machines|healed)/[^/]+\.json",
     }
     return re.fullmatch(allowed[action], key) is not None

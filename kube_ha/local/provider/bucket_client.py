@@ -1,4 +1,4 @@
-"""A bucket of a stack, as whoever owns this host reaches it: through the supervisor's control API."""
+"""Access a stack's bucket from the host, through the supervisor's control API."""
 
 import json
 import shutil
@@ -13,45 +13,48 @@ CHUNK = 1024**2
 
 
 class BucketClient:
-    """One bucket. Every method raises the client's `CloudRefusalError` and `UnreachableError`."""
+    """Client for one bucket. Every method can raise `CloudRefusalError` or `UnreachableError`."""
 
     def __init__(self, client: Client, stack: str, bucket: str) -> None:
         self._client = client
         self._path = f"/v1/stacks/{quote(stack, safe='')}/buckets/{quote(bucket, safe='')}/objects"
 
     def list(self, prefix: str) -> list[dict[str, Any]]:
-        """`key`, `size`, `etag` and `modified` of the objects whose key starts with `prefix`, sorted by key."""
+        """Return `key`, `size`, `etag` and `modified` of each object under `prefix`, sorted by key."""
         return list(json.loads(self._call("GET", f"{self._path}?prefix={quote(prefix, safe='')}")[0]))
 
     def get(self, key: str) -> tuple[bytes, str]:
-        """Content and etag."""
+        """Return an object's content and ETag."""
         return self._call("GET", f"{self._path}/{quote(key)}")
 
     def put(self, key: str, content: bytes, headers: Mapping[str, str]) -> str:
-        """Write an object, under the conditions that the machine API's headers say; its etag."""
+        """Write an object and return its ETag. `headers` takes the same preconditions as the machine API."""
         return self._call("PUT", f"{self._path}/{quote(key)}", content, headers)[1]
 
     def delete(self, key: str) -> None:
-        """Delete an object; one that is gone is fine."""
+        """Delete an object. A missing object is not an error."""
         self._call("DELETE", f"{self._path}/{quote(key)}")
 
     def download(self, key: str, path: Path) -> None:
-        """Write an object to a file without holding it in memory."""
-        with self._client.exchange("GET", f"{self._path}/{quote(key)}") as answer, path.open("wb") as file:
-            shutil.copyfileobj(answer, file, CHUNK)
+        """Stream an object to a file."""
+        with self._client.exchange("GET", f"{self._path}/{quote(key)}") as response, path.open("wb") as file:
+            shutil.copyfileobj(response, file, CHUNK)
 
     def upload(self, key: str, path: Path) -> None:
-        """Write a file to an object without holding it in memory."""
+        """Stream a file to an object."""
         size = {"Content-Length": str(path.stat().st_size)}
-        with path.open("rb") as file, self._client.exchange("PUT", f"{self._path}/{quote(key)}", file, size) as answer:
-            answer.read()
+        with (
+            path.open("rb") as file,
+            self._client.exchange("PUT", f"{self._path}/{quote(key)}", file, size) as response,
+        ):
+            response.read()
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Unwrap data that a machine of this host had wrapped."""
+        """Decrypt data that a machine on this host encrypted with the wrapping key."""
         return self._call("POST", "/v1/unwrap", wrapped)[0]
 
     def _call(
         self, method: str, path: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
     ) -> tuple[bytes, str]:
-        with self._client.exchange(method, path, body, headers) as answer:
-            return answer.read(), answer.headers.get("ETag", "")
+        with self._client.exchange(method, path, body, headers) as response:
+            return response.read(), response.headers.get("ETag", "")

@@ -1,7 +1,7 @@
-"""A cgroup of its own for each machine, in every hierarchy that the host has mounted (v1, v2, or both).
+"""Manage one cgroup per machine, in every hierarchy that the host has mounted (v1, v2 or both).
 
-Machines that were left in the supervisor's own cgroup would collide: systemd-nspawn with --keep-unit puts every machine
-into the same subgroup, `payload`.
+Machines cannot share the supervisor's cgroup, because systemd-nspawn with --keep-unit puts every machine into the same
+subgroup, `payload`.
 """
 
 import contextlib
@@ -14,17 +14,20 @@ from pathlib import Path
 PARENT = "kube-ha"
 
 HEAVY, DEFAULT = 800, 100
-"""In units of cgroup v2's `cpu.weight`, for all machines together. In a region they have processors of their own: here
-what else the host runs must not starve them. But the threads which write to the machines' disks are the kernel's own,
-outside of the group, and wait for a heavy one also where all that it runs is `yielding`: flushes took up to 220 ms
-(docs/timeouts.md). So the group is as heavy as one task while a machine of it yields."""
+"""CPU weights (cgroup v2 `cpu.weight`) of the parent cgroup of all machines.
+
+The weight is normally `HEAVY`, so that other processes on the host cannot starve the machines. While any machine has
+idle priority, the weight is `DEFAULT`. The kernel threads that write to the machines' disks run outside the cgroup, and
+they wait for a heavy cgroup even if it runs only idle-priority tasks. That delays flushes by up to 220 ms
+(docs/timeouts.md).
+"""
 
 REQUIRED = ("cpu", "cpuset", "memory", "pids")
-"""The controllers without which the kubelet and runc start no pod."""
+"""Controllers that the kubelet and runc need to start pods."""
 MOUNTS = Path("/proc/self/mounts")
 
 JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1" || exit; shift; done; shift; exec "$@"'
-"""Shell script that joins the cgroups named before `--`, and then becomes the command after it."""
+"""Shell script that joins the cgroups listed before `--`, then executes the command after it."""
 
 _weighing = threading.Lock()
 _making = threading.Lock()
@@ -36,31 +39,31 @@ class ControllerError(OSError):
 
 def _mounts() -> Iterator[tuple[Path, str, list[str]]]:
     """Yield the mount point, type and options of each cgroup hierarchy."""
-    for _, point, kind, options, *_ in map(str.split, MOUNTS.read_text().splitlines()):
+    for _, mount_point, kind, options, *_ in map(str.split, MOUNTS.read_text().splitlines()):
         if kind in ("cgroup", "cgroup2"):
-            yield Path(point), kind, options.split(",")
+            yield Path(mount_point), kind, options.split(",")
 
 
 def hierarchies() -> list[Path]:
-    """Return the mount points of all cgroup hierarchies."""
-    return [point for point, _, _ in _mounts()]
+    return [mount_point for mount_point, _, _ in _mounts()]
 
 
 def missing_controllers() -> tuple[str, ...]:
-    """Return the required controllers that no hierarchy has."""
     available = {
-        name for point, kind, options in _mounts() for name in (options if kind == "cgroup" else _controllers(point))
+        name
+        for mount_point, kind, options in _mounts()
+        for name in (options if kind == "cgroup" else _controllers(mount_point))
     }
     return tuple(name for name in REQUIRED if name not in available)
 
 
 def make(name: str, memory_mb: int) -> list[Path]:
-    """Create a machine's cgroups with a memory limit in MiB; return the files that its first process joins.
+    """Create a machine's cgroups with a memory limit, and return their `cgroup.procs` files.
 
-    The machine gets only idle processor time until `yielding` changes that.
+    The machine has idle CPU priority until `set_idle_priority` changes that.
 
     Raises:
-        ControllerError: the host lacks a required controller, or refuses to enable one.
+        ControllerError: A required controller is missing or cannot be enabled.
     """
     if missing := missing_controllers():
         raise ControllerError(
@@ -68,7 +71,7 @@ def make(name: str, memory_mb: int) -> list[Path]:
             " line, and reboot"
         )
     limits = {"memory.limit_in_bytes": memory_mb << 20, "memory.max": memory_mb << 20, "memory.swap.max": 0}
-    joins = []
+    procs_files = []
     for hierarchy in hierarchies():
         group = hierarchy / PARENT / name
         with _making:
@@ -77,9 +80,9 @@ def make(name: str, memory_mb: int) -> list[Path]:
         for file, limit in limits.items():
             if (group / file).exists():
                 (group / file).write_text(str(limit))
-        joins.append(group / "cgroup.procs")
+        procs_files.append(group / "cgroup.procs")
     yielding(name, only_idle=True)
-    return joins
+    return procs_files
 
 
 def _make_parent(hierarchy: Path) -> None:
@@ -89,7 +92,7 @@ def _make_parent(hierarchy: Path) -> None:
         _delegate(hierarchy)
         _delegate(parent)
     elif (hierarchy / "cpuset.cpus").exists():
-        # A new v1 cpuset is empty, and an empty one takes no process.
+        # A new v1 cpuset is empty, and no process can join an empty cpuset.
         for file in ("cpuset.cpus", "cpuset.mems"):
             (parent / file).write_text((hierarchy / file).read_text())
         (parent / "cgroup.clone_children").write_text("1")
@@ -100,7 +103,7 @@ def _controllers(group: Path) -> list[str]:
 
 
 def _delegate(group: Path) -> None:
-    """Enable a v2 group's controllers for its children, which otherwise have none."""
+    """Enable a v2 cgroup's controllers for its children, which have none by default."""
     file = group / "cgroup.subtree_control"
     enabled = file.read_text().split()
     for name in (name for name in _controllers(group) if name not in enabled):
@@ -115,21 +118,21 @@ def _delegate(group: Path) -> None:
 
 
 def yielding(name: str, *, only_idle: bool) -> None:
-    """Give a machine only what processors all others leave idle, or its share again; harmless when it does not run.
+    """Give a machine idle or normal CPU priority. Do nothing for a machine that is not running.
 
-    A low weight is not enough, since whoever runs ends his slice first, and a request that goes through ten processes
-    waits for ten (measured: docs/timeouts.md).
+    A low weight is not enough: a running task finishes its time slice first, so a request that passes through ten
+    processes waits ten times (docs/timeouts.md).
     """
     with _weighing:
         for hierarchy in hierarchies():
             if (file := hierarchy / PARENT / name / "cpu.idle").exists():
-                # The kernel itself puts the weight back to its default.
+                # The kernel resets the weight to its default.
                 file.write_text(str(int(only_idle)))
             _weigh_all(hierarchy / PARENT)
 
 
 def weigh(name: str, weight: int) -> None:
-    """Set the share of processors of a cgroup that does not yield; the others have `DEFAULT`."""
+    """Set the CPU weight of a cgroup that has normal priority. Other cgroups have the weight `DEFAULT`."""
     for hierarchy in hierarchies():
         _weigh(hierarchy / PARENT / name, weight)
 
@@ -139,7 +142,7 @@ def _weigh_all(group: Path) -> None:
 
 
 def _weigh(group: Path, weight: int) -> None:
-    # v1 counts in shares, of which 1024 are v2's default of 100.
+    # 1024 shares in v1 equal the default weight of 100 in v2.
     for file, value in (("cpu.weight", weight), ("cpu.shares", weight * 1024 // 100)):
         if (group / file).exists():
             (group / file).write_text(str(value))
@@ -149,15 +152,15 @@ def _yields(idle: Path) -> bool:
     try:
         return idle.read_text().strip() == "1"
     except OSError:
-        return False  # A machine that was just removed.
+        return False  # The machine was just removed.
 
 
 def remove(name: str) -> None:
-    """Remove a machine's cgroups and all below them; what is already gone is fine."""
+    """Remove a machine's cgroups recursively. Missing cgroups are not an error."""
     for hierarchy in hierarchies():
         group = hierarchy / PARENT / name
         deadline = time.monotonic() + 5
-        # Killed processes leave their cgroup only when the kernel is done with them.
+        # Killed processes stay in their cgroup until the kernel has cleaned them up.
         while group.exists() and not _remove_tree(group) and time.monotonic() < deadline:
             time.sleep(0.05)
         with _weighing:
@@ -167,9 +170,9 @@ def remove(name: str) -> None:
 
 
 def names(prefix: str = "") -> set[str]:
-    """Names of the machines' cgroups that start with `prefix`."""
-    found = (group for hierarchy in hierarchies() for group in (hierarchy / PARENT).glob(f"{prefix}*"))
-    return {group.name for group in found if group.is_dir()}
+    """Return the names of the machine cgroups that start with `prefix`."""
+    groups = (group for hierarchy in hierarchies() for group in (hierarchy / PARENT).glob(f"{prefix}*"))
+    return {group.name for group in groups if group.is_dir()}
 
 
 def _remove_tree(group: Path) -> bool:

@@ -1,4 +1,4 @@
-"""Whether a resource fits what exists. Pure: asked before anything is made, and again when it is made."""
+"""Validate a resource against the existing resources. These checks run before a deployment and again at creation."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,23 +10,25 @@ from kube_ha.local.provider.specs import Kind, MachineGroup, Slot
 from kube_ha.local.provider.state import Resource
 
 Failure = tuple[str, str]
-"""A property and what is wrong with it."""
+"""A property name and the reason why its value is invalid."""
 
 RESERVED_HOSTS = frozenset({0, 1, 255})
-"""Last bytes that no machine may have: the network itself, its router, broadcast."""
+"""Last address bytes that machines cannot use: network, router and broadcast."""
 
 WRITTEN_MB = 2 * 1024
-"""Room that a new volume must find: its file grows as etcd writes, and a full one is a cluster near its quota."""
+"""Free disk space required for a new volume. Its file grows as etcd writes, and reaches this size only near etcd's
+quota.
+"""
 
 
 def conflict(resource: Resource, existing: Sequence[Resource]) -> str | None:
-    """Why a resource cannot exist beside the others, or None."""
+    """Return the first reason why a resource conflicts with the existing resources, or None."""
     others = [other for other in existing if other.id != resource.id]
     return next((f"{name}: {reason}" for name, reason in fit(resource, others)), None)
 
 
 def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
-    """Everything that keeps a resource from existing beside `others`, which do not include itself."""
+    """Yield every conflict between a resource and `others`, which must not include the resource itself."""
     for other in others:
         if other.identity == resource.identity:
             yield "key" if resource.kind is Kind.BUCKET_OBJECT else "name", _taken(resource, other)
@@ -35,13 +37,13 @@ def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
         yield from _network(spec, others)
     elif isinstance(spec, specs.BucketObject):
         if not any(isinstance(o.spec, specs.Bucket) and o.spec.name == spec.bucket for o in others):
-            yield "bucket", f"there is no bucket {spec.bucket!r}"
+            yield "bucket", f"bucket {spec.bucket!r} not found"
     else:
         networks = [o.spec for o in others if isinstance(o.spec, specs.Network)]
         network = next((candidate for candidate in networks if candidate.name == spec.network), None)
         if network is None:
-            there = ", ".join(sorted(candidate.name for candidate in networks)) or "none"
-            yield "network", f"there is no network {spec.network!r}; there is: {there}"
+            network_names = ", ".join(sorted(candidate.name for candidate in networks)) or "none"
+            yield "network", f"network {spec.network!r} not found. Existing networks: {network_names}"
         elif isinstance(spec, specs.Volume):
             yield from _zone("zone", spec.zone, network)
         elif isinstance(spec, MachineGroup):
@@ -49,7 +51,7 @@ def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
 
 
 def users(resource: Resource, others: Iterable[Resource]) -> list[Resource]:
-    """Those that cannot be without a resource."""
+    """Return the resources that depend on `resource`."""
     spec = resource.spec
     if isinstance(spec, specs.Network):
         return [o for o in others if o.id != resource.id and o.network == spec.name]
@@ -61,7 +63,7 @@ def users(resource: Resource, others: Iterable[Resource]) -> list[Resource]:
 
 
 def new_memory_mb(groups: Iterable[Resource], existing: Iterable[Resource]) -> int:
-    """MiB that machines of `groups` need which do not run yet."""
+    """Return the memory needed by the machines of `groups` that are not running yet."""
     running = {(o.network, slot.machine) for o in existing for slot in slots_of(o)}
     return sum(
         group.spec.memory_mb
@@ -73,17 +75,17 @@ def new_memory_mb(groups: Iterable[Resource], existing: Iterable[Resource]) -> i
 
 
 def new_disk_mb(volumes: Iterable[Resource], existing: Iterable[Resource]) -> int:
-    """MiB that volumes which do not exist yet, or are to grow, will soon take."""
-    there = {o.identity: o.spec.size_mb for o in existing if isinstance(o.spec, specs.Volume)}
+    """Return the disk space that new or enlarged volumes will soon use."""
+    current_sizes = {o.identity: o.spec.size_mb for o in existing if isinstance(o.spec, specs.Volume)}
     return sum(
-        min(WRITTEN_MB, max(0, volume.spec.size_mb - there.get(volume.identity, 0)))
+        min(WRITTEN_MB, max(0, volume.spec.size_mb - current_sizes.get(volume.identity, 0)))
         for volume in volumes
         if isinstance(volume.spec, specs.Volume)
     )
 
 
 def slots_of(resource: Resource) -> tuple[Slot, ...]:
-    """The slots of a group; none of anything else."""
+    """Return a machine group's slots, or an empty tuple for any other resource."""
     return resource.spec.slots if isinstance(resource.spec, MachineGroup) else ()
 
 
@@ -92,16 +94,16 @@ def _volumes(resource: Resource) -> set[str]:
 
 
 def _taken(resource: Resource, other: Resource) -> str:
-    there = f"{resource.kind} {' '.join(resource.identity[1:])!r} exists already: it is {other.owner.urn}"
+    message = f"{resource.kind} {' '.join(resource.identity[1:])!r} already exists as {other.owner.urn}"
     stack = other.owner.stack
     if other.backend and other.backend != resource.backend:
         return (
-            f"{there} of {other.backend}. Two clones cannot have the same stack on one machine: `make down "
-            f"STACK={stack}` there, or give this one another name"
+            f"{message} in {other.backend}. Two clones cannot run the same stack on one host. Run `kube-ha down"
+            f" --stack {stack}` in the other clone, or rename this stack"
         )
     return (
-        f"{there}. Choose another name, or remove what stack {stack!r} has here with `.venv/bin/python -m "
-        f"kube_ha.local.provider purge --stack {stack}`"
+        f"{message}. Choose another name, or delete the local resources of stack {stack!r} with"
+        f" `.venv/bin/python -m kube_ha.local.provider purge --stack {stack}`"
     )
 
 
@@ -113,7 +115,7 @@ def _network(spec: specs.Network, others: Sequence[Resource]) -> Iterator[Failur
 
 def _zone(name: str, zone: str, network: specs.Network) -> Iterator[Failure]:
     if zone not in network.zones:
-        yield name, f"{zone!r} is no zone of network {network.name!r}; its zones: {', '.join(network.zones)}"
+        yield name, f"zone {zone!r} not found in network {network.name!r}. Available zones: {', '.join(network.zones)}"
 
 
 def _slots(spec: MachineGroup, network: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
@@ -123,24 +125,27 @@ def _slots(spec: MachineGroup, network: specs.Network, others: Sequence[Resource
     attached = Counter(slot.volume for slot in [*spec.slots, *neighbours] if slot.volume)
     volumes = {o.spec.name: o.spec for o in others if isinstance(o.spec, specs.Volume) and o.network == network.name}
     for index, slot in enumerate(spec.slots):
-        at = f"slots[{index}]"
+        path = f"slots[{index}]"
         if machines[slot.machine] > 1 or slot.machine in network.zones:
-            yield f"{at}.machine", f"{slot.machine!r} is taken by another machine or a zone of {network.name!r}"
+            yield (
+                f"{path}.machine",
+                f"the name {slot.machine!r} is already used by another machine or a zone of {network.name!r}",
+            )
         if addresses[slot.address] > 1:
-            yield f"{at}.address", f"{slot.address} is another machine's too"
+            yield f"{path}.address", f"{slot.address} is already used by another machine"
         if slot.volume:
-            yield from _volume(f"{at}.volume", slot, volumes.get(slot.volume), attached[slot.volume])
-        known = list(_zone(f"{at}.zone", slot.zone, network))
-        yield from known or _address(f"{at}.address", slot, network)
+            yield from _volume(f"{path}.volume", slot, volumes.get(slot.volume), attached[slot.volume])
+        zone_failures = list(_zone(f"{path}.zone", slot.zone, network))
+        yield from zone_failures or _address(f"{path}.address", slot, network)
 
 
 def _volume(at: str, slot: Slot, volume: specs.Volume | None, machines: int) -> Iterator[Failure]:
     if volume is None:
-        yield at, f"there is no volume {slot.volume!r}"
+        yield at, f"volume {slot.volume!r} not found"
     elif volume.zone != slot.zone:
-        yield at, f"volume {slot.volume!r} is in {volume.zone}; the machine is in {slot.zone}"
+        yield at, f"volume {slot.volume!r} is in {volume.zone}, but the machine is in {slot.zone}"
     if machines > 1:
-        yield at, f"volume {slot.volume!r} is another machine's too"
+        yield at, f"volume {slot.volume!r} is already used by another machine"
 
 
 def _address(at: str, slot: Slot, network: specs.Network) -> Iterator[Failure]:
@@ -148,5 +153,6 @@ def _address(at: str, slot: Slot, network: specs.Network) -> Iterator[Failure]:
     if slot.address not in segment.cidr or int(slot.address) & 0xFF in RESERVED_HOSTS:
         yield (
             at,
-            f"{slot.address} is no machine's address in {segment.name}; accepted: {segment.cidr} without .0, .1, .255",
+            f"{slot.address} is not a valid machine address in {segment.name}: expected an address in"
+            f" {segment.cidr}, except .0, .1 and .255",
         )

@@ -1,4 +1,4 @@
-"""Talking to the supervisor, and starting it when there is none."""
+"""Client for the supervisor's control API. It starts the supervisor if none is running."""
 
 import http.client
 import json
@@ -20,13 +20,15 @@ from kube_ha.places import PACKAGE
 
 SOURCE: Final = PACKAGE.resolve().parent
 START_TIMEOUT: Final = 60.0
-"""Seconds; a start that adopts machines after a reboot makes their networks anew first."""
+"""Seconds to wait for the supervisor to start. After a reboot, it must first recreate the machines' networks."""
 REQUEST_TIMEOUT: Final = 180.0
-"""Seconds; removing a group waits for its machines, a put for a removal of the same name."""
+"""Seconds to wait for a response. Deleting a group waits for its machines, and a PUT waits for the deletion of a
+resource with the same name.
+"""
 
 
 class CloudRefusalError(Exception):
-    """The supervisor answered that it does not do that, and why."""
+    """An error response from the supervisor."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -34,11 +36,11 @@ class CloudRefusalError(Exception):
 
 
 class UnreachableError(Exception):
-    """There is no supervisor, or it does not answer."""
+    """The supervisor is not running or does not respond."""
 
 
 def root() -> Path:
-    """The local cloud's folder: `$KUBE_HA_LOCAL_ROOT`, or `/var/lib/kube-ha/local`."""
+    """Return the local cloud's directory: `$KUBE_HA_LOCAL_ROOT`, or `/var/lib/kube-ha/local` by default."""
     return Path(os.environ.get("KUBE_HA_LOCAL_ROOT") or "/var/lib/kube-ha/local")
 
 
@@ -54,8 +56,6 @@ class _Connection(http.client.HTTPConnection):
 
 
 class Client:
-    """A client of one supervisor."""
-
     def __init__(self, folder: Path | None = None) -> None:
         self.root = folder or root()
         self._is_current = False
@@ -63,25 +63,25 @@ class Client:
 
     @property
     def has_anything(self) -> bool:
-        """Whether there is something that a supervisor would keep."""
+        """Whether the local cloud has a state file or a supervisor socket."""
         return (self.root / "state.json").exists() or self.socket.exists()
 
     # -- resources -----------------------------------------------------------------------------------------------
 
     def put(self, resource_id: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Create or change a resource; its properties."""
+        """Create or update a resource, and return its properties."""
         return dict(self._ask("PUT", f"/v1/resources/{resource_id}", body))
 
     def confirm(self, resource_id: str) -> None:
-        """Say that the resource's creator has it."""
+        """Confirm that the provider received the created resource, so that the resource outlives the provider."""
         self._ask("POST", f"/v1/resources/{resource_id}/confirm")
 
     def settle(self, resource_id: str) -> None:
-        """Say that an engine knows the resource."""
+        """Record that the Pulumi engine knows the resource."""
         self._ask("POST", f"/v1/resources/{resource_id}/settle")
 
     def read(self, resource_id: str) -> dict[str, Any] | None:
-        """A resource's properties, or None when it does not exist."""
+        """Return a resource's properties, or None if the resource does not exist."""
         try:
             return dict(self._ask("GET", f"/v1/resources/{resource_id}"))
         except CloudRefusalError as error:
@@ -90,53 +90,53 @@ class Client:
             raise
 
     def remove(self, resource_id: str) -> None:
-        """Remove a resource; one that is gone is fine."""
+        """Delete a resource. A missing resource is not an error."""
         self._ask("DELETE", f"/v1/resources/{resource_id}")
 
     def resources(self) -> list[dict[str, Any]]:
-        """All resources, without the values of secrets."""
+        """Return all resources, without secret values."""
         return list(self._ask("GET", "/v1/resources"))
 
     # -- machines ------------------------------------------------------------------------------------------------
 
     def machines(self, *, stack: str = "", network: str = "") -> list[MachineView]:
-        """Machines, of a stack or a network if asked."""
+        """Return the machines, optionally filtered by stack or network."""
         query = urlencode({"stack": stack, "network": network})
         return [MachineView.model_validate(view) for view in self._ask("GET", f"/v1/machines?{query}")]
 
     def console(self, network: str, machine: str, lines: int = 20) -> dict[str, Any]:
-        """The end of a machine's console (`lines`) and the file that has all of it (`file`)."""
+        """Return the last lines of a machine's console (`lines`) and the path of the full log (`file`)."""
         return dict(self._ask("GET", f"/v1/networks/{network}/machines/{machine}/console?lines={lines}"))
 
     # -- faults --------------------------------------------------------------------------------------------------
 
     def order(self, stack: str, machine: str, order: str) -> None:
-        """`kill` or `power-off` a machine."""
+        """Send `kill` or `power-off` to a machine."""
         self._ask("POST", f"/v1/stacks/{stack}/machines/{machine}/{order}")
 
     def cut(self, stack: str, target: str, kind: str) -> None:
-        """Cut a zone or a machine."""
+        """Disconnect a zone or a machine from the network."""
         self._ask("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
 
     def heal(self, stack: str) -> list[str]:
-        """Undo all cuts; what was cut."""
+        """Undo all network cuts and return their targets."""
         return list(self._ask("POST", f"/v1/stacks/{stack}/heal"))
 
     def wipe(self, stack: str, volume: str) -> None:
-        """Empty a volume; its machine, if it has one, is killed first."""
+        """Erase a volume. The machine that uses the volume is killed first."""
         self._ask("POST", f"/v1/stacks/{stack}/volumes/{volume}/wipe")
 
     def purge(self, stack: str) -> list[str]:
-        """Remove all that a stack owns; the URNs."""
+        """Delete all resources of a stack and return their URNs."""
         return list(self._ask("DELETE", f"/v1/stacks/{quote(stack)}"))
 
     # -- the connection ------------------------------------------------------------------------------------------
 
     def ensure_running(self) -> None:
-        """Start a supervisor unless one answers.
+        """Start the supervisor unless it is already running.
 
         Raises:
-            UnreachableError: it did not come up; the message has the end of its log.
+            UnreachableError: The supervisor did not start. The message includes the end of its log.
         """
         if self._answers():
             return
@@ -156,7 +156,7 @@ class Client:
         while not self._answers():
             if time.monotonic() > deadline or child.poll():
                 tail = "\n".join(log.read_text(errors="replace").splitlines()[-20:])
-                raise UnreachableError(f"the supervisor did not come up. The end of {log}:\n{tail}")
+                raise UnreachableError(f"the supervisor did not start. Last lines of {log}:\n{tail}")
             time.sleep(0.05)
 
     def _answers(self) -> bool:
@@ -167,7 +167,7 @@ class Client:
         return True
 
     def _replace_outdated(self) -> None:
-        """End a supervisor that runs older code than is on disk; its machines run on, and the next one adopts them."""
+        """Restart a supervisor that runs outdated code. The machines keep running, and the new supervisor adopts them."""
         try:
             outdated = bool(self._request("GET", "/v1/supervisor", None)["outdated"])
         except CloudRefusalError:
@@ -196,11 +196,11 @@ class Client:
     def exchange(
         self, method: str, path: str, body: bytes | IO[bytes] | None = None, headers: Mapping[str, str] | None = None
     ) -> Iterator[http.client.HTTPResponse]:
-        """One request whose answer is bytes, to be read within the context.
+        """Send a request and yield the raw response, which must be read inside the context.
 
         Raises:
-            CloudRefusalError: the supervisor does not do that.
-            UnreachableError: it does not answer.
+            CloudRefusalError: The supervisor returned an error.
+            UnreachableError: The supervisor does not respond.
         """
         if not self._is_current:
             self.resources()
@@ -219,6 +219,6 @@ class Client:
                 raise CloudRefusalError(response.status, json.loads(response.read())["error"])
             yield response
         except (OSError, http.client.HTTPException) as error:
-            raise UnreachableError(f"no supervisor answers at {self.socket}: {error}") from error
+            raise UnreachableError(f"cannot reach the supervisor at {self.socket}: {error}") from error
         finally:
             connection.close()

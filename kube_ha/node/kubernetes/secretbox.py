@@ -1,7 +1,7 @@
-"""Whether a key opens what NaCl's secretbox closed, which is how the API server keeps Secrets in etcd.
+"""Key verification for NaCl secretbox, the format in which the API server encrypts Secrets in etcd.
 
-A box is a nonce of 24 bytes, a Poly1305 tag of 16 and the ciphertext; the tag's key is the begin of the XSalsa20 stream
-(nacl.cr.yp.to/secretbox.html, "Extending the Salsa20 nonce"). Nothing is decrypted here.
+A box holds a 24-byte nonce, a 16-byte Poly1305 tag and the ciphertext. The tag's key is the start of the XSalsa20
+stream (nacl.cr.yp.to/secretbox.html, "Extending the Salsa20 nonce"). This module does not decrypt anything.
 """
 
 import struct
@@ -25,16 +25,20 @@ ROUNDS: Final = (
 
 
 def opens(key: bytes, box: bytes) -> bool:
-    """Whether `box` was closed with `key`, and not changed since."""
-    nonce, tag, text = box[:NONCE_BYTES], box[NONCE_BYTES : NONCE_BYTES + TAG_BYTES], box[NONCE_BYTES + TAG_BYTES :]
+    """Return whether `box` was encrypted with `key` and is unmodified."""
+    nonce, tag, ciphertext = (
+        box[:NONCE_BYTES],
+        box[NONCE_BYTES : NONCE_BYTES + TAG_BYTES],
+        box[NONCE_BYTES + TAG_BYTES :],
+    )
     if len(tag) < TAG_BYTES:
         return False
     mixed = _mix(_state(key, nonce[:16]))
-    inner = struct.pack("<8I", *(mixed[index] for index in (0, 5, 10, 15, 6, 7, 8, 9)))
-    state = _state(inner, nonce[16:] + bytes(8))
-    stream = [(one + other) & 0xFFFFFFFF for one, other in zip(state, _mix(state), strict=True)]
+    subkey = struct.pack("<8I", *(mixed[index] for index in (0, 5, 10, 15, 6, 7, 8, 9)))
+    state = _state(subkey, nonce[16:] + bytes(8))
+    stream = [(word + mixed_word) & 0xFFFFFFFF for word, mixed_word in zip(state, _mix(state), strict=True)]
     try:
-        Poly1305.verify_tag(struct.pack("<8I", *stream[:8]), text, tag)
+        Poly1305.verify_tag(struct.pack("<8I", *stream[:8]), ciphertext, tag)
     except InvalidSignature:
         return False
     return True
@@ -47,16 +51,16 @@ def _state(key: bytes, middle: bytes) -> Words:
 
 
 def _mix(state: Words) -> Words:
-    """Twenty rounds of Salsa20."""
-    now = list(state)
+    """Apply the 20 rounds of Salsa20."""
+    words = list(state)
     for _ in range(10):
         for quarters in ROUNDS:
             for a, b, c, d in quarters:
-                now[b] ^= _turned(now[a] + now[d], 7)
-                now[c] ^= _turned(now[b] + now[a], 9)
-                now[d] ^= _turned(now[c] + now[b], 13)
-                now[a] ^= _turned(now[d] + now[c], 18)
-    return now
+                words[b] ^= _turned(words[a] + words[d], 7)
+                words[c] ^= _turned(words[b] + words[a], 9)
+                words[d] ^= _turned(words[c] + words[b], 13)
+                words[a] ^= _turned(words[d] + words[c], 18)
+    return words
 
 
 def _turned(word: int, bits: int) -> int:

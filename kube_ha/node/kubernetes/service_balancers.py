@@ -1,7 +1,7 @@
-"""Network Load Balancers for Services of type LoadBalancer, by the cloud's controller manager. Pure.
+"""Make the AWS cloud controller manager create Network Load Balancers for Services of type LoadBalancer.
 
-Left to itself it makes Classic Load Balancers, unless a Service says `nlb`: here the API server says it for those that
-say nothing. A Service that names a class or another type has its own controller.
+The controller creates a Classic Load Balancer unless the Service has the `nlb` annotation, so an admission policy adds
+that annotation. A Service that sets a load balancer class or another type has its own controller and is not changed.
 """
 
 from collections.abc import Iterable
@@ -15,15 +15,16 @@ TYPE: Final = "service.beta.kubernetes.io/aws-load-balancer-type"
 NETWORK: Final = "nlb"
 
 CONTROLLER: Final = "service-lb-controller"
-"""Of those of the cloud's controller manager."""
+"""Name of the Service controller in the cloud controller manager."""
 
 CONFIGURATION: Final = "DisableSecurityGroupIngress = true\nNLBSecurityGroupMode = Managed\n"
-"""Each load balancer has a security group, which keeps `loadBalancerSourceRanges`; that of workers lets in their node
-ports once and for all, and nobody changes it."""
+"""Cloud config that gives each load balancer its own security group, which enforces `loadBalancerSourceRanges`. The
+workers' security group always allows the node ports, and the controller does not change that group.
+"""
 
 
 def objects() -> list[Document]:
-    """The policy that says which kind of load balancer a Service gets."""
+    """Return the admission policy that adds the `nlb` annotation to Services."""
     expression = f"Object{{metadata: Object.metadata{{annotations: {{'{TYPE}': '{NETWORK}'}}}}}}"
     return admission.objects(
         NAME,
@@ -40,19 +41,19 @@ def objects() -> list[Document]:
 
 
 def waiting(services: Iterable[Document]) -> list[Document]:
-    """Those that were there before, with what the policy would have said."""
-    found: list[dict[str, Any]] = [
-        one["metadata"]
-        for one in services
-        if one["spec"].get("type") == "LoadBalancer"
-        and "loadBalancerClass" not in one["spec"]
-        and TYPE not in one["metadata"].get("annotations", {})
+    """Return patches that add the `nlb` annotation to Services that were created before the policy."""
+    unannotated: list[dict[str, Any]] = [
+        item["metadata"]
+        for item in services
+        if item["spec"].get("type") == "LoadBalancer"
+        and "loadBalancerClass" not in item["spec"]
+        and TYPE not in item["metadata"].get("annotations", {})
     ]
     return [
         {
             "apiVersion": "v1",
             "kind": "Service",
-            "metadata": {"name": one["name"], "namespace": one["namespace"], "annotations": {TYPE: NETWORK}},
+            "metadata": {"name": item["name"], "namespace": item["namespace"], "annotations": {TYPE: NETWORK}},
         }
-        for one in found
+        for item in unannotated
     ]

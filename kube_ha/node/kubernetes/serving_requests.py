@@ -1,6 +1,7 @@
-"""Which requests of kubelets for a serving certificate are good: for the Node's own name, at its own addresses. Pure.
+"""Validation of kubelet serving certificate requests (CSRs).
 
-Kubernetes signs what somebody approved, and approves none of these by itself.
+Kubernetes signs approved requests but never approves these requests itself. A request is valid only if it contains the
+Node's own name and addresses.
 """
 
 import base64
@@ -19,57 +20,63 @@ Object = Mapping[str, Any]
 
 
 def pending(requests: Collection[Object]) -> list[Object]:
-    """Those about which nobody has decided, the newest of each kubelet: it waits for no other. One of before may name
-    addresses that its machine no longer has, and stays for a day."""
+    """Return each kubelet's newest request, if that request is neither approved nor denied.
+
+    A kubelet waits only for its newest request. Older requests remain for a day and may contain addresses that the
+    machine no longer has.
+    """
     newest: dict[str, str] = {}
-    for one in requests:
-        user = one["spec"]["username"]
-        newest[user] = max(newest.get(user, ""), made(one))
-    undecided = (one for one in requests if not one.get("status", {}).get("conditions"))
-    return [one for one in undecided if made(one) == newest[one["spec"]["username"]]]
+    for request in requests:
+        user = request["spec"]["username"]
+        newest[user] = max(newest.get(user, ""), made(request))
+    undecided = (request for request in requests if not request.get("status", {}).get("conditions"))
+    return [request for request in undecided if made(request) == newest[request["spec"]["username"]]]
 
 
 def made(request: Object) -> str:
-    """When, such that later is greater."""
+    """Return the creation timestamp, which sorts chronologically as a string."""
     return str(request["metadata"]["creationTimestamp"])
 
 
 def refusal(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str]) -> str | None:
-    """Why a request is not to be signed; None where it is.
+    """Return the reason to reject a request, or None if the request is valid.
 
     Args:
-        request: a CertificateSigningRequest, whose user and groups the API server has written into it.
-        nodes: all Nodes.
-        reserved: address → name of the machine that has it, of those that the control plane is made of.
+        request: A CertificateSigningRequest. The API server has set its user and groups.
+        nodes: All Nodes.
+        reserved: Machine names by address, for the machines of the control plane.
     """
     user = request["spec"]["username"]
     name = user.removeprefix(USER)
     if name == user or GROUP not in request["spec"].get("groups", ()):
-        return f"{user} is no kubelet"
+        return f"{user} is not a kubelet"
     owners = defaultdict(set, {address: {machine} for address, machine in reserved.items()})
     for node in nodes:
         for address in addresses(node):
             owners[address].add(node["metadata"]["name"])
     parsed = x509.load_pem_x509_csr(base64.b64decode(request["spec"]["request"]))
-    wanted = {(NameOID.ORGANIZATION_NAME, GROUP), (NameOID.COMMON_NAME, user)}
-    if {(part.oid, part.value) for part in parsed.subject} != wanted:
-        return f"it is for {parsed.subject.rfc4514_string()}, and {user} asks"
-    asked = alternatives(parsed)
-    if not asked:
-        return "it names no address"
-    foreign = [one for one in asked if one != name and owners[one] != {name}]
-    return f"it names what is not {name}'s alone: {', '.join(foreign)}" if foreign else None
+    expected_subject = {(NameOID.ORGANIZATION_NAME, GROUP), (NameOID.COMMON_NAME, user)}
+    if {(part.oid, part.value) for part in parsed.subject} != expected_subject:
+        return f"the subject {parsed.subject.rfc4514_string()} does not match the requesting user {user}"
+    requested_names = alternatives(parsed)
+    if not requested_names:
+        return "the request contains no address"
+    foreign = [alt_name for alt_name in requested_names if alt_name != name and owners[alt_name] != {name}]
+    return (
+        f"the request contains names or addresses that do not belong only to {name}: {', '.join(foreign)}"
+        if foreign
+        else None
+    )
 
 
 def addresses(node: Object) -> list[str]:
-    """Names and addresses that a Node has."""
+    """Return the host names and IP addresses of a Node."""
     return [entry["address"] for entry in node.get("status", {}).get("addresses", ())]
 
 
 def alternatives(request: x509.CertificateSigningRequest) -> list[str]:
-    """Names and addresses for which a certificate is asked."""
     try:
-        found = request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        names = request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return []
-    return [str(one.value) for one in found]
+    return [str(name.value) for name in names]

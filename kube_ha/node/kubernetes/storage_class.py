@@ -1,15 +1,15 @@
-"""The StorageClass of claims that name none. Pure."""
+"""The default StorageClass, used by claims that do not set a class."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 DEFAULT: Final = "storageclass.kubernetes.io/is-default-class"
 OURS: Final = {"app.kubernetes.io/managed-by": "kube-ha"}
-"""Labels of what there may be of users' too, under the same name."""
+"""Labels that distinguish kube-ha's objects from a user's objects with the same name."""
 
 
 def default(name: str, provisioner: str, parameters: Mapping[str, str], *, grows: bool = True) -> dict[str, Any]:
-    """Its volumes are made where their first pod runs; whether they can grow depends on who makes them."""
+    """Return a default StorageClass that creates each volume where its first pod is scheduled."""
     return {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "StorageClass",
@@ -22,11 +22,10 @@ def default(name: str, provisioner: str, parameters: Mapping[str, str], *, grows
 
 
 def ours(found: Mapping[str, Any]) -> bool:
-    """Whether something in the cluster was made here."""
     return OURS.items() <= (found["metadata"].get("labels") or {}).items()
 
 
 def defaults(classes: Iterable[Mapping[str, Any]]) -> set[str]:
-    """Names of those that are one."""
-    described = (found["metadata"] for found in classes)
-    return {one["name"] for one in described if (one.get("annotations") or {}).get(DEFAULT) == "true"}
+    """Return the names of the StorageClasses that are marked as default."""
+    all_metadata = (resource["metadata"] for resource in classes)
+    return {metadata["name"] for metadata in all_metadata if (metadata.get("annotations") or {}).get(DEFAULT) == "true"}

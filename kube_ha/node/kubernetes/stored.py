@@ -1,6 +1,4 @@
-"""Kubernetes' objects as its API server writes them to etcd: what their keys say, and the little that is read of their
-values without an API server. Pure.
-"""
+"""Parse Kubernetes objects in their etcd storage format, without an API server."""
 
 import json
 from dataclasses import dataclass
@@ -10,10 +8,10 @@ from kube_ha.node.etcd.protobuf import fields
 
 PREFIX: Final = "/registry/"
 PROTOBUF: Final = b"k8s\0"
-"""The prefix of a `runtime.Unknown`. Objects of CustomResourceDefinitions are JSON."""
+"""Prefix of a `runtime.Unknown` message. Custom resources are stored as JSON instead."""
 
 OTHER_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
-"""Names of the first years, which only etcd still knows."""
+"""Current resource names by the legacy names that etcd keys still use."""
 
 SHORT: Final = {
     "cj": "cronjobs", "cm": "configmaps", "crd": "customresourcedefinitions", "deploy": "deployments",
@@ -23,32 +21,32 @@ SHORT: Final = {
     "quota": "resourcequotas", "rc": "replicationcontrollers", "rs": "replicasets", "sa": "serviceaccounts",
     "sc": "storageclasses", "sts": "statefulsets", "svc": "services",
 }  # fmt: skip
-"""kubectl's."""
+"""Resource names by kubectl short name."""
 
 METADATA, DELETION_TIMESTAMP, MANAGED_FIELDS = 1, 9, 17
-"""Fields of every object, and of its ObjectMeta."""
+"""Protobuf field numbers: `metadata` in every object, and two fields of ObjectMeta."""
 MANAGER, TIME = 1, 4
-"""Fields of a ManagedFieldsEntry."""
+"""Protobuf field numbers of a ManagedFieldsEntry."""
 
 
 @dataclass(frozen=True)
 class Name:
-    """An object as people name it."""
+    """Identity of a Kubernetes object."""
 
     resource: str
-    """Plural: deployments."""
+    """Plural resource name, such as `deployments`."""
     namespace: str
-    """Empty for one of the whole cluster."""
+    """Namespace. Empty for a cluster-scoped object."""
     name: str
     group: str = ""
-    """Of a custom resource."""
+    """API group of a custom resource."""
 
     def __str__(self) -> str:
         return "/".join(filter(None, (self.resource, self.namespace, self.name)))
 
 
 def named(key: bytes) -> Name | None:
-    """The object that is stored under a key; None where that is none."""
+    """Return the name of the object stored under an etcd key, or None if the key is not an object's key."""
     first, *rest = key.decode(errors="replace").removeprefix(PREFIX).split("/")
     group = ""
     if first == "services" and len(rest) > 1:
@@ -61,13 +59,13 @@ def named(key: bytes) -> Name | None:
 
 
 def is_kind(resource: str, said: str) -> bool:
-    """Whether a person means a resource by a word: deployment, Deployments, deploy, deployments.apps."""
+    """Return whether user input such as deployment, Deployments, deploy or deployments.apps refers to `resource`."""
     word = said.lower().partition(".")[0]
     return resource in (SHORT.get(word, word), f"{word}s", f"{word}es", f"{word.removesuffix('y')}ies")
 
 
 def is_ending(value: bytes) -> bool:
-    """Whether an object is being deleted and waits for its finalizers, as far as its value can be read."""
+    """Return whether the object is being deleted and waits for finalizers. Return False if the value is unreadable."""
     try:
         if not value.startswith(PROTOBUF):
             return bool(json.loads(value)["metadata"].get("deletionTimestamp"))
@@ -78,22 +76,28 @@ def is_ending(value: bytes) -> bool:
 
 
 def manager(value: bytes) -> str:
-    """The program that changed an object last, as the API server keeps it: kubectl-create; empty where it does not."""
+    """Return the field manager that changed the object last, such as kubectl-create, or an empty string if unknown."""
     try:
         if value.startswith(PROTOBUF):
             metadata = nested(nested(value.removeprefix(PROTOBUF), 2), METADATA)
-            entries = [one for number, one in fields(metadata) if number == MANAGED_FIELDS and isinstance(one, bytes)]
-            said = [(dict(fields(nested(entry, TIME))).get(1, 0), nested(entry, MANAGER).decode()) for entry in entries]
+            entries = [
+                value_bytes
+                for number, value_bytes in fields(metadata)
+                if number == MANAGED_FIELDS and isinstance(value_bytes, bytes)
+            ]
+            updates = [
+                (dict(fields(nested(entry, TIME))).get(1, 0), nested(entry, MANAGER).decode()) for entry in entries
+            ]
         else:
             entries = json.loads(value)["metadata"]["managedFields"]
-            said = [(entry.get("time", ""), entry["manager"]) for entry in entries]
-        return str(max(said)[1])
+            updates = [(entry.get("time", ""), entry["manager"]) for entry in entries]
+        return str(max(updates)[1])
     except (ValueError, KeyError, TypeError, AttributeError):
         return ""
 
 
 def api_version(value: bytes) -> str:
-    """Such as apps/v1; empty where the value does not say it, as an encrypted one."""
+    """Return the API version, such as apps/v1, or an empty string if the value is unreadable (for example, encrypted)."""
     try:
         if not value.startswith(PROTOBUF):
             return str(json.loads(value)["apiVersion"])
@@ -103,6 +107,6 @@ def api_version(value: bytes) -> str:
 
 
 def nested(message: bytes, number: int) -> bytes:
-    """A field that is a message or a text."""
-    found = dict(fields(message)).get(number, b"")
-    return found if isinstance(found, bytes) else b""
+    """Return a protobuf field of type message or string, or empty bytes if the field is missing."""
+    field_value = dict(fields(message)).get(number, b"")
+    return field_value if isinstance(field_value, bytes) else b""

@@ -1,8 +1,10 @@
-"""Drains a worker before its machine ends: at every shutdown, and when its cloud says that it will take the machine.
+"""Drain a worker at every shutdown, and when the cloud announces that it will terminate the machine.
 
-Kubernetes lets a kubelet cordon its own Node and evict its own pods, so this needs no identity of its own. Evictions
-respect PodDisruptionBudgets, for as long as there is time. It runs alone: only the standard library.
-An Auto Scaling group waits for its word twice: until the Node is Ready, and until it is drained.
+A kubelet may cordon its own Node and evict its own pods, so this script uses the kubelet's identity. Evictions respect
+PodDisruptionBudgets until the time runs out. The script runs standalone and uses only the standard library.
+
+An Auto Scaling group has two lifecycle hooks that wait for this script: until the Node is Ready, and until it is
+drained.
 """
 
 import http.client
@@ -24,15 +26,15 @@ from typing import Any, Final
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
 CORDONED: Final = Path("/var/lib/kubelet/kube-ha-cordoned")
-"""Tells a cordon of ours from an administrator's, which a reboot leaves."""
+"""Marker file for a cordon set by this script. An administrator's cordon has no marker and remains after a reboot."""
 
 SHUTDOWN_SECONDS: Final = 90.0
 NOTICE_SECONDS: Final = 600.0
-"""How long a drain may take: while the system waits, and after a cloud's notice."""
+"""Time limits for a drain: at shutdown, and after the cloud's termination notice."""
 DETACH_SECONDS: Final = 60.0
-"""How long the last pods' volumes may take to be detached: a DaemonSet's stay for ever."""
+"""Time limit for detaching the volumes of evicted pods. Volumes of DaemonSet pods are never detached."""
 LEAVE_SECONDS: Final = 60.0
-"""How long its group may take to begin to wait for a machine that it starts or ends."""
+"""Time that an Auto Scaling group may need to start a lifecycle hook for a launching or terminating machine."""
 PAUSE_SECONDS: Final = 2.0
 LOOK_SECONDS: Final = 5.0
 TIMEOUT: Final = 10.0
@@ -45,14 +47,14 @@ TAKEN: Final = (
     ("meta-data/autoscaling/target-lifecycle-state", "Terminated"),
     ("meta-data/spot/instance-action", "terminate"),
 )
-"""Entries of EC2's metadata, and what they say of an instance that will end."""
+"""EC2 metadata paths, each with the text that announces the instance's termination."""
 
 Call = Callable[[str, str, Any], Any]
-"""Method, path and body → the API's answer."""
+"""Function that takes an HTTP method, a path and a body, and returns the API's response."""
 
 
 class ApiError(Exception):
-    """The API refused; `status` says how."""
+    """An error response from the Kubernetes API, with the HTTP code in `status`."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -60,15 +62,17 @@ class ApiError(Exception):
 
 
 class Api:
-    """The cluster's API with the kubelet's certificate, by a connection for each call: the certificate rotates."""
+    """Kubernetes API client that uses the kubelet's certificate. Each call reconnects, because the certificate rotates."""
 
     def __init__(self, server: str) -> None:
         self._server = server
 
     def __call__(self, method: str, path: str, body: Any = None) -> Any:
-        """Raises:
-        ApiError: it refused.
-        OSError, http.client.HTTPException: it does not answer.
+        """Send a request and return the decoded response.
+
+        Raises:
+            ApiError: The API returned an error.
+            OSError, http.client.HTTPException: The API is unreachable.
         """
         tls = ssl.create_default_context(cafile=AUTHORITY)
         tls.load_cert_chain(CERTIFICATE)
@@ -86,20 +90,20 @@ class Api:
 
 
 def cordon(api: Call, node: str, mark: Path) -> None:
-    """Keep new pods away from this node; `mark` remembers that it was not an administrator."""
+    """Cordon the node if it is schedulable, and create `mark` to record that this script did so."""
     if not api("GET", f"/api/v1/nodes/{node}", None)["spec"].get("unschedulable"):
         mark.touch()
         api("PATCH", f"/api/v1/nodes/{node}", {"spec": {"unschedulable": True}})
 
 
 def uncordon(api: Call, node: str, mark: Path) -> None:
-    """Take pods again, where `cordon` ended that."""
+    """Undo `cordon`."""
     api("PATCH", f"/api/v1/nodes/{node}", {"spec": {"unschedulable": None}})
     mark.unlink()
 
 
 def remaining(api: Call, node: str) -> list[dict[str, Any]]:
-    """Its pods that can go elsewhere: a DaemonSet's and a kubelet's own belong to this node, done ones to nobody."""
+    """Return the metadata of the pods to evict. Skip DaemonSet pods, static pods and finished pods."""
     return [
         pod["metadata"]
         for pod in api("GET", f"/api/v1/pods?fieldSelector=spec.nodeName={node}", None)["items"]
@@ -109,14 +113,17 @@ def remaining(api: Call, node: str) -> list[dict[str, Any]]:
 
 
 def volumes(api: Call, node: str) -> list[str]:
-    """The volumes attached to this node. Kubernetes waits for six minutes before it takes one from a machine that ended
-    with it, and so does the pod that needs it elsewhere."""
+    """Return the names of the volumes attached to the node.
+
+    If a machine terminates with a volume attached, Kubernetes waits six minutes before it detaches the volume. The pod
+    that needs the volume on another node waits too.
+    """
     attached = api("GET", f"/api/v1/nodes/{node}", None).get("status", {}).get("volumesAttached", ())
     return [volume["name"] for volume in attached]
 
 
 def evict(api: Call, pod: dict[str, Any]) -> str | None:
-    """Ask for a pod's end; why it stays for now."""
+    """Request a pod's eviction. Return the reason if the API refuses, otherwise None."""
     name, namespace = pod["name"], pod["namespace"]
     body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name, "namespace": namespace}}
     try:
@@ -127,8 +134,10 @@ def evict(api: Call, pod: dict[str, Any]) -> str | None:
 
 
 def drain(api: Call, node: str, seconds: float, mark: Path = CORDONED) -> bool:
-    """Cordon, and evict until no pod is left, nor its volumes; whether that came about within so many seconds. A Node
-    that was deleted has none."""
+    """Cordon the node, evict its pods and wait for their volumes to detach.
+
+    Return whether the drain finished within `seconds`. A deleted Node counts as drained.
+    """
     until, said = time.monotonic() + seconds, ""
     detached = until
     while time.monotonic() < until:
@@ -153,10 +162,10 @@ def drain(api: Call, node: str, seconds: float, mark: Path = CORDONED) -> bool:
 
 
 def metadata(path: str) -> str:
-    """An entry of EC2's instance metadata; empty if there is none.
+    """Return an EC2 instance metadata entry, or an empty string if the entry does not exist.
 
     Raises:
-        OSError: it does not answer.
+        OSError: The metadata service is unreachable.
     """
     asked = urllib.request.Request(  # noqa: S310 - http
         f"{METADATA}/api/token", method="PUT", headers={"X-aws-ec2-metadata-token-ttl-seconds": "60"}
@@ -174,14 +183,14 @@ def metadata(path: str) -> str:
 
 
 def taken() -> bool:
-    """Whether EC2 is about to end this instance."""
+    """Return whether EC2 is about to terminate this instance."""
     with suppress(OSError):
         return any(word in metadata(path) for path, word in TAKEN)
     return False
 
 
 def completion(group: str, hook: str) -> list[str]:
-    """The command that tells a lifecycle hook not to hold this machine any longer."""
+    """Return the command that completes a lifecycle hook for this machine."""
     about = json.loads(metadata("dynamic/instance-identity/document"))
     return [
         *("aws", "--region", about["region"], "autoscaling", "complete-lifecycle-action"),
@@ -191,13 +200,13 @@ def completion(group: str, hook: str) -> list[str]:
 
 
 def enter_service(api: Call, node: str, group: str) -> bool:
-    """Tell its Auto Scaling group if this machine's Node is Ready; whether the group answered."""
+    """Complete the launch hook if the Node is Ready. Return whether the Auto Scaling group responded."""
     with suppress(ApiError, OSError, ValueError, http.client.HTTPException, subprocess.TimeoutExpired):
         conditions = api("GET", f"/api/v1/nodes/{node}", None)["status"].get("conditions", ())
         if any((one["type"], one["status"]) == ("Ready", "True") for one in conditions):
             command = completion(group, READY_HOOK)
             told = subprocess.run(command, check=False, capture_output=True, text=True, timeout=LEAVE_SECONDS)
-            # No hook holds a group's first machines, nor one that was rebooted.
+            # No hook is active for a group's first machines or for a rebooted machine.
             if not told.returncode or "ValidationError" in told.stderr:
                 return True
             print(f"its group was not told that the Node is Ready: {told.stderr.strip()}", flush=True)
@@ -205,33 +214,33 @@ def enter_service(api: Call, node: str, group: str) -> bool:
 
 
 def let_go(group: str) -> None:
-    """Tell its Auto Scaling group that it need not wait any longer. For a spot machine that is taken none does."""
+    """Complete the termination hook. An interrupted spot instance has no active hook."""
     complete, until = completion(group, group), time.monotonic() + LEAVE_SECONDS
     while subprocess.run(complete, check=False).returncode and time.monotonic() < until:
         time.sleep(PAUSE_SECONDS)
 
 
 def shutting_down() -> bool:
-    """Whether the system ends, not this program alone."""
+    """Return whether the whole system is shutting down, and not only this service."""
     asked = subprocess.run(["systemctl", "is-system-running"], check=False, stdout=subprocess.PIPE)
     return asked.stdout.strip() == b"stopping"
 
 
 def main(server: str, group: str = "") -> None:
-    """Wait for the end of this machine, and drain it.
+    """Wait until this machine shuts down or is terminated, then drain it.
 
     Args:
-        server: host:port of the API.
-        group: its Auto Scaling group, whose hook of the same name waits for an answer; empty elsewhere.
+        server: The API server's host:port.
+        group: The Auto Scaling group, whose termination hook has the same name. Empty on other platforms.
     """
     api, node, stopped = Api(server), socket.gethostname().lower(), threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopped.set())
-    # Twice: a hook that has not begun yet gives the same answer as one that is over.
+    # Report twice, because a hook that has not started returns the same error as a hook that has finished.
     reports, due = 2 if group else 0, 0.0
     while not stopped.wait(LOOK_SECONDS):
         if reports and due <= time.monotonic() and enter_service(api, node, group):
             reports, due = reports - 1, time.monotonic() + LEAVE_SECONDS
-        if CORDONED.exists():  # the machine was rebooted, and did not end
+        if CORDONED.exists():  # The machine was rebooted, not terminated.
             with suppress(ApiError, OSError, ValueError, http.client.HTTPException):
                 uncordon(api, node, CORDONED)
         if group and taken():

@@ -1,4 +1,4 @@
-"""Building blocks of the cluster's add-ons: accounts, permissions, and placement of pods. Pure."""
+"""Building blocks for add-on manifests: service accounts, RBAC and pod placement."""
 
 from typing import Any, Final
 
@@ -14,28 +14,28 @@ ON_CONTROL_PLANE: Final[Document] = {
     "nodeSelector": {CONTROL_PLANE: ""},
     "tolerations": [{"key": CONTROL_PLANE, "effect": "NoSchedule"}],
 }
-"""Of pods that run there alone."""
+"""Pod spec fields that schedule a pod only on control plane nodes."""
 
 CONFINED: Final[Document] = {
     "allowPrivilegeEscalation": False,
     "capabilities": {"drop": ["ALL"]},
     "readOnlyRootFilesystem": True,
 }
-"""Of containers that do nothing to their node."""
+"""Security context for containers that need no access to the node."""
 
 
 def account(name: str) -> Document:
-    """Its ServiceAccount."""
     return {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": NAMESPACE}}
 
 
 def rbac(kind: str, metadata: Document, **content: Any) -> Document:
-    """A role, or who has one."""
     return {"apiVersion": f"{GROUP}/v1", "kind": kind, "metadata": metadata, **content}
 
 
 def bound(metadata: Document, kind: str, role: str, account: str, *others: Document) -> Document:
-    """An account, and others, that have a role; in one namespace where `metadata` names it."""
+    """Bind a role to a service account and other subjects. Return a RoleBinding if `metadata` has a namespace,
+    otherwise a ClusterRoleBinding.
+    """
     return rbac(
         "RoleBinding" if "namespace" in metadata else "ClusterRoleBinding",
         metadata,
@@ -45,7 +45,7 @@ def bound(metadata: Document, kind: str, role: str, account: str, *others: Docum
 
 
 def allowed(name: str, rules: list[Document]) -> list[Document]:
-    """An account, and what it may do everywhere."""
+    """Return a ServiceAccount, a ClusterRole with `rules`, and the binding between them."""
     return [
         account(name),
         rbac("ClusterRole", {"name": name}, rules=rules),
@@ -54,13 +54,13 @@ def allowed(name: str, rules: list[Document]) -> list[Document]:
 
 
 def leading(*leases: str) -> list[Document]:
-    """The permissions to elect a leader by these leases."""
+    """Return the RBAC rules for leader election with the given Leases."""
     lease = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"]}
     return [{**lease, "verbs": ["create"]}, {**lease, "resourceNames": list(leases), "verbs": ["get", "update"]}]
 
 
 def workload(kind: str, name: str, pod: Document, **spec: Any) -> Document:
-    """A Deployment or a DaemonSet of such pods."""
+    """Return a Deployment or DaemonSet with the given pod spec."""
     labels = {"k8s-app": name}
     template = {"metadata": {"labels": labels}, "spec": pod}
     return {
@@ -72,17 +72,17 @@ def workload(kind: str, name: str, pod: Document, **spec: Any) -> Document:
 
 
 def replicated(name: str, pod: Document, kubernetes: Kubernetes) -> Document:
-    """A Deployment on as many control plane nodes as CoreDNS has replicas."""
-    apart = {"labelSelector": {"matchLabels": {"k8s-app": name}}, "topologyKey": "kubernetes.io/hostname"}
-    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
-    # A new one may have no other node to go to.
+    """Return a Deployment on control plane nodes, with as many replicas as CoreDNS and at most one per node."""
+    anti_affinity_term = {"labelSelector": {"matchLabels": {"k8s-app": name}}, "topologyKey": "kubernetes.io/hostname"}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [anti_affinity_term]}}
+    # A surge pod might find no free node, so the old pod stops first.
     strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
     pods = {**pod, **ON_CONTROL_PLANE, "affinity": affinity}
     return workload("Deployment", name, pods, replicas=replicas(kubernetes), strategy=strategy)
 
 
 def budget(name: str) -> Document:
-    """One of its pods at a time may be evicted."""
+    """Return a PodDisruptionBudget that allows one eviction at a time."""
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",

@@ -1,4 +1,4 @@
-"""The platforms that machines can run on. Each module here is named like its cloud, and defines `PLATFORM`."""
+"""Registry of the platforms that machines run on. Each module is named after its cloud and defines `PLATFORM`."""
 
 from importlib import import_module
 from pkgutil import iter_modules

@@ -1,4 +1,4 @@
-"""Machines on EC2."""
+"""Platform definition for EC2 instances."""
 
 from typing import Final
 

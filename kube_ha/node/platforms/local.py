@@ -1,4 +1,4 @@
-"""Machines of the local cloud."""
+"""Platform definition for machines of the local cloud."""
 
 from typing import Final
 
@@ -6,7 +6,7 @@ from kube_ha.node.agent.cloud import Cloud
 from kube_ha.node.platform_spec import Platform
 
 MACHINE_API: Final = "http://169.254.169.254/v1"
-"""Served by `kube_ha/local/provider/machine_api.py`."""
+"""Base URL of the API that `kube_ha/local/provider/machine_api.py` serves."""
 PROVIDER: Final = "local://"
 """Prefix of the Nodes' provider IDs."""
 
