@@ -1,4 +1,4 @@
-"""The local cloud's records: who owns what, and the operations on resources. `hardware` makes them real."""
+"""The local cloud's resource records and the operations on them. The `hardware` module applies them to the host."""
 
 import threading
 from collections.abc import Callable
@@ -20,7 +20,7 @@ from kube_ha.local.provider.view import MachineView
 from kube_ha.local.provider.volumes import wipe
 
 REMOVAL_TIMEOUT = 60.0
-"""Seconds that a create waits for a resource of the same name that is being removed."""
+"""Seconds that a create waits for the deletion of a resource with the same name."""
 
 
 class ConflictError(Exception):
@@ -28,7 +28,9 @@ class ConflictError(Exception):
 
 
 class Cloud:
-    """Everything that exists. Safe for threads: records change under one lock, slow work happens outside it."""
+    """All resources of the local cloud. Thread-safe: records change under one lock, and slow work runs outside the
+    lock.
+    """
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -38,32 +40,38 @@ class Cloud:
         self._removing: set[str] = set()
 
     def adopt(self) -> None:
-        """Take over what the state says exists: machines that run go on, what is gone is made anew."""
+        """Take over the resources in the saved state. Keep running machines, and recreate missing machines and
+        networks.
+        """
         for resource in reversed(self.state.removal_order()):
             self.hardware.adopt(resource.spec)
         for cut in self.state.cuts:
             self.hardware.cut(cut)
 
     def save(self) -> None:
-        """Write the state; called with the lock held."""
+        """Write the state to disk. The caller must hold the lock."""
         state.save(self.state, self.root / "state.json")
 
     # -- resources -----------------------------------------------------------------------------------------------
 
     def put(self, resource: Resource) -> dict[str, Any]:
-        """Create a resource, or change the one with the same id; its properties.
+        """Create or update a resource, and return its properties.
 
         Raises:
-            ConflictError: its name is taken, or it does not fit its network.
+            ConflictError: The name is in use, or the resource is not valid in its network.
         """
         with self.lock:
             self.lock.wait_for(lambda: not self._is_leaving(resource), REMOVAL_TIMEOUT)
             resources = self.state.resources
-            lost = next((other for other in resources.values() if is_lost(other, resource)), None)
-            reason = conflict(resource, [other for other in resources.values() if other is not lost])
+            unrecorded = next((other for other in resources.values() if is_lost(other, resource)), None)
+            reason = conflict(resource, [other for other in resources.values() if other is not unrecorded])
             if reason:
                 raise ConflictError(reason)
-            old = resources.pop(lost.id).model_copy(update={"id": resource.id}) if lost else resources.get(resource.id)
+            old = (
+                resources.pop(unrecorded.id).model_copy(update={"id": resource.id})
+                if unrecorded
+                else resources.get(resource.id)
+            )
             resources[resource.id] = resource
             self.save()
         try:
@@ -82,36 +90,36 @@ class Cloud:
             self.save()
 
     def confirm(self, resource_id: str) -> None:
-        """The provider has what it created: from now on the resource outlives the provider."""
+        """Record that the provider received the created resource, so that the resource outlives the provider."""
         with self.lock:
             resource = self._resource(resource_id)
             self.state.resources[resource_id] = resource.model_copy(update={"creator": None})
             self.save()
 
     def settle(self, resource_id: str) -> None:
-        """An engine has shown that it knows the resource."""
+        """Record that the Pulumi engine knows the resource."""
         with self.lock:
             resource = self._resource(resource_id)
             self.state.resources[resource_id] = resource.model_copy(update={"unseen_by": None})
             self.save()
 
     def read(self, resource_id: str) -> dict[str, Any]:
-        """A resource's properties.
+        """Return a resource's properties.
 
         Raises:
-            MissingError: it does not exist any more.
+            MissingError: The resource no longer exists.
         """
         with self.lock:
             spec = self._resource(resource_id).spec
         if not self.hardware.exists(spec):
-            raise MissingError(f"{resource_id}: its record is there, what it describes is not")
+            raise MissingError(f"resource {resource_id} is in the state but no longer exists on this host")
         return spec.wire() | outputs(spec, self.root)
 
     def remove(self, resource_id: str) -> None:
-        """Remove a resource with all its content; one that is gone is fine.
+        """Delete a resource and its content. A missing resource is not an error.
 
         Raises:
-            ConflictError: others still use it.
+            ConflictError: Other resources still use the resource.
         """
         with self.lock:
             resource = self.state.resources.get(resource_id)
@@ -133,7 +141,7 @@ class Cloud:
                 self.lock.notify_all()
 
     def remove_all(self, which: Callable[[Resource], bool]) -> list[str]:
-        """Remove the resources for which `which` holds, users first; their URNs."""
+        """Delete the matching resources, dependents first, and return their URNs."""
         with self.lock:
             resources = [resource for resource in self.state.removal_order() if which(resource)]
         for resource in resources:
@@ -142,7 +150,7 @@ class Cloud:
 
     def _resource(self, resource_id: str) -> Resource:
         if resource_id not in self.state.resources:
-            raise MissingError(f"{resource_id}: no such resource")
+            raise MissingError(f"resource {resource_id} not found")
         return self.state.resources[resource_id]
 
     def _is_leaving(self, resource: Resource) -> bool:
@@ -155,32 +163,33 @@ class Cloud:
     # -- machines and faults -------------------------------------------------------------------------------------
 
     def networks_of(self, stack: str) -> list[str]:
-        """Names of the networks that a stack owns.
+        """Return the names of a stack's networks.
 
         Raises:
-            MissingError: it owns none.
+            MissingError: The stack has no network.
         """
         with self.lock:
             names = [r.network for r in self.state.of_kind(Kind.NETWORK) if r.owner.stack == stack]
             stacks = sorted({r.owner.stack for r in self.state.resources.values()})
         if not names:
-            raise MissingError(f"stack {stack!r} has nothing here; stacks that have: {', '.join(stacks) or 'none'}")
+            raise MissingError(
+                f"stack {stack!r} has no resources on this host. Stacks with resources: {', '.join(stacks) or 'none'}"
+            )
         return names
 
     def keeper(self, stack: str, machine: str) -> Keeper:
-        """The keeper of a stack's machine.
+        """Return the keeper thread of a machine.
 
         Raises:
-            MissingError: it has none of that name.
+            MissingError: The stack has no such machine.
         """
         for name in self.networks_of(stack):
             if keeper := self.hardware.keepers.get((name, machine)):
                 return keeper
-        known = ", ".join(view.machine for view in self.machines() if view.network in self.networks_of(stack))
-        raise MissingError(f"stack {stack!r} has no machine {machine!r}; it has: {known or 'none'}")
+        machine_names = ", ".join(view.machine for view in self.machines() if view.network in self.networks_of(stack))
+        raise MissingError(f"stack {stack!r} has no machine {machine!r}. Its machines: {machine_names or 'none'}")
 
     def machines(self) -> list[MachineView]:
-        """All machines."""
         with self.lock:
             keepers = sorted(self.hardware.keepers.items())
         return [self._view(name, keeper) for (name, _), keeper in keepers]
@@ -212,19 +221,19 @@ class Cloud:
         )
 
     def roll(self) -> None:
-        """Replace the next machine that has no agent and an old template, in each network."""
+        """In each network, replace the next machine that has no agent and an outdated template."""
         views = self.machines() if any(keeper.rolling for keeper in list(self.hardware.keepers.values())) else []
         for name in {view.network for view in views}:
             machine = next_outdated([view for view in views if view.network == name])
             if machine is not None and (keeper := self.hardware.keepers.get((name, machine))):
-                print(f"{machine} has an old template: it is replaced", flush=True)
+                print(f"replacing {machine}: its template is outdated", flush=True)
                 keeper.order(Order.REPLACE)
 
     def cut(self, stack: str, target: str, kind: CutKind) -> None:
-        """Cut a zone or a machine of a stack, until it is healed.
+        """Disconnect a zone or a machine from the network until `heal` is called.
 
         Raises:
-            MissingError, UnknownTargetError: the stack has nothing of that name, or not what can be cut so.
+            MissingError, UnknownTargetError: The target does not exist or does not support this kind of cut.
         """
         name = self._network_with(stack, target)
         check(self.hardware.cables(name, target), target, kind)
@@ -235,7 +244,7 @@ class Cloud:
         self.hardware.cut(cut)
 
     def heal(self, stack: str) -> list[str]:
-        """Undo all cuts of a stack; what they cut."""
+        """Undo all network cuts of a stack and return their targets."""
         names = self.networks_of(stack)
         with self.lock:
             cuts = [cut for cut in self.state.cuts if cut.network in names]
@@ -246,10 +255,10 @@ class Cloud:
         return [cut.target for cut in cuts]
 
     def wipe(self, stack: str, volume: str) -> None:
-        """Empty a volume as if its disk had been exchanged: a machine that has it is killed and boots without data.
+        """Erase a volume to simulate a disk replacement. Its machine is killed and boots without data.
 
         Raises:
-            MissingError: there is no such volume.
+            MissingError: The volume does not exist.
         """
         for name in self.networks_of(stack):
             file = volume_file(self.root, name, volume)
@@ -263,17 +272,19 @@ class Cloud:
         raise MissingError(f"stack {stack!r} has no volume {volume!r}")
 
     def bucket(self, stack: str, name: str) -> Bucket:
-        """A bucket of a stack.
+        """Return a stack's bucket.
 
         Raises:
-            MissingError: it has none of that name.
+            MissingError: The stack has no such bucket.
         """
         networks = self.networks_of(stack)
         with self.lock:
             resources = self.state.of_kind(Kind.BUCKET)
-        found = [r.spec.name for r in resources if r.network in networks and isinstance(r.spec, specs.Bucket)]
-        if name not in found:
-            raise MissingError(f"stack {stack!r} has no bucket {name!r}; it has: {', '.join(found) or 'none'}")
+        bucket_names = [r.spec.name for r in resources if r.network in networks and isinstance(r.spec, specs.Bucket)]
+        if name not in bucket_names:
+            raise MissingError(
+                f"stack {stack!r} has no bucket {name!r}. Its buckets: {', '.join(bucket_names) or 'none'}"
+            )
         return self.hardware.buckets[name]
 
     def _network_with(self, stack: str, target: str) -> str:
@@ -288,7 +299,7 @@ class Cloud:
 
 
 def is_lost(old: Resource, new: Resource) -> bool:
-    """Whether `old` is what the engine that now asks for `new` made in its last operation and never wrote down."""
+    """Return whether the engine that requests `new` created `old` in its previous operation but never recorded it."""
     return (
         old.id != new.id
         and old.owner == new.owner

@@ -1,4 +1,4 @@
-"""`python -m kube_ha.local.provider`: see the machines of a stack, break them, and remove what it left."""
+"""Inspect the machines of a local stack, inject faults and delete leftover resources."""
 
 import os
 import shutil
@@ -26,8 +26,8 @@ from kube_ha.places import typed
 
 app = App(name="python -m kube_ha.local.provider", help=__doc__)
 
-Stack = Annotated[str, Parameter(name="--stack", help="Whose machines.")]
-Machine = Annotated[str, Parameter(help="Name of a machine, as `machines` shows it.")]
+Stack = Annotated[str, Parameter(name="--stack", help="Name of the stack.")]
+Machine = Annotated[str, Parameter(help="Name of a machine, as listed by `machines`.")]
 
 MACHINE_PATH = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -35,7 +35,7 @@ REFUSALS = (CloudRefusalError, UnreachableError, NotRunningError, StrangerError,
 
 
 def fail(message: object) -> NoReturn:
-    """Say what is wrong, without a traceback, and end with 1."""
+    """Print an error without a traceback and exit with status 1."""
     print(typed(str(message)), file=sys.stderr)
     sys.exit(1)
 
@@ -52,13 +52,13 @@ def machines(*, stack: Stack = "local") -> None:
         cut = f"cut ({', '.join(view.cuts)}) " if view.cuts else ""
         row = (view.machine, view.role, view.zone, view.address, str(view.incarnation), since, shown(view), view.phase)
         table.add_row(*row, escape(cut + view.message))
-    # Not on a terminal there is no width to fit into.
+    # Redirected output does not need to fit a terminal's width.
     Console(width=None if sys.stdout.isatty() else 240).print(table)
     print(f"supervisor: socket {client.socket}, log {client.root / 'supervisor.log'}", file=sys.stderr)
 
 
 def shown(view: MachineView) -> str:
-    """Whether a machine is ready by its own word, which a worker that its user added does not say."""
+    """Format the `ready` column. A worker that the user added does not report readiness and shows `-`."""
     if view.role == WORKER and not view.rolling:
         return "-"
     return "[green]yes[/]" if view.ready else "[yellow]no[/]"
@@ -66,7 +66,7 @@ def shown(view: MachineView) -> str:
 
 @app.command
 def kill(machine: Machine, *, stack: Stack = "local") -> None:
-    """End a machine as a power failure would. Its group boots a new one."""
+    """Kill a machine to simulate a power failure. Its group boots a replacement."""
     _own(stack)
     Faults(stack).kill(machine)
     print(f"killed {machine}")
@@ -76,23 +76,23 @@ def kill(machine: Machine, *, stack: Stack = "local") -> None:
 def cut(
     target: str, *, silent: bool = False, one_way: bool = False, peers: bool = False, stack: Stack = "local"
 ) -> None:
-    """Cut a zone or a machine from the network until `heal`.
+    """Disconnect a zone or a machine from the network until you run `heal`.
 
     Parameters
     ----------
     target
         Name of a zone or a machine.
     silent
-        Keep the carrier and drop what is sent, instead of taking the link down.
+        Drop all packets but keep the link up.
     one_way
-        Drop only what is sent to the target.
+        Drop only the packets sent to the target.
     peers
-        Drop only what the target, a machine with a volume, and the others that have one send each other.
+        Drop only the packets between the target and the other machines that have a volume.
     """
     kinds = {CutKind.SILENT: silent, CutKind.ONE_WAY: one_way, CutKind.PEERS: peers}
-    chosen = [kind for kind, wanted in kinds.items() if wanted] or [CutKind.LINK]
+    chosen = [kind for kind, is_selected in kinds.items() if is_selected] or [CutKind.LINK]
     if len(chosen) > 1:
-        fail(f"{' and '.join(f'--{kind}' for kind in chosen)} are kinds of cut: choose one")
+        fail(f"{' and '.join(f'--{kind}' for kind in chosen)} cannot be combined. Choose one")
     kind = chosen[0]
     _own(stack)
     Faults(stack).cut(target, kind)
@@ -101,20 +101,20 @@ def cut(
 
 @app.command
 def heal(*, stack: Stack = "local") -> None:
-    """Undo every cut."""
+    """Undo all network cuts."""
     _own(stack)
     healed = Faults(stack).heal()
-    print(f"healed {', '.join(healed)}" if healed else "nothing was cut")
+    print(f"healed {', '.join(healed)}" if healed else "no network cuts to undo")
 
 
 @app.command
 def console(machine: Machine, *, lines: int = 200, stack: Stack = "local") -> None:
-    """Print the end of what a machine printed, over all its incarnations.
+    """Print the end of a machine's console log, including earlier boots.
 
     Parameters
     ----------
     lines
-        How many lines.
+        Number of lines to print.
     """
     client = _client(stack)
     for view in client.machines(stack=stack):
@@ -130,36 +130,36 @@ def console(machine: Machine, *, lines: int = 200, stack: Stack = "local") -> No
 def execute(
     machine: Machine, *argv: Annotated[str, Parameter(allow_leading_hyphen=True)], stack: Stack = "local"
 ) -> None:
-    """Run a command in a machine, or a shell when none is given. It works while the machine is cut, too."""
+    """Run a command in a machine, or a shell if no command is given. This also works during a network cut."""
     _own(stack)
     command = Faults(stack).command(machine, *(argv or ("/bin/sh", "-i")))
     nsenter = shutil.which(command[0]) or command[0]
-    # The host's PATH means nothing there.
+    # The host's PATH does not apply inside the machine.
     os.environ["PATH"] = MACHINE_PATH
     os.execv(nsenter, [nsenter, *command[1:]])  # noqa: S606 - the user's own command
 
 
 @app.command
 def purge(*, stack: Stack = "local") -> None:
-    """Remove all that a stack of this clone has on this host, data included, whatever the records say."""
+    """Delete all resources and data of this clone's stack from this host, regardless of the recorded state."""
     client = Client()
     refuse(client.root, stack, own())
     for urn in purge_stack(client, stack):
         print(f"removed {urn}")
     if not client.has_anything or wait_until_ended(client.root, 10):
-        print("nothing is left")
+        print("the local cloud is empty")
 
 
 @app.command(show=False)
 def supervise() -> None:
-    """Be the supervisor. The provider starts it."""
+    """Run the supervisor. The provider starts this command."""
     supervisor.main(root())
 
 
 def _client(stack: str) -> Client:
     client = Client()
     if not client.has_anything:
-        fail(f"stack {stack!r} has nothing here: the local cloud is empty")
+        fail(f"stack {stack!r} has no resources on this host: the local cloud is empty")
     return client
 
 
@@ -168,7 +168,7 @@ def _own(stack: str) -> None:
 
 
 def main() -> None:
-    """Run the command line; what is refused is said in one line."""
+    """Run the command line. Print expected errors without a traceback."""
     try:
         app()
     except REFUSALS as error:

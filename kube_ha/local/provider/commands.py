@@ -1,32 +1,32 @@
-"""Running the system's commands, with errors that say what was run and what it said."""
+"""Run system commands, and raise errors that include the command and its output."""
 
 import subprocess
 from collections.abc import Sequence
 
 
 class CommandError(Exception):
-    """A command of the system failed."""
+    """A system command failed."""
 
 
 def run(*argv: str, stdin: str | None = None, timeout: float = 60) -> str:
-    """Run a command to its end; its standard output.
+    """Run a command and return its standard output.
 
     Raises:
-        CommandError: it failed, is not installed, or took longer than `timeout` seconds.
+        CommandError: The command failed, is not installed, or ran longer than `timeout` seconds.
     """
     try:
-        done = subprocess.run(argv, input=stdin, capture_output=True, text=True, timeout=timeout, check=False)
+        result = subprocess.run(argv, input=stdin, capture_output=True, text=True, timeout=timeout, check=False)
     except FileNotFoundError as error:
-        raise CommandError(f"{argv[0]} is not installed: run `make tools`") from error
+        raise CommandError(f"{argv[0]} is not installed. Run `kube-ha tools`") from error
     except subprocess.TimeoutExpired as error:
-        raise CommandError(f"{' '.join(argv)}: no end after {timeout:g} s") from error
-    if done.returncode:
-        said = (done.stderr or done.stdout).strip() or f"exit code {done.returncode}"
-        raise CommandError(f"{' '.join(argv)}: {said}")
-    return done.stdout
+        raise CommandError(f"{' '.join(argv)}: timed out after {timeout:g} s") from error
+    if result.returncode:
+        output = (result.stderr or result.stdout).strip() or f"exit code {result.returncode}"
+        raise CommandError(f"{' '.join(argv)}: {output}")
+    return result.stdout
 
 
 def ip(namespace: str | None, commands: Sequence[str]) -> None:
-    """Run a batch of `ip` commands in a network namespace, or in the host's own; it stops at the first that fails."""
-    where = ("-n", namespace) if namespace else ()
-    run("ip", *where, "-batch", "-", stdin="\n".join(commands) + "\n")
+    """Run `ip` commands in a network namespace, or on the host if `namespace` is None. Stop at the first failure."""
+    namespace_args = ("-n", namespace) if namespace else ()
+    run("ip", *namespace_args, "-batch", "-", stdin="\n".join(commands) + "\n")

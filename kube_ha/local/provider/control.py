@@ -1,4 +1,4 @@
-"""The control API: what the provider and the command line ask of the supervisor, on its unix socket."""
+"""The supervisor's control API, which the provider and the command line call over a Unix socket."""
 
 import hashlib
 import socket
@@ -28,20 +28,18 @@ ORDERS = {"kill": Order.KILL, "power-off": Order.REPLACE}
 
 
 class Control:
-    """Serves the control API of a cloud."""
-
     def __init__(self, cloud: Cloud) -> None:
         self._cloud = cloud
         self._sources = sources()
 
     def server(self, path: Path) -> Server:
-        """A server that listens on a unix socket which only root can open."""
-        listening = socket.socket(socket.AF_UNIX)
+        """Return a server on a Unix socket that only root can open."""
+        listener = socket.socket(socket.AF_UNIX)
         path.unlink(missing_ok=True)
-        listening.bind(str(path))
+        listener.bind(str(path))
         path.chmod(0o600)
-        listening.listen(64)
-        return Server(listening, self._routes(), STATUSES)
+        listener.listen(64)
+        return Server(listener, self._routes(), STATUSES)
 
     def _routes(self) -> list[Route]:
         return [
@@ -64,7 +62,8 @@ class Control:
         ]
 
     def _supervisor(self, request: Request) -> Answer:
-        # New code of a client may ask what old code of a supervisor does not know: then a new one takes over.
+        # A newer client may send requests that this supervisor does not support, so clients restart an outdated
+        # supervisor.
         return Response({"outdated": sources() != self._sources})
 
     def _list(self, request: Request) -> Answer:
@@ -109,7 +108,7 @@ class Control:
 
     def _order(self, request: Request, stack: str, machine: str, order: str) -> Answer:
         if order not in ORDERS:
-            raise MissingError(f"{order!r}; accepted: {', '.join(ORDERS)}")
+            raise MissingError(f"invalid order {order!r}: expected one of {', '.join(ORDERS)}")
         self._cloud.keeper(stack, machine).order(ORDERS[order])
         return Response()
 
@@ -136,14 +135,14 @@ class Control:
 
 
 def _without_secrets(resource: Resource) -> dict[str, Any]:
-    shown = resource.model_dump(mode="json")
-    if "value" in shown["spec"]:
-        shown["spec"]["value"] = ""
-    return shown
+    data = resource.model_dump(mode="json")
+    if "value" in data["spec"]:
+        data["spec"]["value"] = ""
+    return data
 
 
 def sources() -> str:
-    """A fingerprint of all modules of this folder as they are on disk now; of a folder that is gone, empty."""
+    """Return a hash of this directory's modules on disk, or an empty string if the directory no longer exists."""
     digest = hashlib.sha256()
     files = sorted(Path(__file__).parent.glob("*.py"))
     for file in files:

@@ -1,11 +1,11 @@
-"""Cutting zones and machines from the network: which commands make and undo a cut. Pure.
+"""Build the commands that disconnect (cut) a zone or a machine from the network, and reconnect it.
 
-Every cut is made on the segment's side of a cable, where the machine cannot undo it:
+Every cut is applied on the bridge side of a link, where the machine cannot undo it:
 
-    link      the port goes down: the other side sees its carrier go
-    silent    the port leaves its bridge: carrier stays, frames go nowhere
-    one-way   what is sent to the target is lost; what the target sends arrives
-    peers     what a machine with a volume and the others that have one send each other is lost; all else arrives
+    link      The port goes down, and the other side loses its carrier.
+    silent    The port leaves its bridge. The carrier stays up, but all frames are dropped.
+    one-way   Packets to the target are dropped. Packets from the target arrive.
+    peers     Only packets between the target and the other machines that have a volume are dropped.
 """
 
 from collections.abc import Sequence
@@ -23,8 +23,6 @@ TABLE = "kha"
 
 
 class CutKind(StrEnum):
-    """How something is cut."""
-
     LINK = "link"
     SILENT = "silent"
     ONE_WAY = "one-way"
@@ -32,7 +30,7 @@ class CutKind(StrEnum):
 
 
 class Cut(BaseModel):
-    """A zone or a machine that is cut."""
+    """An active network cut of a zone or a machine."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -41,7 +39,7 @@ class Cut(BaseModel):
     kind: CutKind
 
     def hits(self, network: str, slot: Slot) -> bool:
-        """Whether it is of that machine of a network, or of its zone."""
+        """Return whether this cut targets the slot's machine or zone."""
         return self.network == network and self.target in (slot.machine, slot.zone)
 
 
@@ -52,18 +50,18 @@ class Cable:
     namespace: str
     interface: str
     peers: tuple[IPv4Address, ...] = ()
-    """Of a machine with a volume: the others that have one."""
+    """Addresses of the other machines that have a volume. Empty if this machine has no volume."""
 
 
 class UnknownTargetError(Exception):
-    """A name that is neither a zone nor a machine, or not one that can be cut so."""
+    """The target is not a zone or a machine, or does not support the requested kind of cut."""
 
 
 def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cable]:
-    """The cables that hang a zone (its uplink, and its machines on the edge segment) or a machine on the network.
+    """Return the links that connect a machine or a zone. A zone's links are its uplink and its edge machines' ports.
 
     Raises:
-        UnknownTargetError: the network has no such zone or machine.
+        UnknownTargetError: The network has no such zone or machine.
     """
     if target in addresses.zones:
         edge = [slot for slot in slots if slot.edge and slot.zone == target]
@@ -72,25 +70,27 @@ def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cab
     for slot in slots:
         if slot.machine == target:
             return [Cable(addresses.segment(slot).namespace, port(slot), _peers(slots, slot))]
-    known = [*addresses.zones, *(slot.machine for slot in slots)]
-    raise UnknownTargetError(f"{target!r} is neither a zone nor a machine of {addresses.name}: {', '.join(known)}")
+    valid_targets = [*addresses.zones, *(slot.machine for slot in slots)]
+    raise UnknownTargetError(
+        f"{target!r} is not a zone or a machine of {addresses.name}. Valid targets: {', '.join(valid_targets)}"
+    )
 
 
 def check(found: Sequence[Cable], target: str, kind: CutKind) -> None:
-    """Raise `UnknownTargetError` when what hangs on these cables cannot be cut so."""
+    """Raise `UnknownTargetError` if the target does not support this kind of cut."""
     if kind is CutKind.PEERS and not any(cable.peers for cable in found):
-        raise UnknownTargetError(f"{target!r} has no peers to be cut from: accepted is a machine with a volume")
+        raise UnknownTargetError(f"{target!r} has no peers to disconnect from. Choose a machine that has a volume")
 
 
 def make(cable: Cable, kind: CutKind) -> list[list[str]]:
-    """Commands that cut a cable; run again they change nothing."""
+    """Return idempotent commands that cut a link."""
     match kind:
         case CutKind.LINK:
             return [_link(cable, "down")]
         case CutKind.SILENT:
             return [_link(cable, "nomaster")]
         case CutKind.ONE_WAY:
-            # On egress of the bridge's port, since that is the side towards the target.
+            # Egress of the bridge port is the direction towards the target.
             return [
                 _nft(cable, "add", "table", "netdev", TABLE),
                 _nft(cable, "add", "chain", "netdev", TABLE, cable.interface, _hook(cable, "egress", "drop")),
@@ -100,10 +100,10 @@ def make(cable: Cable, kind: CutKind) -> list[list[str]]:
 
 
 def undo(cable: Cable) -> list[list[str]]:
-    """Commands that heal a cable, however it was cut."""
+    """Return the commands that undo any kind of cut on a link."""
     return [
         _nft(cable, "add", "table", "netdev", TABLE),
-        # Adding first makes deleting a chain that is not there no error; nft has no `delete if exists` in Debian 12.
+        # Add each chain first, so that deleting it cannot fail. nft in Debian 12 has no `delete if exists`.
         *(
             _nft(cable, change, "chain", "netdev", TABLE, chain)
             for chain in (cable.interface, _incoming(cable))
@@ -143,5 +143,5 @@ def _from_peers(cable: Cable) -> list[list[str]]:
 
 
 def _incoming(cable: Cable) -> str:
-    """The chain of what the machine sends."""
+    """Return the name of the chain for packets that the machine sends."""
     return f"{cable.interface}-in"

@@ -1,4 +1,4 @@
-"""The effect of a change to a resource: nothing, an update, or a replacement. Pure."""
+"""Decide whether a change to a resource needs an update or a replacement."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -14,16 +14,16 @@ REPLACING: Final[Mapping[Kind, frozenset[str]]] = {
     Kind.BUCKET_OBJECT: frozenset({"bucket", "key"}),
     Kind.READINESS: frozenset({"network"}),
 }
-"""Properties that cannot change while the resource lives."""
+"""Properties that cannot change without replacing the resource."""
 
 
 def changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
-    """Names of properties that differ; one that is not known yet counts as different."""
+    """Return the names of the properties that differ. An unknown value counts as different."""
     return sorted(name for name in {*old, *new} if old.get(name) != new.get(name))
 
 
 def replacing(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
-    """Names of changed properties that ask for a replacement."""
+    """Return the names of the changed properties that require a replacement."""
     names = [name for name in changed(old, new) if name in REPLACING[kind]]
     if kind is Kind.NETWORK and _zones_added(old.get("zones"), new.get("zones")):
         names.remove("zones")
@@ -31,13 +31,13 @@ def replacing(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> lis
 
 
 def _zones_added(old: Any, new: Any) -> bool:
-    # A zone's number is its place in the list: only at the end is there room for more.
+    # A zone's number is its position in the list, so new zones can only be appended.
     return isinstance(old, list) and isinstance(new, list) and old != new and new[: len(old)] == old
 
 
 def shrinks(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> str | None:
-    """Why a volume cannot have its new size, or None."""
+    """Return an error message if a volume would shrink, otherwise None."""
     before, after = old.get("sizeMb"), new.get("sizeMb")
     if kind is Kind.VOLUME and isinstance(before, int) and isinstance(after, int) and after < before:
-        return f"{after} is less than the volume has ({before}): a volume can only grow"
+        return f"{after} is less than the current size ({before}). A volume cannot shrink"
     return None

@@ -1,4 +1,6 @@
-"""Making real what resources describe: networks in the kernel, keepers of machines, volumes and buckets on disk."""
+"""Apply resource specs to the host: networks in the kernel, keeper threads for machines, and volumes and buckets on
+disk.
+"""
 
 import shutil
 import threading
@@ -20,7 +22,7 @@ from kube_ha.local.provider.state import State
 from kube_ha.local.provider.wrapping import Wrapping
 
 LEAVING_POLL = 0.2
-"""Seconds between two looks at a machine that leaves."""
+"""Seconds between checks of a machine that is shutting down."""
 
 
 class MissingError(Exception):
@@ -28,7 +30,7 @@ class MissingError(Exception):
 
 
 class Hardware:
-    """The things themselves. The records of what shall be are the caller's, in `state`."""
+    """The networks, machines, volumes and buckets that exist on the host. The caller owns the desired state in `state`."""
 
     def __init__(self, root: Path, state: State, lock: threading.Condition, save: Callable[[], None]) -> None:
         self.root = root
@@ -40,26 +42,22 @@ class Hardware:
         self._save = save
         self._apis: dict[str, MachineApi] = {}
 
-    # -- what the records say ------------------------------------------------------------------------------------
+    # -- lookups -------------------------------------------------------------------------------------------------
 
     def addresses(self, name: str) -> Addresses:
-        """Of the network called `name`."""
         for resource in self.state.of_kind(Kind.NETWORK):
             if isinstance(resource.spec, specs.Network) and resource.spec.name == name:
                 return Addresses(resource.spec)
-        raise MissingError(f"no network {name!r}")
+        raise MissingError(f"network {name!r} not found")
 
     def groups(self, name: str) -> list[MachineGroup]:
-        """All machine groups of a network."""
-        found = [resource.spec for resource in self.state.of_kind(Kind.MACHINE_GROUP)]
-        return [spec for spec in found if isinstance(spec, MachineGroup) and spec.network == name]
+        all_specs = [resource.spec for resource in self.state.of_kind(Kind.MACHINE_GROUP)]
+        return [spec for spec in all_specs if isinstance(spec, MachineGroup) and spec.network == name]
 
     def slots(self, name: str) -> list[Slot]:
-        """All places for machines of a network."""
         return [slot for group in self.groups(name) for slot in group.slots]
 
     def slot(self, name: str, machine: str) -> tuple[MachineGroup, Slot]:
-        """The group and the slot of a machine."""
         for group in self.groups(name):
             for slot in group.slots:
                 if slot.machine == machine:
@@ -67,18 +65,18 @@ class Hardware:
         raise MissingError(f"network {name!r} has no machine {machine!r}")
 
     def write_secret(self, name: str, secret: str, value: str) -> None:
-        """Put a value in the place of the one that a secret of a network has."""
+        """Overwrite the value of a secret in the network `name`."""
         with self.lock:
             self.state.written[f"{name}/{secret}"] = value
             self._save()
 
-    # -- making and removing -------------------------------------------------------------------------------------
+    # -- creation and deletion -----------------------------------------------------------------------------------
 
     def realise(self, spec: AnySpec) -> None:
-        """Make it so, from whatever there is."""
+        """Create or update the host's objects so that they match `spec`."""
         match spec:
             case specs.Network():
-                # The folder tells whose network this is when no record does.
+                # The directory identifies the network's owner if the state has no record of the network.
                 network_folder(self.root, spec.name).mkdir(parents=True, exist_ok=True)
                 network.ensure(Addresses(spec))
                 self._serve_machines(spec)
@@ -94,7 +92,7 @@ class Hardware:
                 pass
 
     def adopt(self, spec: AnySpec) -> None:
-        """Take over what is there after a restart; what holds data and is gone is not made anew."""
+        """Take over a resource after a supervisor restart. Missing volumes, buckets and objects are not recreated."""
         match spec:
             case specs.Bucket():
                 if self._bucket_folder(spec).is_dir():
@@ -105,7 +103,7 @@ class Hardware:
                 pass
 
     def exists(self, spec: AnySpec) -> bool:
-        """Whether it is really there."""
+        """Return whether the resource exists on the host."""
         match spec:
             case specs.Network():
                 return netns.path(Addresses(spec).router_namespace).exists()
@@ -122,7 +120,7 @@ class Hardware:
                 return True
 
     def unmake(self, spec: AnySpec) -> None:
-        """Remove it with its content; what is gone already is fine."""
+        """Delete a resource and its content from the host. A missing resource is not an error."""
         match spec:
             case specs.Network():
                 if api := self._apis.pop(spec.name, None):
@@ -150,10 +148,12 @@ class Hardware:
     def _put_object(self, spec: specs.BucketObject) -> None:
         bucket = self.buckets.get(spec.bucket)
         if bucket is None:
-            raise MissingError(f"no bucket {spec.bucket!r}")
-        found = sha256(Path(spec.source))
-        if found != spec.sha256:
-            raise MissingError(f"{spec.source}: its sha256 is {found}, not {spec.sha256}: run `make tools` again")
+            raise MissingError(f"bucket {spec.bucket!r} not found")
+        actual_sha256 = sha256(Path(spec.source))
+        if actual_sha256 != spec.sha256:
+            raise MissingError(
+                f"{spec.source}: sha256 is {actual_sha256}, expected {spec.sha256}. Run `kube-ha tools` again"
+            )
         bucket.put_file(spec.key, Path(spec.source))
 
     def _serve_machines(self, spec: specs.Network) -> None:
@@ -165,11 +165,11 @@ class Hardware:
 
     def _keep(self, group: MachineGroup) -> None:
         with self.lock:
-            kept = {key: keeper for key, keeper in self.keepers.items() if key[0] == group.network}
-        wanted = {slot.machine: slot for slot in group.slots}
-        moved = {m for (_, m), k in kept.items() if m in wanted and k.place.slot != wanted[m]}
+            current_keepers = {key: keeper for key, keeper in self.keepers.items() if key[0] == group.network}
+        desired_slots = {slot.machine: slot for slot in group.slots}
+        moved = {m for (_, m), k in current_keepers.items() if m in desired_slots and k.place.slot != desired_slots[m]}
         owned = {machine for other in self.groups(group.network) for machine in (s.machine for s in other.slots)}
-        self._let_go(group.network, moved | {machine for _, machine in kept if machine not in owned})
+        self._let_go(group.network, moved | {machine for _, machine in current_keepers if machine not in owned})
         for slot in group.slots:
             if (group.network, slot.machine) not in self.keepers:
                 self._start_keeper(group.network, slot)
@@ -219,14 +219,14 @@ class Hardware:
             thread.join()
         with self.lock:
             for keeper in leaving:
-                gone = self.state.incarnations.pop(f"{name}/{keeper.place.slot.machine}", None)
-                self.state.statuses.pop(gone.id if gone else "", None)
+                removed = self.state.incarnations.pop(f"{name}/{keeper.place.slot.machine}", None)
+                self.state.statuses.pop(removed.id if removed else "", None)
                 if netns.path(keeper.place.addresses.router_namespace).exists():
                     network.unroute(keeper.place.addresses, keeper.place.slot)
             self._save()
 
     def _end(self, name: str, keeper: Keeper) -> None:
-        """End a machine for good. A worker leaves gracefully for as long as there is a cluster that it leaves."""
+        """Stop a machine permanently. A worker shuts down gracefully as long as a control plane node exists."""
         if keeper.rolling:
             keeper.order(Order.LEAVE)
             until = time.monotonic() + POWER_OFF_TIMEOUT
@@ -242,25 +242,23 @@ class Hardware:
     # -- cuts ----------------------------------------------------------------------------------------------------
 
     def cables(self, name: str, target: str) -> list[Cable]:
-        """The cables of a zone or a machine of a network. Raises `UnknownTargetError`."""
+        """Return the links of a zone or a machine. Raise `UnknownTargetError` if the target does not exist."""
         return cables(self.addresses(name), self.slots(name), target)
 
     def cut(self, cut: Cut) -> None:
-        """Cut a zone or a machine in the kernel."""
         for cable in self.cables(cut.network, cut.target):
             network.rewire(cable, make(cable, cut.kind))
         for keeper in self._hit(cut):
             keeper.weigh()
 
     def heal(self, cut: Cut) -> None:
-        """Undo a cut in the kernel."""
         for cable in self.cables(cut.network, cut.target):
             network.rewire(cable, undo(cable))
         for keeper in self._hit(cut):
             keeper.heal()
 
     def _hit(self, cut: Cut) -> list[Keeper]:
-        """The keepers of the machines that a cut is for."""
+        """Return the keepers of the machines that a cut affects."""
         keepers = ((slot, self.keepers.get((cut.network, slot.machine))) for slot in self.slots(cut.network))
         return [keeper for slot, keeper in keepers if keeper and cut.hits(cut.network, slot)]
 

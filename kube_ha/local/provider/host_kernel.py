@@ -1,4 +1,4 @@
-"""Prepares the host's kernel for machines, and restores its settings after the last machine.
+"""Prepare the host's kernel for machines, and restore its settings after the last machine stops.
 
 Machines are containers. They cannot load modules, and their kubelets change settings of the whole host.
 """
@@ -15,7 +15,8 @@ from kube_ha.node.kubernetes.kernel import MODULES
 
 SETTINGS: Final = Path("/proc/sys")
 SAVED: Final = Path("/run/kube-ha/host-kernel.json")
-"""The host's own values. All local clouds share this file, and a reboot resets it together with the settings."""
+"""File with the host's original values. All local clouds share it, and a reboot resets both the file and the settings.
+"""
 
 CHANGED_BY_KUBELET: Final = (
     "kernel/keys/root_maxbytes",
@@ -25,7 +26,7 @@ CHANGED_BY_KUBELET: Final = (
     "vm/overcommit_memory",
     "vm/panic_on_oom",
 )
-"""From `setupKernelTunables` in the kubelet's container manager."""
+"""Settings that `setupKernelTunables` in the kubelet's container manager changes."""
 
 BRIDGE_FILTER: Final = "net/bridge/bridge-nf-call-iptables"
 
@@ -37,15 +38,15 @@ class KernelError(OSError):
 
 
 def prepare() -> None:
-    """Load the modules that pods need, and save the settings that a kubelet will change. This can be repeated."""
+    """Load the modules that pods need, and save the settings that a kubelet will change. Safe to call repeatedly."""
     with _lock:
         load_modules()
         if not SAVED.exists():
             values = {name: (SETTINGS / name).read_text() for name in CHANGED_BY_KUBELET if (SETTINGS / name).exists()}
             SAVED.parent.mkdir(parents=True, exist_ok=True)
-            fresh = SAVED.with_suffix(".new")
-            fresh.write_text(json.dumps(values))
-            fresh.replace(SAVED)
+            temp_file = SAVED.with_suffix(".new")
+            temp_file.write_text(json.dumps(values))
+            temp_file.replace(SAVED)
 
 
 def load_modules() -> None:

@@ -1,4 +1,4 @@
-"""SIGINT and SIGTERM: a plugin that is told to end ends, and says nothing, since the engine prints what it says."""
+"""SIGINT and SIGTERM handling. A plugin must exit silently, because the engine prints all plugin output."""
 
 import os
 import signal
@@ -9,26 +9,26 @@ ENDING: Final = (signal.SIGINT, signal.SIGTERM)
 
 
 def end_at_once() -> None:
-    """Call it before anything slow is imported: an interrupt may come at once."""
+    """Exit immediately on SIGINT or SIGTERM. Call this before slow imports, because a signal can arrive at any time."""
     for number in ENDING:
         signal.signal(number, lambda *_: os._exit(0))
 
 
 class Interrupts:
-    """For a process that ends gracefully.
+    """Signal queue for a process that shuts down gracefully.
 
-    A threading.Event does not do: its lock is held while it is set and while its wait begins, and a signal that comes
-    in that moment waits for the lock in the thread that has it, for ever. Ctrl-C and an engine that ends its plugins
-    come together.
+    A threading.Event can deadlock here. It holds a lock in `set` and at the start of `wait`, and a signal handler that
+    runs at that moment waits forever for its own thread's lock. This happens when Ctrl-C and the engine's signal arrive
+    together.
     """
 
     def __init__(self) -> None:
         self._told: SimpleQueue[int] = SimpleQueue()
         for number in ENDING:
-            signal.signal(number, lambda which, _: self._told.put(which))
+            signal.signal(number, lambda signal_number, _: self._told.put(signal_number))
 
     def wait(self, seconds: float) -> bool:
-        """Whether a signal came, within these seconds at most."""
+        """Wait up to `seconds` for a signal, and return whether a signal arrived."""
         try:
             self._told.get(timeout=seconds)
         except Empty:

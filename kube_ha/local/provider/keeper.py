@@ -1,4 +1,4 @@
-"""Keeping one machine in each slot: boot it, watch it, and when it dies for whatever cause boot a new one."""
+"""Keep one machine running in each slot: boot the machine, watch it, and boot a replacement when it stops."""
 
 import contextlib
 import math
@@ -21,25 +21,28 @@ from kube_ha.local.provider.processes import POWER_OFF_SIGNAL
 from kube_ha.local.provider.specs import MachineGroup
 
 POWER_OFF_TIMEOUT = 120.0
-"""Seconds that a machine may take to power off gracefully: a master's drain hook has a budget of about 70."""
+"""Seconds allowed for a graceful shutdown. The drain hook of a control plane node may take about 70 seconds."""
 POWERING_OFF = "powering off"
-"""Phase of a machine that leaves."""
 QUICK_DEATH = 10.0
-"""A machine that lived shorter than this many seconds counts as one that does not boot."""
+"""A machine that stops within this many seconds counts as a failed boot."""
 MAX_BACK_OFF = 30.0
-"""Seconds between two attempts at most."""
+"""Maximum seconds between boot attempts."""
 BOOT_YIELDS = 60.0
-"""Seconds after its start for which a machine that is not ready yet leaves the processors to the others: where all are
-taken it would never be. A master takes 10 to 30. With 15 the one that took longer got its share just when its API
-server started, and clients saw that 15 to 25 s after a fault. On a crowded host it gets its share at once, since one
-that is up but starved keeps a third of all clients waiting (docs/timeouts.md)."""
+"""Seconds for which a booting machine that is not ready has idle CPU priority.
+
+Without a limit, the machine would never become ready on a busy host. A control plane node needs 10 to 30 seconds. With
+a lower limit, a slow node gets normal priority just as its API server starts, which clients notice. On an overloaded
+host the machine gets normal priority immediately, because a running but starved node delays a third of all clients
+(docs/timeouts.md).
+"""
 HEAL_YIELDS = 2.0
-"""Seconds after a heal for which a machine still leaves the processors to the others: it opens all its watches anew and
-its member catches up, which takes 2 s of processor time, and clients saw that (docs/timeouts.md)."""
+"""Seconds for which a machine keeps idle CPU priority after a network cut ends. Reopening its watches and catching up
+its etcd member take 2 s of CPU time, which would delay clients (docs/timeouts.md).
+"""
 WATCH_STARTED = 0.1
-"""Seconds between two looks whether cloud-init has started; afterwards only events count."""
+"""Seconds between checks for the start of cloud-init. After that, the keeper waits for events."""
 WATCH_CONSOLE = 300.0
-"""Seconds between two looks whether the console has grown too large."""
+"""Seconds between checks of the console log's size."""
 
 
 class Status(BaseModel):
@@ -53,15 +56,15 @@ class Status(BaseModel):
 
 
 class Order(Enum):
-    """The supervisor's order for a running machine."""
+    """An action that the supervisor requests for a running machine."""
 
     NONE = auto()
     KILL = auto()
     WIPE = auto()
-    """As KILL, and the volume is empty for the next one."""
+    """Like KILL, but also erase the volume before the next boot."""
     REPLACE = auto()
     LEAVE = auto()
-    """As REPLACE, and no machine comes after it."""
+    """Like REPLACE, but do not boot a replacement."""
 
 
 @dataclass(frozen=True)
@@ -69,34 +72,34 @@ class Hooks:
     """A keeper's callbacks into the cloud."""
 
     group: Callable[[], MachineGroup]
-    """The group as it is now."""
+    """Return the current spec of the machine group."""
     booted: Callable[[Incarnation], None]
-    """Called with each new machine."""
+    """Called after each boot."""
     reported: Callable[[Incarnation, Status], None]
-    """Called when a machine says something new of itself."""
+    """Called when a machine reports a changed status."""
     plugged: Callable[[], None]
-    """Called when the machine's cable is new, so that cuts outlive machines."""
+    """Called after the machine's link is recreated, so that active network cuts can be applied again."""
     cut_off: Callable[[], bool]
-    """Whether a cut holds for the machine."""
+    """Return whether a network cut affects the machine."""
 
 
 def back_off(quick_deaths: int) -> float:
-    """Seconds to wait after so many quick deaths in a row: none after the first, then 1 doubling to 30."""
+    """Return the seconds to wait after consecutive failed boots: 0 after the first, then 1, doubling up to 30."""
     return 0.0 if quick_deaths <= 1 else min(MAX_BACK_OFF, 2.0 ** (quick_deaths - 2))
 
 
 def yields(*, cut_off: bool, healed: float, ready: bool, age: float, crowded: bool) -> bool:
-    """Whether a machine, healed for so many seconds, ready or not and of that age, leaves the processors to the others.
+    """Return whether a machine should have idle CPU priority.
 
-    In a region it has processors of its own: here a machine that boots must not take them from those that serve, nor
-    one that is cut off, whose API server opens its watches again without a pause while its etcd has no leader, nor one
-    that makes up for it.
+    Local machines share the host's CPUs, so these machines must not slow down those that serve clients: a booting
+    machine, a disconnected machine (its API server reopens watches in a loop while etcd has no leader), and a machine
+    that is catching up after a cut. `seconds_since_heal` and `age` are in seconds.
     """
     return cut_off or healed < HEAL_YIELDS or (not ready and age < BOOT_YIELDS and not crowded)
 
 
 class Keeper(threading.Thread):
-    """Keeps the machine of one slot."""
+    """Thread that keeps a machine running in one slot."""
 
     def __init__(
         self, place: Place, volume: Path | None, last: Incarnation | None, hooks: Hooks, *, rolling: bool = False
@@ -104,35 +107,35 @@ class Keeper(threading.Thread):
         super().__init__(name=f"keeper {place.label}", daemon=True)
         self.place = place
         self.rolling = rolling
-        """Whether the machine has no agent, so that it is the cloud that lets it leave gracefully."""
+        """Whether the machine has no agent, so that the cloud must manage its graceful shutdown."""
         self.volume = volume
         self.incarnation = last
         self.status: Status | None = None
         self.phase, self.message = "waiting", ""
         self.started = False
-        """Whether the machine that runs now has come to cloud-init."""
+        """Whether the current machine has started cloud-init."""
         self._weighing = threading.Lock()
         self._healed = -math.inf
         self._hooks = hooks
         self._order = Order.NONE
         self._ending = False
         self.quick_deaths = 0
-        """How often in a row the machine died, or did not boot, within `QUICK_DEATH`."""
+        """Number of consecutive boots that failed or ended within `QUICK_DEATH` seconds."""
         self._wake = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
 
     @property
     def running(self) -> Incarnation | None:
-        """The machine, if it runs."""
+        """The running machine, or None."""
         incarnation = self.incarnation
         return incarnation if incarnation and incarnation.init.alive() else None
 
     def order(self, order: Order) -> None:
-        """Want something of the machine that runs now."""
+        """Request an action for the running machine."""
         self._order = order
         os.eventfd_write(self._wake, 1)
 
     def report(self, status: Status) -> None:
-        """Take what the machine says of itself."""
+        """Record a status that the machine reported."""
         if status != self.status and self.incarnation:
             self.status = status
             if status.ready:
@@ -140,8 +143,8 @@ class Keeper(threading.Thread):
             self._hooks.reported(self.incarnation, status)
 
     def weigh(self) -> None:
-        """Give the machine the share of the processors that is due to it now."""
-        # One at a time: a share that was due a moment ago must not be given last.
+        """Set the machine's CPU priority according to its current state."""
+        # The lock prevents an outdated priority from overwriting a newer one.
         with self._weighing:
             age = time.time() - self.incarnation.booted if self.incarnation else 0.0
             ready = self.status is not None and self.status.ready
@@ -151,19 +154,19 @@ class Keeper(threading.Thread):
             cgroups.yielding(self.place.label, only_idle=only_idle)
 
     def heal(self) -> None:
-        """A cut of the machine is over: its share of the processors follows."""
+        """Record that a network cut ended, and wake the thread to update the CPU priority."""
         self._healed = time.monotonic()
         os.eventfd_write(self._wake, 1)
 
     def end(self) -> None:
-        """End the machine for good and remove what it had, except its volume."""
+        """Stop the machine permanently and delete its files, except its volume."""
         self._ending = True
         os.eventfd_write(self._wake, 1)
         self.join()
         self.place.disk.remove()
 
     def run(self) -> None:
-        """Until ended: adopt or boot, watch, clear."""
+        """Adopt or boot a machine, watch it and clean up after it, until `stop` is called."""
         while not self._ending:
             try:
                 incarnation = self._adopt() or self._boot()
@@ -176,7 +179,7 @@ class Keeper(threading.Thread):
             except (BootError, CommandError, volumes.VolumeBusyError, OSError) as error:
                 self.quick_deaths += 1
                 self.message = str(error)
-                self._log(f"does not boot: {error}")
+                self._log(f"boot failed: {error}")
             self._rest()
         with contextlib.suppress(CommandError, volumes.VolumeBusyError):
             self._clear(self.incarnation)
@@ -211,7 +214,7 @@ class Keeper(threading.Thread):
             self.weigh()
             overdue = power_off_by is not None and time.monotonic() > power_off_by
             if overdue or self._ending or self._order in (Order.KILL, Order.WIPE):
-                # Without power a machine says nothing more. Its processes would, as they die one after another.
+                # Disconnect first, as in a power failure. Otherwise the dying processes would still send packets.
                 network.unplug(self.place.addresses, self.place.slot.machine)
                 machines.kill(incarnation)
                 return
@@ -231,7 +234,7 @@ class Keeper(threading.Thread):
         return min((seconds + 0.01 for seconds in (booting, healing) if seconds > 0), default=WATCH_CONSOLE)
 
     def _cloud_init_started(self, incarnation: Incarnation) -> bool:
-        # /run is a file system of the machine's own: it is seen only through one of the machine's processes.
+        # The machine has its own /run, which is visible only through one of the machine's processes.
         return Path(f"/proc/{incarnation.init.pid}/root/run/cloud-init").exists()
 
     def _clear(self, incarnation: Incarnation | None) -> None:
@@ -246,11 +249,11 @@ class Keeper(threading.Thread):
         cgroups.remove(self.place.label)
 
     def _count_death(self, incarnation: Incarnation) -> None:
-        wanted = self._ending or self._order is not Order.NONE
-        self._log(f"incarnation {incarnation.number} is gone: {'on order' if wanted else 'it died by itself'}")
+        was_requested = self._ending or self._order is not Order.NONE
+        self._log(f"incarnation {incarnation.number} stopped {'on request' if was_requested else 'unexpectedly'}")
         quick = time.time() - incarnation.booted < QUICK_DEATH
-        self.quick_deaths = self.quick_deaths + 1 if quick and not wanted else 0
-        self.message = "" if wanted else f"died by itself after {time.time() - incarnation.booted:.0f} s"
+        self.quick_deaths = self.quick_deaths + 1 if quick and not was_requested else 0
+        self.message = "" if was_requested else f"stopped unexpectedly after {time.time() - incarnation.booted:.0f} s"
 
     def _log(self, event: str) -> None:
         print(f"{time.strftime('%F %T')} {self.place.label}: {event}", flush=True)
@@ -259,17 +262,17 @@ class Keeper(threading.Thread):
         seconds = back_off(self.quick_deaths)
         if seconds and not self._ending:
             self.phase = "waiting"
-            self.message += f"; {self.quick_deaths} quick deaths in a row, next attempt in {seconds:.0f} s"
+            self.message += f"; {self.quick_deaths} failed boots in a row, next attempt in {seconds:.0f} s"
             select.select([self._wake], [], [], seconds)
 
 
 def sweep(network_name: str, folder: Path) -> None:
-    """Remove every trace of a network's machines and volumes, whatever any record says."""
+    """Remove all machines, volumes and links of a network from the host, regardless of the recorded state."""
     label = f"kha-{network_name}."
     machines.sweep(label)
     deadline = time.monotonic() + 10
-    while (left := cgroups.names(label)) and time.monotonic() < deadline:
-        for name in left:
+    while (remaining := cgroups.names(label)) and time.monotonic() < deadline:
+        for name in remaining:
             cgroups.remove(name)
     network.sweep(network_name)
     roots.sweep(folder / "machines")

@@ -1,7 +1,7 @@
-"""A plugin lives as long as its engine.
+"""Keep a plugin running for as long as its Pulumi engine runs.
 
-Whoever started it may be gone before: an interrupt ends a language host first, while the engine still asks its plugins;
-and a host that ends while it starts a plugin leaves one that never knew it.
+The plugin cannot follow its parent process. An interrupt stops the language host first, while the engine still calls
+its plugins. A language host can also exit while the plugin is still starting.
 """
 
 import socket
@@ -13,13 +13,13 @@ ANSWER_SECONDS: Final = 1.0
 
 
 def follow(engine: str, told: Callable[[float], bool | None]) -> None:
-    """Return once `told`, which waits for so many seconds, says so, or nobody listens at the engine (host:port)."""
+    """Block until the engine (host:port) stops listening or `wait_for_stop(seconds)` returns true."""
     while not told(LOOK_SECONDS) and listens(engine):
         pass
 
 
 def listens(engine: str) -> bool:
-    """Whether the engine is there; one that is too busy to say so is."""
+    """Return whether the engine accepts connections. An engine that is too busy to respond counts as listening."""
     host, _, port = engine.rpartition(":")
     try:
         socket.create_connection((host, int(port)), timeout=ANSWER_SECONDS).close()
