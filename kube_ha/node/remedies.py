@@ -1,7 +1,7 @@
-"""The remedy for an unhealthy part of a machine: nothing yet, a restart, or another machine. Pure.
+"""Decide whether to wait, restart or replace the machine when a component is unhealthy. This module does no I/O.
 
-Each part has something nearer that repairs it first: systemd, or the kubelet by its liveness probes. This is for what
-they do not see or cannot do, with patience, growing pauses and a budget, so that it never adds to an outage.
+systemd and the kubelet's liveness probes repair components first. This module covers the failures that they miss. It
+uses a grace period, exponential back-off and a restart limit, so that it never makes an outage worse.
 """
 
 from collections.abc import Mapping, Sequence
@@ -13,7 +13,7 @@ from kube_ha.node.health import START_SECONDS
 
 
 class Part(StrEnum):
-    """A part of a master that runs on its own."""
+    """Component of a control plane node that runs as a separate process."""
 
     CONTAINERD = "containerd"
     KUBELET = "kubelet"
@@ -23,86 +23,90 @@ class Part(StrEnum):
 
     @property
     def needs_etcd(self) -> bool:
-        """Whether it cannot be well while etcd has no quorum."""
+        """Whether the component is always unhealthy while etcd has no quorum."""
         return self in {Part.API_SERVER, Part.CONTROLLER_MANAGER, Part.SCHEDULER}
 
 
 class Remedy(StrEnum):
-    """The kind of remedy."""
-
     WAIT = "wait"
     RESTART = "restart"
     REPLACE = "replace"
 
 
 PATIENCE_SECONDS: Final[Mapping[Part, float]] = {
-    # systemd starts them again a second after they end; what is left is a hang.
+    # systemd restarts these one second after they exit, so only hangs need handling here.
     Part.CONTAINERD: 60,
     Part.KUBELET: 60,
-    # kubeadm's liveness probes end a container after eight failures, 10 to 15 s apart, and the next may start slowly.
+    # Liveness probes restart a container after eight failures, 10 to 15 s apart, and the new container may start
+    # slowly.
     Part.API_SERVER: START_SECONDS + 120,
     Part.CONTROLLER_MANAGER: START_SECONDS + 120,
     Part.SCHEDULER: START_SECONDS + 120,
 }
-"""How long a part is unwell before anything is done here."""
+"""Time that a component must be unhealthy before the agent acts."""
 
 FIRST_PAUSE_SECONDS: Final = 120.0
-"""After the first restart of an hour; twice as long after each further one."""
+"""Back-off after the first restart in a window. It doubles with each further restart."""
 
 WINDOW_SECONDS: Final = 3600.0
 RESTARTS: Final = 3
-"""In a window. A part that fails again after so many has a cause that a restart does not end."""
+"""Maximum restarts per window. If the component still fails, restarting does not fix the cause."""
 
 OWN_REPLACEMENT_SECONDS: Final = 6 * 3600.0
-"""Between two replacements of one machine: the second would not help either."""
+"""Minimum time between two replacements of the same machine. An earlier second replacement would not help either."""
 
 OTHERS_REPLACEMENT_SECONDS: Final = 3600.0
-"""Between replacements of two machines: a cause that both share would take the control plane away one by one."""
+"""Minimum time between replacements of different machines, so that a shared cause cannot remove every node in turn."""
 
 
 @dataclass(frozen=True)
 class Decision:
-    """A remedy and its reason, in words."""
-
     remedy: Remedy
     reason: str
 
 
 def decide(part: Part, unwell_seconds: float, restarts: Sequence[float], *, etcd_serves: bool) -> Decision:
-    """The remedy for `part`.
+    """Return the remedy for an unhealthy component.
 
     Args:
-        part: the part that is not well.
-        unwell_seconds: since when, without a moment of being well.
-        restarts: how long ago it was restarted from here, each time.
-        etcd_serves: whether etcd has a quorum.
+        part: The unhealthy component.
+        unhealthy_seconds: How long the component has been continuously unhealthy.
+        restarts: Seconds since each restart by the agent.
+        etcd_serves: Whether etcd has quorum.
     """
     if part.needs_etcd and not etcd_serves:
-        return Decision(Remedy.WAIT, "etcd has no quorum, which no remedy here brings back")
-    patience = PATIENCE_SECONDS[part]
+        return Decision(Remedy.WAIT, "etcd has no quorum, and restarting this component would not restore it")
+    grace_seconds = PATIENCE_SECONDS[part]
     recent = sorted(age for age in restarts if age < WINDOW_SECONDS)
-    if unwell_seconds < patience:
-        return Decision(Remedy.WAIT, f"unwell for {unwell_seconds:.0f} s; what repairs it first has {patience:.0f} s")
+    if unwell_seconds < grace_seconds:
+        return Decision(
+            Remedy.WAIT,
+            f"unhealthy for {unwell_seconds:.0f} s; waiting up to {grace_seconds:.0f} s for systemd or the kubelet to"
+            " repair it",
+        )
     if not recent:
-        return Decision(Remedy.RESTART, f"unwell for {unwell_seconds:.0f} s")
-    pause = FIRST_PAUSE_SECONDS * 2 ** (len(recent) - 1)
-    if recent[0] < max(pause, patience):
-        return Decision(Remedy.WAIT, f"restarted {recent[0]:.0f} s ago; the next remedy after {pause:.0f} s")
+        return Decision(Remedy.RESTART, f"unhealthy for {unwell_seconds:.0f} s")
+    backoff_seconds = FIRST_PAUSE_SECONDS * 2 ** (len(recent) - 1)
+    if recent[0] < max(backoff_seconds, grace_seconds):
+        return Decision(Remedy.WAIT, f"restarted {recent[0]:.0f} s ago; backing off for {backoff_seconds:.0f} s")
     if len(recent) < RESTARTS:
-        return Decision(Remedy.RESTART, f"unwell again, {len(recent)} restarts in the last hour")
-    return Decision(Remedy.REPLACE, f"unwell after {len(recent)} restarts within an hour")
+        return Decision(Remedy.RESTART, f"unhealthy again, {len(recent)} restarts in the last hour")
+    return Decision(Remedy.REPLACE, f"still unhealthy after {len(recent)} restarts within an hour")
 
 
 def may_not_replace(own: float | None, others: Mapping[str, float]) -> str | None:
-    """Why a machine may not be replaced for its health now, in words; None where it may.
+    """Return the reason why an unhealthy machine must not be replaced now, or None.
 
     Args:
-        own: how many seconds ago it was so replaced last; None for never.
-        others: the same of the cluster's other machines, by name.
+        own: Seconds since this machine was last replaced for being unhealthy, or None if it never was.
+        others: The same value for each of the cluster's other machines, by name.
     """
     if own is not None and own < OWN_REPLACEMENT_SECONDS:
-        return f"another machine in its place {own / 60:.0f} minutes ago did not help: it needs a person"
+        return f"still unhealthy after a replacement {own / 60:.0f} minutes ago. Check its log with `kube-ha logs`"
     for name, age in sorted(others.items()):
         if age < OTHERS_REPLACEMENT_SECONDS:
-            return f"{name} was replaced {age / 60:.0f} minutes ago: two in an hour may have a cause in common"
+            return (
+                f"{name} was replaced {age / 60:.0f} minutes ago, and two failures within an hour may have a"
+                " common cause"
+            )
     return None

@@ -1,8 +1,7 @@
-"""The unit by which a master takes leave of its clients when its system goes down: a cloud's instance stop, a host's
-reboot, `systemctl poweroff`.
+"""systemd unit that drains the API server when the system shuts down or reboots.
 
-systemd stops units in the reverse of their order, and all at once where there is none: etcd and the passthrough would
-end under an API server that balancers still send clients to.
+systemd stops units in reverse start order, and in parallel if they have no ordering. Without this unit, etcd and the
+local etcd proxy would stop while load balancers still send clients to the API server.
 """
 
 from typing import Final
@@ -15,23 +14,24 @@ from kube_ha.node.kubernetes import containerd
 UNIT: Final = "kube-ha-leave.service"
 
 MARGIN_SECONDS: Final = 5
-"""For the command's own start, and the end of the other pods."""
+"""Extra time for the command to start and for the other pods to stop."""
 
 
 def seconds(machine: Machine) -> int:
-    """How long the API server of a master that goes down is waited for; alone, nobody gains by its delay."""
+    """Return how long a shutdown waits for the API server. A single control plane node does not wait."""
     return longest_seconds(machine.cloud) if machine.kubernetes.masters > 1 else 0
 
 
 def longest_seconds(cloud: str) -> int:
-    """How long an API server is waited for that was told to end; one that hangs does not keep a machine up."""
+    """Return the maximum wait for a stopping API server, so that a hung server cannot block a shutdown."""
     return shutdown_delay_seconds(cloud) + STOPPED_API_SERVER_SECONDS
 
 
 def service(machine: Machine, command: str) -> str:
-    """The unit. `command` ends the control plane, if the system is going down; told to stop otherwise, it does nothing.
+    """Render the unit. `command` must stop the control plane only if the whole system is shutting down.
 
-    The kubelet is not in its order: it ends while the command begins, and starts again nothing that the command ends.
+    The unit has no ordering with the kubelet. The kubelet therefore stops as the command begins, and cannot restart the
+    components that the command stops.
     """
     return f"""\
 [Unit]

@@ -1,4 +1,4 @@
-"""Which masters are up, where a balancer's own program asks none of them: as HAProxy decides it. Pure."""
+"""Backend health logic for proxies without their own checks. It follows HAProxy's rules and does no I/O."""
 
 from collections.abc import Collection
 from typing import Final
@@ -12,11 +12,11 @@ from kube_ha.node.balancers.dead_sessions import (
 from kube_ha.node.health import FRONT
 
 STILL_SECONDS: Final = 1.0
-"""For so long after connections were ended those end as well that came meanwhile."""
+"""Time after closing a backend's connections during which newly arrived connections are closed too."""
 
 
 class Verdict:
-    """On one master, by the answers to `/readyz` and by what its agent says of etcd's leader."""
+    """Health of one control plane node, based on `/readyz` and on its agent's report about etcd's leader."""
 
     def __init__(self) -> None:
         self.leaderless = False
@@ -26,28 +26,28 @@ class Verdict:
 
     @property
     def known(self) -> bool:
-        """Whether it was asked at all."""
+        """Whether at least one check result has been recorded."""
         return self._ready is not None
 
     @property
     def up(self) -> bool:
-        """Whether it gets connections."""
+        """Whether the node should receive new connections."""
         return bool(self._ready) and not self.leaderless
 
     @property
     def alive(self) -> bool:
-        """Whether it may still answer the requests that it has."""
+        """Whether the node may still complete its requests in progress."""
         return self._connects and not self.leaderless
 
     @property
     def pause_seconds(self) -> float:
-        """Until it is asked again: sooner while an answer stands against the verdict."""
+        """Delay before the next check, which is shorter while results contradict the current state."""
         if self._against:
             return FRONT.fastinter / 1000
         return (FRONT.inter if self._ready else FRONT.downinter) / 1000
 
     def hear(self, answer: bool | None) -> None:
-        """Take an answer, or None where it took no connection; the first one counts at once."""
+        """Record a check result, or None if connecting failed. The first result takes effect immediately."""
         ready, self._connects = bool(answer), answer is not None
         if self._ready is None:
             self._ready = ready
@@ -57,7 +57,7 @@ class Verdict:
 
 
 class Endings:
-    """When the connections to masters that are down end, as `dead_sessions` says and for its reasons."""
+    """Schedule for closing connections to unhealthy nodes. `dead_sessions` explains the rules."""
 
     def __init__(self) -> None:
         self._down: dict[str, float] = {}
@@ -65,7 +65,10 @@ class Endings:
         self._patience: dict[str, float] = {}
 
     def due(self, masters: Collection[str], up: Collection[str], now: float, alive: Collection[str] = ()) -> list[str]:
-        """Those whose connections end now, later if they are `alive`. None where no other could take them over."""
+        """Return the nodes whose connections must be closed now.
+
+        Nodes in `alive` get extra time. Nothing is closed if no node is up to take over.
+        """
         if not up:
             self._down = dict.fromkeys(masters, now + RETURN_MILLISECONDS / 1000)
             return []

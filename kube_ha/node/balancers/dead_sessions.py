@@ -1,10 +1,12 @@
-"""HAProxy's connections to a server that is down end, once another server can take them over, and not again and again.
+"""HAProxy Lua script that closes connections to a failed server, with back-off and only if another server is up.
 
-HAProxy's own `on-marked-down shutdown-sessions` has three faults. It ends those that are still being made as well, a
-moment before they would have been sent to another server. If all servers are too busy to answer checks, it ends all
-connections, whose clients then come anew, all at once. And it ends them each time that a busy server is late: an API
-server that lost its connections to etcd reads everything again, which makes the next check late. With 800 small
-CustomResourceDefinitions a cluster never came out of that.
+HAProxy's `on-marked-down shutdown-sessions` has three problems:
+
+- It also closes connections that are still being established, just before they would be retried on another server.
+- If all servers are too busy to pass their checks, it closes all connections, and all clients reconnect at once.
+- It closes connections each time a busy server responds late. An API server that loses its etcd connections reads
+  everything again, which delays the next check. A cluster with 800 small CustomResourceDefinitions does not recover
+  from this loop.
 """
 
 from typing import Final
@@ -12,35 +14,39 @@ from typing import Final
 from kube_ha.node.health import FRONT
 
 SCRIPT: Final = "/etc/kube-ha/dead-sessions.lua"
-"""On the machine; HAProxy's `lua-load` takes files alone."""
+"""Path of the script on the machine. HAProxy's `lua-load` accepts only files."""
 
 UNASKED: Final = "-unasked"
-"""Ends the name of a server's second entry, which no check looks after."""
+"""Name suffix of each server's backup entry, which has no health check."""
 
 POLL_MILLISECONDS: Final = 50
-"""HAProxy 2.6 tells a script of no event, so it looks. 0.4 % of a core while all servers are up (measured)."""
+"""Polling interval, as HAProxy 2.6 has no events for scripts. Polling uses 0.4% of a core if all servers are up."""
 
 RETURN_MILLISECONDS: Final = 2 * FRONT.downinter
-"""When the first of several busy servers is back, the others have as long to answer a check."""
+"""Time that the other servers get to pass a check after the first of several busy servers recovers."""
 
 FINISH_MILLISECONDS: Final = 1000
-"""How much longer connections last to an API server that is down and still takes connections. One that leaves on
-purpose answers the requests that it has, and one that was late for three checks keeps its watches."""
+"""Extra time before closing connections to an API server that is down but still accepts connections.
+
+A server that is shutting down can finish its requests, and a server that was late for three checks keeps its watches.
+"""
 
 PATIENCE_SECONDS: Final = 10
-"""After a server's connections were ended they are left alone for so long, then for twice as long, and so on. Whoever
-is dead has none that matter by then; whoever is busy gets the time to become well."""
+"""Initial back-off after closing a server's connections, doubled each time.
+
+A dead server has no connections left by then, and a busy server gets time to recover.
+"""
 
 MOST_PATIENCE_SECONDS: Final = 640
 
 
 def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: int = FINISH_MILLISECONDS) -> str:
-    """The script, for the servers of `backend`; by default a load balancer's.
+    """Render the script. The defaults are for a load balancer.
 
     Args:
-        backend: its name.
-        connecting: milliseconds that it may take to send a connection on that a server does not take.
-        finishing: milliseconds more for a server whose check fails above TCP, unless its agent says that it is down.
+        backend: Name of the HAProxy backend.
+        connecting: Milliseconds to allow for a failed connection attempt to be retried on another server.
+        finishing: Extra milliseconds for a server whose check fails above TCP, unless its agent reports it down.
     """
     return f"""\
 local down, ended, patience = {{}}, {{}}, {{}}

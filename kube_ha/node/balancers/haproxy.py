@@ -1,4 +1,4 @@
-"""HAProxy in front of the masters: one address, and only masters whose /readyz says yes."""
+"""HAProxy configuration for a load balancer that routes to the control plane nodes that pass `/readyz`."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final
@@ -16,7 +16,7 @@ BACKEND: Final = "masters"
 
 
 def defaults(timings: Haproxy) -> str:
-    """A `defaults` section for TCP that lives as long as its clients do, with `timings`."""
+    """Render a `defaults` section for long-lived TCP connections."""
     return f"""\
 defaults
   mode tcp
@@ -31,7 +31,7 @@ defaults
 
 
 def server_defaults(timings: Haproxy) -> str:
-    """The check's timings. The caller says who ends connections to a server that is down."""
+    """Render the health check options. The caller must arrange for connections to failed servers to be closed."""
     observed = f" observe layer4 error-limit {timings.errors} on-error mark-down" if timings.errors else ""
     return (
         f"inter {timings.inter}ms fastinter {timings.fastinter}ms downinter {timings.downinter}ms"
@@ -40,24 +40,22 @@ def server_defaults(timings: Haproxy) -> str:
 
 
 def servers(peers: Sequence[Peer], port: int) -> str:
-    """Server lines, in order of preference. When no server's check is well, all are tried without one.
+    """Render the server lines in order of preference, with unchecked backups for when all checks fail.
 
-    Failing open is what clouds' balancers do: peers that are all too busy to answer a check in time may still serve,
-    and a check that is wrong must not be the outage.
+    Cloud load balancers also fail open. Servers that are too busy to pass a check may still serve requests, and a
+    faulty check must not cause an outage.
     """
-    asked = [f"  server {peer.name} {peer.address}:{port}" for peer in peers]
-    unasked = [f"  server {peer.name}{UNASKED} {peer.address}:{port} backup no-check no-agent-check" for peer in peers]
-    return "\n".join([*asked, "  option allbackups", *unasked])
+    checked = [f"  server {peer.name} {peer.address}:{port}" for peer in peers]
+    unchecked = [
+        f"  server {peer.name}{UNASKED} {peer.address}:{port} backup no-check no-agent-check" for peer in peers
+    ]
+    return "\n".join([*checked, "  option allbackups", *unchecked])
 
 
 def render(machine: Machine) -> str:
-    """A balancer's HAProxy configuration.
-
-    Raises:
-        ValueError: the machine has nothing to balance.
-    """
+    """Render a load balancer's HAProxy configuration, or raise `ValueError` if `machine.balancing` is not set."""
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no masters to balance")
+        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no control plane nodes to balance")
     return f"""\
 global
   stats socket {SOCKET} mode 600 level admin
@@ -88,7 +86,7 @@ listen metrics
 
 
 def unit(*, description: str, configuration: str, runtime_folder: str, directives: Iterable[str] = ()) -> str:
-    """A systemd unit that runs HAProxy with its own configuration, apart from the distribution's service."""
+    """Render a systemd unit for an HAProxy instance that is separate from the distribution's service."""
     extra = "".join(f"{directive}\n" for directive in directives)
     return f"""\
 [Unit]
@@ -120,7 +118,7 @@ WantedBy=multi-user.target
 
 
 def up_servers(statistics: str) -> list[str]:
-    """Names of the servers that are UP, from the admin socket's `show stat` (CSV)."""
+    """Return the names of the servers that are UP in the CSV output of `show stat`."""
     header, *rows = [line.split(",") for line in statistics.splitlines() if line]
     columns = {name.lstrip("# "): index for index, name in enumerate(header)}
     return [
@@ -129,6 +127,6 @@ def up_servers(statistics: str) -> list[str]:
         if row[columns["pxname"]] == BACKEND
         and row[columns["svname"]] != "BACKEND"
         and row[columns["status"]].startswith("UP")
-        # "UP" is also the verdict on a server that no check has asked yet.
+        # HAProxy also reports "UP" for a server that has not been checked yet.
         and row[columns["check_status"]].lstrip("* ") not in {"", "INI"}
     ]

@@ -1,4 +1,4 @@
-"""Keepalived on the balancers: one virtual address, on the balancer that lives."""
+"""Keepalived configuration, which keeps the virtual IP on a healthy load balancer."""
 
 from ipaddress import ip_interface
 from typing import Final
@@ -14,43 +14,50 @@ CONFIGURATION: Final = "/etc/kube-ha/address.conf"
 INTERFACE: Final = "eth0"
 RUNTIME_FOLDER: Final = "kube-ha-balancer"
 STATE: Final = f"/run/{RUNTIME_FOLDER}/haproxy-is-down"
-"""0 while HAProxy runs and 1 when it does not. A file, since the kernel tells of processes (track_process) only in
-the first network and process namespace: not in a machine that is a container."""
+"""File that holds 0 while HAProxy runs and 1 otherwise.
+
+`track_process` cannot be used, because the kernel sends process events only to the initial namespaces and not to
+containers.
+"""
 
 
 REACHES_NONE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
-"""1 while no master answers this balancer's checks, else 0; the agent writes it."""
+"""File in which the agent writes 1 if this load balancer reaches no control plane node, and 0 otherwise."""
 
 IN_FLIGHT_SECONDS: Final = 0.05
-"""How long HAProxy still answers after the address has left: most requests on their way are over. A request over a
-kept connection meanwhile is reset by the other balancer, so that it is less than clients take for a second try."""
+"""Time that HAProxy keeps serving after the virtual IP has moved, so that most requests in flight can finish.
+
+It must be shorter than a client's retry delay, because the other load balancer resets existing connections.
+"""
 
 LEAVING_SECONDS: Final = 5
-"""A Keepalived that has not taken the address away by then is ended with it."""
+"""Time after which Keepalived is killed if it has not released the virtual IP."""
 
 LESS: Final = 100
-"""The priority that such a balancer loses: below every other that reaches one."""
+"""Priority penalty for a load balancer that reaches no node. It ranks that load balancer below all that do."""
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
-"""A balancer that listens for so long has heard the other, or has the address: three advertisements and a skew below
-one. One that has just started has heard nothing, and what the other said as it left is lost on it (measured: nobody
-had the address for 0.7 s, as if the other had been killed)."""
+"""Time until a new Keepalived has heard its peer or taken the virtual IP: three advertisements plus the skew.
+
+A Keepalived that has just started misses its peer's shutdown advertisement. The virtual IP is then unassigned for 0.7 s
+(measured), as if the peer had been killed.
+"""
 
 STANDS_BY: Final = "balancer_stands_by"
-"""The agent's metric (without its prefix): 1 while this balancer has listened for `TAKEOVER_SECONDS`, else 0."""
+"""Agent metric, without its prefix, that is 1 once Keepalived has listened for `TAKEOVER_SECONDS`."""
 
 RAW_SOCKETS: Final = "proc/net/raw"
-"""The kernel's list of a network's raw sockets: proc(5)."""
+"""The kernel's list of raw sockets. See proc(5)."""
 
 PROTOCOL: Final = 112
-"""VRRP's number among the protocols of IP (RFC 9568)."""
+"""IP protocol number of VRRP (RFC 9568)."""
 
 
 def render(machine: Machine) -> str:
-    """A balancer's Keepalived configuration.
+    """Render a load balancer's Keepalived configuration.
 
     Raises:
-        ValueError: the machine has nothing to balance, or is not among its balancers.
+        ValueError: `machine.balancing` is not set or does not list this machine.
     """
     balancing = machine.balancing
     if balancing is None:
@@ -110,7 +117,7 @@ def _priority(machine: Machine, balancing: Balancing) -> int:
     names = [balancer.name for balancer in balancing.balancers]
     if machine.name not in names:
         raise ValueError(f"{machine.name}: not one of the balancers {', '.join(names)}")
-    # High, since the skew before a takeover is (256 - priority) / 256 of an advertisement.
+    # High priorities shorten a takeover, because the skew is (256 - priority) / 256 of an advertisement interval.
     return 250 - names.index(machine.name)
 
 
@@ -123,14 +130,16 @@ def _peers(machine: Machine, balancing: Balancing) -> str:
 
 
 def listening(raw_sockets: str) -> frozenset[str]:
-    """The sockets, by inode, with which Keepalived hears the other balancer; none while it does not run, and others
-    once it was started anew. `raw_sockets` is the kernel's list."""
+    """Return the inodes of Keepalived's VRRP sockets, given the content of /proc/net/raw.
+
+    The set is empty while Keepalived is not running, and changes when Keepalived restarts.
+    """
     _, *rows = [line.split() for line in raw_sockets.splitlines()]
     return frozenset(row[9] for row in rows if int(row[1].rpartition(":")[2], 16) == PROTOCOL)
 
 
 def balancer_service() -> str:
-    """HAProxy's unit on a balancer: it also writes whether it runs, which Keepalived follows."""
+    """Render HAProxy's unit for a load balancer. The unit also writes the state file that Keepalived tracks."""
     return unit(
         description="kube-ha: load balancer in front of the API servers",
         configuration=HAPROXY_CONFIGURATION,
@@ -140,7 +149,7 @@ def balancer_service() -> str:
 
 
 def proxy_service(start: str) -> str:
-    """The unit of another program in HAProxy's place. `start`: the lines that start it, and wait until it listens."""
+    """Render the unit for Nginx or Envoy. `start` holds the directives that start the proxy and wait until it listens."""
     directives = "".join(f"{directive}\n" for directive in balancer_directives())
     return f"""\
 [Unit]
@@ -165,7 +174,7 @@ WantedBy=multi-user.target
 
 
 def balancer_directives() -> tuple[str, ...]:
-    """The directives for Keepalived in the unit of whichever program balances."""
+    """Return the unit directives that maintain the state file for Keepalived."""
     return (
         "RuntimeDirectoryPreserve=yes",
         f"ExecStartPost=/bin/sh -c 'echo 0 > {STATE}'",
@@ -174,19 +183,18 @@ def balancer_directives() -> tuple[str, ...]:
 
 
 def service(machine: Machine) -> str:
-    """Keepalived's unit.
+    """Render Keepalived's unit.
 
-    The other balancer has the address within milliseconds of this one's stop, and all connections through this one are
-    lost then. That it says so at once takes an address to say it from: the device `lo` has it as well by then, while
-    the sysctls keep the segment from learning of that. HAProxy, which is stopped next, answers what is on its way and
-    ends every connection. Without, a client finds out one kept connection after the other, each by a failed request,
-    and waits for answers until its own timeout.
+    When this unit stops, the other load balancer takes the virtual IP within milliseconds, and all connections through
+    this machine are lost. To close them cleanly, the unit first adds the virtual IP to `lo`, where sysctls hide it from
+    ARP. HAProxy stops next, finishes requests in flight and closes every connection. Otherwise clients would discover
+    each dead connection through a failed request or a timeout.
 
     Raises:
-        ValueError: the machine has nothing to balance.
+        ValueError: `machine.balancing` is not set.
     """
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no virtual address to leave")
+        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no virtual address to release")
     address = ip_interface(machine.balancing.virtual_address).ip
     return f"""\
 [Unit]
@@ -220,7 +228,7 @@ WantedBy=multi-user.target
 
 
 def _farewell(address: str) -> str:
-    """The shell's words that return when `address` has left the segment; none where Keepalived has ended by itself."""
+    """Return shell commands that release `address` and wait until it is gone, unless Keepalived has already exited."""
     return (
         '[ -n "$MAINPID" ] || exit 0; '
         f"ip address replace {address}/32 dev lo scope host; "

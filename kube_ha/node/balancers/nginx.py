@@ -1,4 +1,4 @@
-"""Nginx in front of the masters. The open-source one asks none of them whether it is ready: the agent does."""
+"""Nginx configuration for a load balancer. Open-source Nginx has no active health checks, so the agent runs them."""
 
 from collections.abc import Collection, Sequence
 from typing import Final
@@ -9,22 +9,22 @@ from kube_ha.node.health import API_PORT, FRONT
 
 PROGRAM: Final = "/opt/kube-ha/bin/nginx"
 MODULE: Final = "/opt/kube-ha/nginx/ngx_stream_module.so"
-"""Debian's, as the stack's bucket has them."""
+"""Debian's build of the stream module. Like the program, it is downloaded from the stack's bucket."""
 
 CONFIGURATION: Final = "/etc/kube-ha/balancer-nginx.conf"
 PID_FILE: Final = f"/run/{RUNTIME_FOLDER}/nginx.pid"
 JUDGE: Final = (PROGRAM, "-t", "-q", "-g", "pid /run/kube-ha-nginx-test.pid;", "-c")
-"""Says whether it accepts a file. It makes a process ID file, which must not be the one of the Nginx that runs."""
+"""Command that validates a configuration file. It writes a PID file, which must differ from the running Nginx's."""
 
 STATUS_PORT: Final = 8405
-"""On the machine alone: whether Nginx answers."""
+"""Port on localhost where the agent checks that Nginx responds."""
 
 AVOIDED_SECONDS: Final = 2
-"""How long a master that took no connection gets no other one."""
+"""Time for which Nginx skips a node after a failed connection attempt."""
 
 
 def balanced(masters: Sequence[Peer], *, port: int, connect_milliseconds: int, more: str = "") -> str:
-    """The sections `events` and `stream` that lead from `port` to `masters`; `more` goes into the latter."""
+    """Render the `events` and `stream` sections that proxy `port` to `masters`. `more` is appended to `stream`."""
     width = max(len(master.address) for master in masters) + len(f":{API_PORT}")
     servers = "\n".join(
         f"    server {f'{master.address}:{API_PORT}':{width}} max_fails=1 fail_timeout={AVOIDED_SECONDS}s;"
@@ -53,13 +53,13 @@ stream {{
 
 
 def render(machine: Machine, up: Collection[str]) -> str:
-    """A balancer's configuration that leads to the masters that are up; to all where none is, as HAProxy's does.
+    """Render a configuration that routes to the nodes in `up`, or like HAProxy to all nodes if `up` is empty.
 
     Raises:
-        ValueError: the machine has nothing to balance.
+        ValueError: `machine.balancing` is not set.
     """
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no masters to balance")
+        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` has no control plane nodes to balance")
     masters = machine.balancing.masters
     status = f"""
   server {{
@@ -67,18 +67,18 @@ def render(machine: Machine, up: Collection[str]) -> str:
     return up;
   }}
 """
-    led = [master for master in masters if master.name in up] or masters
+    backends = [master for master in masters if master.name in up] or masters
     return f"""\
 load_module {MODULE};
 # With each change of the masters below a new worker begins, and the old one lives as long as its connections do.
 worker_processes 1;
 worker_shutdown_timeout 1h;
 
-{balanced(led, port=API_PORT, connect_milliseconds=FRONT.timeout_connect, more=status)}"""
+{balanced(backends, port=API_PORT, connect_milliseconds=FRONT.timeout_connect, more=status)}"""
 
 
 def service() -> str:
-    """Its unit on a balancer, in the place of HAProxy's."""
+    """Render the systemd unit, which has the same name as HAProxy's."""
     return proxy_service(f"""\
 # Nginx goes into the background once it listens.
 Type=forking

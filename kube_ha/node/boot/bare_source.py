@@ -1,7 +1,7 @@
-"""Python source without comments, docstrings and layout: whoever cleans those up changes nothing on any machine.
+"""Strip comments, docstrings and formatting from Python source, so that editing them does not replace any machine.
 
-Made from tokens, which every Python splits alike; `ast.unparse` writes differently in each. A statement is one line, so
-a traceback on a machine shows it whole. To find that line in the source:
+This module works on tokens, because the output of `ast.unparse` differs between Python versions. Each statement becomes
+one line, so a traceback on a machine shows the whole statement. To find such a line in the source, run:
 
     python -m kube_ha.node.boot.bare_source kube_ha/node/agent/loop.py 57
 """
@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 LAYOUT: Final = {tokenize.COMMENT, tokenize.NL, tokenize.ENDMARKER}
-# Pythons before 3.12 have an f-string as one token.
+# Before Python 3.12, an f-string is a single token.
 PARTS_BEGIN: Final = getattr(tokenize, "FSTRING_START", -1)
 PARTS_END: Final = getattr(tokenize, "FSTRING_END", -1)
 OPENING: Final = ("(", "[", "{")
@@ -25,7 +25,7 @@ CLOSING: Final = (")", "]", "}")
 
 
 class Token(NamedTuple):
-    """A token's text, and whether it is a word: a name, a number or a string."""
+    """Token text and type. `word` is true for a name, a number or a string."""
 
     text: str
     word: bool
@@ -34,13 +34,13 @@ class Token(NamedTuple):
 
 @cache
 def bare(source: str) -> str:
-    """The code of a module alone."""
+    """Return the source without comments, docstrings and formatting."""
     return "".join(f"{text}\n" for _, text in statements(source))
 
 
 def statements(source: str) -> Iterator[tuple[int, str]]:
-    """Line in the source, and the statement that begins there."""
-    blocks, begins = [0], 0
+    """Yield each statement's line number in the source and its normalized text."""
+    blocks, start_row = [0], 0
     line: list[Token] = []
     for kind, token, row in _tokens(source):
         if kind == tokenize.INDENT:
@@ -51,33 +51,33 @@ def statements(source: str) -> Iterator[tuple[int, str]]:
         elif kind == tokenize.NEWLINE:
             if not all(part.string for part in line):
                 blocks[-1] += 1
-                yield begins, "    " * (len(blocks) - 1) + _joined(_without_last_commas(line))
+                yield start_row, "    " * (len(blocks) - 1) + _joined(_without_last_commas(line))
             line = []
         else:
-            begins = begins if line else row
+            start_row = start_row if line else row
             line.append(token)
 
 
 def _tokens(source: str) -> Iterator[tuple[int, Token, int]]:
-    """Kind, token and row; an f-string is one string, as it stands in the source."""
+    """Yield the type, token and line number of each token. An f-string is yielded unchanged as a single string."""
     lines = source.splitlines(keepends=True)
     open_strings: list[tuple[int, int]] = []
-    for found in tokenize.generate_tokens(io.StringIO(source).readline):
-        if found.type == PARTS_BEGIN:
-            open_strings.append(found.start)
-        elif found.type == PARTS_END:
-            (row, column), (last, end) = open_strings.pop(), found.end
+    for token_info in tokenize.generate_tokens(io.StringIO(source).readline):
+        if token_info.type == PARTS_BEGIN:
+            open_strings.append(token_info.start)
+        elif token_info.type == PARTS_END:
+            (row, column), (last, end) = open_strings.pop(), token_info.end
             if not open_strings:
                 text = "".join(lines[row - 1 : last])[column : len("".join(lines[row - 1 : last - 1])) + end]
                 yield tokenize.STRING, Token(text, word=True, string=True), row
-        elif not open_strings and found.type not in LAYOUT:
-            string = found.type == tokenize.STRING
-            word = string or found.type in (tokenize.NAME, tokenize.NUMBER)
-            yield found.type, Token(found.string, word, string), found.start[0]
+        elif not open_strings and token_info.type not in LAYOUT:
+            string = token_info.type == tokenize.STRING
+            word = string or token_info.type in (tokenize.NAME, tokenize.NUMBER)
+            yield token_info.type, Token(token_info.string, word, string), token_info.start[0]
 
 
 def _without_last_commas(line: Sequence[Token]) -> list[Token]:
-    """Without the comma that only the layout wants before a closing bracket; `(a,)` keeps what makes it a tuple."""
+    """Remove optional trailing commas. The comma in a one-element tuple such as `(a,)` is kept."""
     kept: list[Token] = []
     optional: list[bool] = []
     for index, token in enumerate(line):
@@ -104,22 +104,22 @@ def _joined(line: Sequence[Token]) -> str:
 
 
 def _is_value(token: Token) -> bool:
-    """Whether a bracket after it calls or subscribes it."""
+    """Return whether a bracket after this token is a call or a subscript."""
     return token.text in CLOSING or (token.word and not keyword.iskeyword(token.text))
 
 
 def main(file: str, line: str) -> None:
-    """Say where a line of a machine's traceback is in the source."""
-    at = 1
+    """Print the source location of a line from a machine's traceback."""
+    stripped_line = 1
     for row, text in statements(Path(file).read_text()):
-        at += text.count("\n") + 1
-        if at > int(line):
+        stripped_line += text.count("\n") + 1
+        if stripped_line > int(line):
             print(f"{file}:{row}: {text.strip()}")
             return
-    sys.exit(f"{file}: has no line {line} on a machine")
+    sys.exit(f"{file}: line {line} does not exist in the version that machines run")
 
 
 if __name__ == "__main__":
     if len(sys.argv) != 3 or not sys.argv[2].isdigit():
-        sys.exit("usage: python -m kube_ha.node.boot.bare_source FILE LINE, as a machine's traceback names them")
+        sys.exit("usage: python -m kube_ha.node.boot.bare_source FILE LINE (both as shown in a machine's traceback)")
     main(*sys.argv[1:])

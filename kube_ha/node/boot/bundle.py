@@ -1,7 +1,7 @@
-"""The agent's source as one file that a machine fetches and checks by sha256.
+"""Build the agent's source into one archive, which machines download and verify by SHA-256.
 
-It holds the code of `kube_ha/node/` without comments, docstrings and layout (`bare_source.py`): a machine whose
-bundle has another name is replaced. On the machine it is unpacked to `/opt/kube-ha/agent` and run with
+A change to the bundle replaces machines, so it holds `kube_ha/node/` without comments, docstrings and formatting (see
+`bare_source.py`). On a machine it is unpacked to `/opt/kube-ha/agent` and run with
 `PYTHONPATH=/opt/kube-ha/agent:/opt/kube-ha/libraries/<sha256> /usr/bin/python3 -m kube_ha.node.agent run`.
 """
 
@@ -23,39 +23,39 @@ LEFT_OUT: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
 )
-"""The bundle's builders, and what workers alone boot from: a change to them must replace no control plane node."""
+"""Build tools and worker-only code. They are excluded so that changing them does not replace control plane nodes."""
 
 BUILT: Final = "built-"
-"""Begins the name of a file that says which bundle was built of a source."""
+"""Name prefix of the cache files that map a source hash to a bundle hash."""
 KEPT_SECONDS: Final = 30 * 86400
 
 
 @dataclass(frozen=True)
 class Bundle:
-    """A tar archive; not compressed, since not every zlib makes the same bytes."""
+    """Tar archive of the agent. It is uncompressed, because zlib versions can produce different bytes."""
 
     file: Path
-    """Named by its content."""
+    """Path of the archive, which is named after its hash."""
     sha256: str
 
     @property
     def key(self) -> str:
-        """Its key in the stack's bucket: a new one beside the old one, which machines may still boot from."""
+        """Key in the stack's bucket. Each version has its own key, because machines may still boot from older bundles."""
         return f"agent/{self.sha256}.tar"
 
 
 def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> Bundle:
-    """The bundle of the source at hand, in `folder`: the same code gives the same bytes, whoever builds it and when.
+    """Build the bundle in `folder`. The same code always produces the same bytes.
 
-    It takes a second, so one that is there already is taken, if it is intact.
+    Building takes about a second, so an existing bundle is reused if its hash is correct.
     """
     source = hashlib.sha256()
-    for path in sorted(package.rglob("*.py")):  # the builders too: a bundle is what they make of the others
+    for path in sorted(package.rglob("*.py")):  # Includes the build tools, which affect the output.
         content = path.read_bytes()
         source.update(f"{path.relative_to(project).as_posix()} {len(content)}\n".encode() + content)
-    built = folder / f"{BUILT}{source.hexdigest()}"
-    with contextlib.suppress(OSError, ValueError):  # ValueError: what it says is no name of a file
-        sha256 = built.read_text()
+    cache_file = folder / f"{BUILT}{source.hexdigest()}"
+    with contextlib.suppress(OSError, ValueError):  # ValueError: the cached value is not a valid file name.
+        sha256 = cache_file.read_text()
         file = folder / f"{sha256}.tar"
         if hashlib.sha256(file.read_bytes()).hexdigest() == sha256:
             return Bundle(file, sha256)
@@ -65,13 +65,13 @@ def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> B
     bundle = Bundle(folder / f"{sha256}.tar", sha256)
     folder.mkdir(parents=True, exist_ok=True)
     for old in folder.glob(f"{BUILT}*"):
-        with contextlib.suppress(FileNotFoundError):  # another process removes them too
+        with contextlib.suppress(FileNotFoundError):  # Another process may delete the same files.
             if old.stat().st_mtime < time.time() - KEPT_SECONDS:
                 old.unlink()
-    for target, content in ((bundle.file, archive), (built, sha256.encode())):
-        fresh = folder / f"{BUILT}{secrets.token_hex(8)}"
-        fresh.write_bytes(content)
-        fresh.replace(target)
+    for target, content in ((bundle.file, archive), (cache_file, sha256.encode())):
+        temporary = folder / f"{BUILT}{secrets.token_hex(8)}"
+        temporary.write_bytes(content)
+        temporary.replace(target)
     return bundle
 
 

@@ -1,7 +1,7 @@
-"""cloud-init's user data: one file that says what the machine is, and a service that fetches and runs the agent.
+"""Render cloud-init user data: the machine document, and a service that downloads and runs the agent.
 
-The work is the service's, not cloud-init's: systemd tries again where cloud-init would have given up, and the same
-few lines do on a cloud's stock image and on the local machines.
+The service does the work instead of cloud-init, because systemd retries where cloud-init would give up. The same user
+data works on stock cloud images and on local machines.
 """
 
 import json
@@ -14,37 +14,31 @@ from kube_ha.node import platforms
 from kube_ha.node.boot.machine import MACHINE_FILE, Machine
 
 LIMIT_BYTES: Final = 16 * 1024
-"""The smallest limit among the clouds: EC2's, before base64."""
+"""Smallest user data limit of all clouds, which is EC2's, before base64 encoding."""
 AGENT_UNIT: Final = "kube-ha-agent.service"
 BOOTSTRAP: Final = "/usr/local/sbin/kube-ha-bootstrap"
 AGENT: Final = "/opt/kube-ha/agent"
 FETCH: Final[Mapping[str, str]] = {cloud: platform.fetch for cloud, platform in platforms.PLATFORMS.items()}
-"""Each cloud's shell command that writes the object `$KEY` of `$BUCKET` to `$FILE`, with what its stock image has."""
+"""Shell command for each cloud that downloads object `$KEY` from `$BUCKET` to `$FILE` on a stock image."""
 LIBRARIES: Final = "/opt/kube-ha/libraries"
 
 
 class UserDataTooLargeError(Exception):
-    """The clouds would refuse this user data."""
+    """The user data exceeds `LIMIT_BYTES`."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class AgentSource:
-    """The source from which a machine fetches the agent."""
+    """Bucket keys and hashes of the tar archives with the agent's source and its Python dependencies."""
 
     bundle_key: str
     bundle_sha256: str
-    """A tar of the agent's source."""
     libraries_key: str
     libraries_sha256: str
-    """A tar of the packages that the agent imports."""
 
 
 def render(machine: Machine, agent: AgentSource) -> str:
-    """A `#cloud-config` for `machine`.
-
-    Raises:
-        UserDataTooLargeError: it is larger than a cloud takes.
-    """
+    """Render the machine's `#cloud-config`, or raise `UserDataTooLargeError`."""
     config = {
         "write_files": [
             _file(str(MACHINE_FILE), machine.model_dump_json(exclude_defaults=True) + "\n", "0644"),
@@ -56,8 +50,8 @@ def render(machine: Machine, agent: AgentSource) -> str:
     text = "#cloud-config\n" + json.dumps(config, separators=(",", ":")) + "\n"
     if len(text) > LIMIT_BYTES:
         raise UserDataTooLargeError(
-            f"user data of {machine.role} {machine.name}: {len(text)} bytes; clouds take {LIMIT_BYTES}"
-            f" ({len(machine.artifacts)} artifacts in it)"
+            f"user data of {machine.role} {machine.name} is {len(text)} bytes, but the limit is {LIMIT_BYTES}"
+            f" (it lists {len(machine.artifacts)} artifacts)"
         )
     return text
 
@@ -67,13 +61,15 @@ def _file(path: str, content: str, permissions: str) -> dict[str, Any]:
 
 
 def bootstrap(machine: Machine, agent: AgentSource) -> str:
-    """The script that makes agent and libraries be there; an archive already unpacked is not fetched again.
+    """Render the script that downloads and unpacks the agent and its libraries, unless they are already present.
 
     Raises:
-        ValueError: it is not known how to fetch from the machine's cloud.
+        ValueError: The machine's cloud has no download command.
     """
     if machine.cloud not in FETCH:
-        raise ValueError(f"cloud: {machine.cloud!r} has no way to fetch the agent; it is one of {', '.join(FETCH)}")
+        raise ValueError(
+            f"cloud: {machine.cloud!r} has no command to download the agent; expected one of {', '.join(FETCH)}"
+        )
     return f"""\
 #!/bin/sh
 # Folders are named by the sha256 of the archive they were unpacked from, and appear complete or not at all.
@@ -100,10 +96,9 @@ ln -sfnT /opt/kube-ha/agents/{agent.bundle_sha256} {AGENT}
 
 
 def service(agent: AgentSource) -> str:
-    """The agent's systemd unit.
+    """Render the agent's systemd unit.
 
-    The agent's libraries are for its own process: programs of the system that are written in Python, as `aws` is,
-    break with newer ones than their own.
+    PYTHONPATH is set only for the agent's process, because the newer libraries break system Python tools such as `aws`.
     """
     libraries = f"{LIBRARIES}/{agent.libraries_sha256}"
     return f"""\

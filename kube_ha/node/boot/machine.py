@@ -1,7 +1,7 @@
-"""The machine document: what a machine is, in one file without a secret.
+"""The machine document, which is a machine's complete configuration and contains no secrets.
 
-The program renders it into user data; cloud-init writes it to `/etc/kube-ha/machine.json`; the agent reads it. Both
-sides use the classes of this module, so a document that the program can write is one that the agent can read.
+The Pulumi program renders the document into user data, cloud-init writes it to `/etc/kube-ha/machine.json`, and the
+agent reads it. Both sides use these classes, so the agent can read every document that the program writes.
 """
 
 from enum import StrEnum
@@ -17,15 +17,13 @@ MACHINE_FILE: Final = Path("/etc/kube-ha/machine.json")
 
 
 class Role(StrEnum):
-    """A machine's role."""
-
     MASTER = "master"
     MEMBER = "member"
     BALANCER = "balancer"
 
 
 class Proxy(StrEnum):
-    """The program that balances on a balancer."""
+    """Proxy software on a load balancer machine."""
 
     HAPROXY = "haproxy"
     NGINX = "nginx"
@@ -33,22 +31,22 @@ class Proxy(StrEnum):
 
 
 class Document(BaseModel):
-    """Base of everything in the document: immutable, and an unknown key is an error."""
+    """Base class of all document models. Instances are immutable, and unknown keys are rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class Peer(Document):
-    """A machine that others need to find: an etcd member, a master behind a balancer, a balancer."""
+    """Another machine of the cluster: an etcd member, a control plane node or a load balancer."""
 
     name: str
     zone: str
     address: str
-    """IPv4 address, without prefix length."""
+    """IPv4 address without a prefix length."""
 
 
 class Artifact(Document):
-    """A file that the agent makes sure is there before it is used."""
+    """File that the agent downloads and verifies before use."""
 
     name: str
     key: str
@@ -60,7 +58,7 @@ class Artifact(Document):
 
 
 class Etcd(Document):
-    """The etcd cluster, as every machine that talks to it or is part of it knows it."""
+    """Members and settings of the etcd cluster."""
 
     members: tuple[Peer, ...]
     heartbeat_ms: int
@@ -68,44 +66,42 @@ class Etcd(Document):
     quota_bytes: int = 8 * 1024**3
 
     def member(self, name: str) -> Peer | None:
-        """The member called `name`, or None."""
         return next((member for member in self.members if member.name == name), None)
 
 
 class Kubernetes(Document):
-    """The inputs of kubeadm's configuration."""
+    """Inputs for kubeadm's configuration."""
 
     version: str
-    """With the leading v, as kubeadm writes it: v1.37.2."""
+    """Kubernetes version with a leading v, such as v1.37.2."""
     endpoint: str
-    """host:port that clients use: the load balancer, or the only master."""
+    """API endpoint as host:port, which is the load balancer or the only control plane node."""
     pod_cidr: str
     service_cidr: str
     dns_domain: str = "cluster.local"
     masters: int
-    """How many masters the control plane has."""
     certificate_names: tuple[str, ...] = ()
-    """Names and addresses in the API server's certificate beyond its own."""
+    """Additional DNS names and IP addresses for the API server's certificate."""
     zones: tuple[str, ...]
     pod_network: bool = True
-    """Whether agents make the pod network, by the reference plugins; if not, a plugin of the user's does."""
+    """Whether agents set up the pod network with the reference CNI plugins. If false, the user installs a plugin."""
     network_policies: bool = True
-    """Whether NetworkPolicies are enforced there."""
+    """Whether NetworkPolicies are enforced on the built-in pod network."""
     metrics_server: bool = True
-    """Whether `kubectl top` is answered by one of ours."""
+    """Whether to install metrics-server."""
     storage: bool = True
-    """Whether there is a default StorageClass of ours."""
+    """Whether to install a default StorageClass."""
     pod_identity: bool = False
-    """Whether pods act in AWS as their service account's role."""
+    """Whether pods can assume the AWS IAM role of their service account."""
     load_balancers: bool = False
-    """Whether Services of type LoadBalancer get one of AWS."""
+    """Whether Services of type LoadBalancer get an AWS load balancer."""
     autoscaler: bool = False
-    """Whether groups of workers grow and shrink on AWS."""
+    """Whether the cluster autoscaler resizes worker groups on AWS."""
     oidc: "Oidc | None" = None
 
 
 class Oidc(Document):
-    """Users' identity provider (an AuthenticationConfiguration's jwt entry)."""
+    """OIDC identity provider for users, rendered as a `jwt` entry of the AuthenticationConfiguration."""
 
     issuer_url: str
     client_id: str
@@ -114,82 +110,83 @@ class Oidc(Document):
 
 
 class Authorities(Document):
-    """Which generations of the certificate authorities this machine was started with. It changes with a rotation, so
-    that machines take the new ones by being replaced, one at a time: running ones keep theirs."""
+    """CA generations that this machine signs with and trusts.
+
+    A rotation changes these values, which replaces the machines one at a time. Running machines keep their CAs.
+    """
 
     signing: int = 1
     trusted: tuple[int, ...] = (1,)
 
 
 class Balancing(Document):
-    """A load balancer's backends, and the peers that share the virtual address."""
+    """A load balancer's backends, and the peers that share the virtual IP."""
 
     virtual_address: str
-    """IPv4 address with prefix length."""
+    """IPv4 address with a prefix length."""
     masters: tuple[Peer, ...]
     balancers: tuple[Peer, ...]
     proxy: Proxy = Proxy.HAPROXY
 
 
 class Snapshots(Document):
-    """When etcd is snapshotted and how long a snapshot is kept; the first tier's interval is the schedule."""
+    """Schedule and retention of etcd snapshots. The first tier's interval is the schedule."""
 
     interval_seconds: int
     keep: tuple["Retention", ...]
     locked: bool
-    """Whether each snapshot is locked against deletion for its own life."""
+    """Whether each snapshot is locked against deletion until its retention period ends."""
     changes: bool = True
-    """Whether what is written between them is kept as well."""
+    """Whether the writes between snapshots are also backed up."""
 
 
 class Retention(Document):
-    """Keep one snapshot per `every_seconds` for `for_seconds`."""
+    """Retention tier that keeps one snapshot per `every_seconds` for `for_seconds`."""
 
     every_seconds: int
     for_seconds: int
 
 
 class Machine(Document):
-    """The document."""
+    """Root of the machine document."""
 
     cloud: str
     cluster: str
-    """Name of the stack: it names things for people."""
+    """Stack name, used in human-readable names."""
     uid: str
-    """Random identity of the cluster, kept in the stack's state: it names things in the object store."""
+    """Random cluster ID, stored in the stack's state and used in object storage keys."""
     bucket: str
     role: Role
     name: str
-    """Name of the machine and, where it carries one, of its etcd member. Empty: the cloud's instance says it."""
+    """Name of the machine and of its etcd member, if any. If empty, it is read from the instance metadata."""
     zone: str
-    """Empty: the cloud's instance says it."""
+    """Availability zone. If empty, it is read from the instance metadata."""
     address: str
-    """Reserved IPv4 address that the machine takes. Empty: whatever the cloud gave it."""
+    """Reserved IPv4 address that the machine takes. If empty, the machine uses the address that the cloud assigned."""
     provider_id: str = ""
-    """By which the cloud's controller manager finds the machine of a Node; the cloud's instance says it. Empty: the
-    cloud has none."""
+    """Provider ID of the Node, from the instance metadata. Empty if the cloud has no cloud controller manager."""
     artifacts: tuple[Artifact, ...] = ()
     etcd: Etcd
     kubernetes: Kubernetes
     authorities: Authorities = Authorities()
     keys: Authorities = Authorities()
-    """The same of the keys of service accounts and of Secrets, which masters alone have."""
+    """Generations of the service account keys and Secret encryption keys, which only control plane nodes have."""
     balancing: Balancing | None = None
     snapshots: Snapshots
 
     @property
     def platform(self) -> Platform:
-        """The capabilities of the machine's cloud. Steps test these, not the cloud's name."""
+        """Capabilities of the machine's cloud. Steps must check these instead of the cloud's name."""
         return platforms.named(self.cloud)
 
     @property
     def carries_member(self) -> bool:
-        """Whether an etcd member lives on this machine."""
+        """Whether this machine runs an etcd member."""
         return self.role is not Role.BALANCER and self.etcd.member(self.name) is not None
 
     @model_validator(mode="after")
     def balancers_know_what_they_balance(self) -> Self:
-        """A balancer without masters would answer for nobody."""
+        """Reject a load balancer without backends."""
         if self.role is Role.BALANCER and self.balancing is None:
             raise ValueError("a balancer needs `balancing`")
         return self

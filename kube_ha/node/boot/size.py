@@ -1,8 +1,8 @@
-"""Which masters and etcd members a stack has, and which etcd, by the last word of its program: a machine's own document
-is as old as the machine.
+"""Desired cluster size and etcd version, as last written by the Pulumi program.
 
-Of masters without a member only the number is known, since a group of many names them itself. Those that run would wait
-for the others for ever before they take a change.
+A machine's own document dates from its creation. Without this object, running machines would wait forever for removed
+machines before accepting a change. Control plane nodes without an etcd member are only counted, because their instance
+group chooses their names.
 """
 
 import hashlib
@@ -17,20 +17,20 @@ from kube_ha.node.etcd.lock import Store
 from kube_ha.node.etcd.record import Stored
 
 KEY: Final = "agent/size.json"
-"""In the stack's bucket, beside the agent."""
+"""Key in the stack's bucket."""
 
 
 class Size(Stored):
-    """The object."""
+    """Desired number of control plane nodes, etcd members and etcd version."""
 
     masters: int
     members: dict[str, str] | None = None
-    """Member → its address. None where a program of an earlier version wrote it: nobody is given up then."""
+    """Address of each etcd member. None if an older kube-ha version wrote the object, and then no member is removed."""
     etcd: str | None = None
-    """Minor version that all members are to have. None where a program of an earlier version wrote it."""
+    """Desired etcd minor version. None if an older kube-ha version wrote the object."""
 
     def write(self, folder: Path) -> Path:
-        """It as a file in `folder`, named by its content."""
+        """Write the object to a file in `folder` that is named after its hash."""
         content = self.encode()
         file = folder / f"size-{hashlib.sha256(content).hexdigest()[:16]}.json"
         folder.mkdir(parents=True, exist_ok=True)
@@ -38,12 +38,12 @@ class Size(Stored):
         return file
 
     def gives_up(self, member: str) -> bool:
-        """Whether the stack has the etcd member of this name no more."""
+        """Return whether this etcd member was removed from the stack."""
         return bool(self.members) and member not in (self.members or {})
 
 
 def read(store: Store) -> Size | None:
-    """The size that the program last wrote; None if there is none, or it is invalid. Raises `CloudError`."""
+    """Return the stored size, or None if it is missing or invalid. Raises `CloudError`."""
     try:
         return Size.model_validate_json(store.get(KEY)[0])
     except (NotFoundError, ValidationError):
@@ -51,6 +51,6 @@ def read(store: Store) -> Size | None:
 
 
 def members(store: Store) -> Mapping[str, str] | None:
-    """Member → its address, of all that the stack has; None where nobody knows. Raises `CloudError`."""
+    """Return the address of each desired etcd member, or None if unknown. Raises `CloudError`."""
     size = read(store)
     return None if size is None else size.members or None

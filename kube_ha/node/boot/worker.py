@@ -1,10 +1,10 @@
-"""A worker's cloud-init: what its machine needs to join with the standard `kubeadm join`, without an agent.
+"""Render a worker's cloud-init. Workers have no agent and join with the standard `kubeadm join`.
 
-Where the cloud has a secret store the machine reads the bootstrap token there, with a role of its own, and says by
-which instance the cloud's controller manager finds it. Elsewhere the token is in the cloud-init.
+If the cloud has a secret store, the worker reads the bootstrap token from it with its own role, and sets its provider
+ID for the cloud controller manager. Otherwise the token is part of the cloud-init.
 
-The machine needs containerd 2, runc, kubelet and kubeadm of the cluster's version (on PATH or in `/opt/kube-ha/bin`),
-the reference CNI plugins in `/opt/cni/bin`, and nftables: its image has them, or it fetches `files`.
+A worker needs containerd 2, runc, the kubelet and kubeadm of the cluster's version (on PATH or in `/opt/kube-ha/bin`),
+the reference CNI plugins in `/opt/cni/bin`, and nftables. These come from its image or from `files`.
 """
 
 import base64
@@ -34,58 +34,59 @@ REGISTER_UNIT: Final = "kube-ha-register.service"
 COMPLETE: Final = "/usr/local/sbin/kube-ha-complete-join"
 STOPPING: Final = "/etc/systemd/system.conf.d/kube-ha.conf"
 STOPPING_SECONDS: Final = 10
-"""How long a system that goes down waits for pods that no kubelet ends any more: kube-proxy ignores SIGTERM. systemd's
-own is 90."""
+"""Time that a shutdown waits for pods after the kubelet has stopped. kube-proxy ignores SIGTERM, and systemd's default
+is 90 s.
+"""
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
-"""The kubelet has this once it has joined. Its kubeconfig is there before that."""
+"""File that exists once the kubelet has joined. The kubeconfig is no proof, because it is created earlier."""
 HALF_JOINED: Final = tuple(
     f"/etc/kubernetes/{name}" for name in ("kubelet.conf", "bootstrap-kubelet.conf", "pki/ca.crt")
 )
-"""Files that `kubeadm join` leaves behind when it fails, and takes for another cluster's when it is run again."""
+"""Files left by a failed `kubeadm join`, which make the next attempt fail as if the node were in another cluster."""
 MANIFESTS: Final = "/etc/kubernetes/manifests"
-"""The kubelet looks for static pods there, and logs an error every second while the folder is missing."""
+"""Static pod directory. The kubelet logs an error every second while it is missing."""
 MACHINE_API: Final = local.MACHINE_API
 SECRET_STORES: Final[Mapping[str, str]] = {
     cloud: platform.worker_boot for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot
 }
-"""Cloud → shell commands that set `$TOKEN`, `$ZONE` and `$PROVIDER_ID`. Labels may use these variables."""
+"""Shell commands for each cloud that set `$TOKEN`, `$ZONE` and `$PROVIDER_ID`. Labels may use these variables."""
 PATH: Final = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Worker:
-    """A worker's view of its cluster."""
+    """Inputs for a worker's cloud-init."""
 
     endpoint: str
-    """host:port of the API."""
+    """API endpoint as host:port."""
     token: str = field(default="", repr=False)
-    """A bootstrap token. Empty: the machine reads it from `secret`."""
+    """Bootstrap token. If empty, the machine reads the token from `secret`."""
     cloud: str = "local"
     secret: str = ""
-    """Full name of the secret with the token, in the cloud's store."""
+    """Full name of the cloud secret that holds the bootstrap token."""
     bucket: str = ""
-    """Of the stack; where there are `files`."""
+    """The stack's bucket, from which `files` are downloaded."""
     files: tuple[Artifact, ...] = ()
-    """The files that its image lacks."""
+    """Files to download because the machine image lacks them."""
     authority_hash: str
-    """Of the Kubernetes CA's public key, as kubeadm takes it: sha256:<hexadecimal>."""
+    """Hash of the Kubernetes CA's public key in kubeadm's format, sha256:<hexadecimal>."""
     pod_cidr: str | None
-    """None: a plugin of the user's makes the pod network."""
+    """Pod network CIDR, or None if the user installs a network plugin."""
     service_cidr: str
     labels: Mapping[str, str]
-    """Of its Node; those that a kubelet may give itself, such as its zone."""
+    """Node labels. Only labels that a kubelet may set itself are allowed, such as the zone."""
     taints: tuple[str, ...] = ()
-    """Of its Node, as kubectl takes them."""
+    """Node taints in kubectl syntax."""
     drain_program: str = field(default_factory=draining.program, repr=False)
-    """By which its pods leave before it ends; empty where it is among `files`, since user data is short."""
+    """Source of the program that drains the Node before shutdown. Empty if it is in `files`, to keep user data small.
+    """
     lifecycle_hook: str = ""
-    """Of its Auto Scaling group, which waits until it is drained."""
+    """Name of the Auto Scaling lifecycle hook that delays termination until the Node is drained."""
     host: Host
-    """The kind of machine."""
 
 
 def render(worker: Worker) -> str:
-    """A `#cloud-config`. If it holds the bootstrap token, it is a secret for as long as that is valid."""
+    """Render a `#cloud-config`. If it contains the bootstrap token, treat it as a secret until the token expires."""
     files = {
         **pod_network(worker),
         **({} if worker.secret else {JOIN: json.dumps(join(worker), indent=2) + "\n"}),
@@ -120,13 +121,13 @@ def render(worker: Worker) -> str:
             ["systemctl", "start", "--no-block", *services],
         ],
     }
-    # A line for each entry: clouds take 16 kB, of which indentation would be one.
+    # Write one line per entry, because indentation would use 1 kB of the 16 kB that clouds allow.
     parts = (f'"{key}": [\n' + ",\n".join(map(json.dumps, entries)) + "]" for key, entries in config.items())
     return "#cloud-config\n{" + ",\n".join(parts) + "}\n"
 
 
 def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
-    """Yield the cloud-init entries of our programs that the worker does not fetch from the bucket."""
+    """Yield the cloud-init entries of the programs that the worker does not download from the bucket."""
     if not fetches(worker, failover.PROGRAM):
         yield packed(failover.PROGRAM, failover.program(), compressed=bool(worker.files))
     if worker.drain_program:
@@ -134,17 +135,17 @@ def inline_programs(worker: Worker) -> Iterator[dict[str, str]]:
 
 
 def drains(worker: Worker) -> bool:
-    """Whether it has the program by which its pods leave: stacks of before did not upload it."""
+    """Return whether the worker gets the drain program. Older stacks did not upload it."""
     return bool(worker.drain_program) or fetches(worker, draining.PROGRAM)
 
 
 def fetches(worker: Worker, path: str) -> bool:
-    """Whether a file is among those that its image lacks."""
+    """Return whether the worker downloads this file."""
     return any(file.path == path for file in worker.files)
 
 
 def group_units(worker: Worker) -> dict[str, str]:
-    """The extra units of a machine that its cloud's group starts; the local one asks no controller manager about it."""
+    """Return the extra units for a worker in an instance group. Only the local cloud needs a readiness report."""
     if not worker.secret:
         return {}
     ready = {READY_UNIT: ready_service(worker)} if worker.cloud == "local" else {}
@@ -152,10 +153,11 @@ def group_units(worker: Worker) -> dict[str, str]:
 
 
 def packed(path: str, source: str, *, compressed: bool = False) -> dict[str, str]:
-    """Return the cloud-init entry of a program, without comments, so that a changed comment replaces no worker.
+    """Return a program's cloud-init entry, without comments, so that editing a comment does not replace workers.
 
     Compressed bytes depend on the workstation's Python and zlib, so they must not be part of a Pulumi resource. They
-    are only for `make worker` on an older cloud stack, whose bucket lacks the program and whose user data is limited.
+    are only for `kube-ha worker` on an older cloud stack, whose bucket lacks the program and whose user data is
+    limited.
     """
     entry = {"path": path, "permissions": "0755", "content": bare(source)}
     if not compressed:
@@ -168,7 +170,7 @@ def _unit(name: str) -> str:
 
 
 def pod_network(worker: Worker) -> dict[str, str]:
-    """containerd's configuration, the rules for pods, and the template of the pod network that it makes."""
+    """Return containerd's configuration, the nftables rules for pods and the CNI template, by path."""
     rules = {cni.RULES: cni.rules(worker.pod_cidr, worker.service_cidr)}
     if worker.pod_cidr is None:
         return {containerd.CONFIGURATION: containerd.render(worker.host), **rules}
@@ -180,11 +182,11 @@ def pod_network(worker: Worker) -> dict[str, str]:
 
 
 def join(worker: Worker) -> dict[str, Any]:
-    """The JoinConfiguration of `kubeadm join`; with what `complete` fills in where the token is in a secret."""
+    """Return the JoinConfiguration. If the token is in a secret, it has shell variables that `complete` expands."""
     labels = ",".join(f"{name}={value}" for name, value in worker.labels.items())
     flags = {"node-labels": labels, **(identity(worker.cloud) if worker.secret else {})}
-    # kubeadm takes cgroup v1 for a fault of the machine; the kubelet's configuration, which it fetches, allows it.
-    # In a container the same check fails, because it finds neither the kernel's configuration nor its modules.
+    # kubeadm's preflight check rejects cgroup v1, although the cluster's kubelet configuration allows it. The same
+    # check fails in a container, which has no kernel configuration or modules.
     unverifiable = worker.host.cgroup_v1 or worker.host.container
     ignored = {"ignorePreflightErrors": ["SystemVerification"]} if unverifiable else {}
     return {
@@ -208,19 +210,22 @@ def join(worker: Worker) -> dict[str, Any]:
 
 
 def identity(cloud: str) -> dict[str, str]:
-    """Return the flags by which a kubelet identifies its machine. Only a cloud controller removes the cloud's taint."""
+    """Return the kubelet flags that identify the machine.
+
+    The external cloud provider flag requires a cloud controller manager, because nothing else removes its taint.
+    """
     has_controller = platforms.named(cloud).has_cloud_controller
     return kubelet.cloud_flags("$PROVIDER_ID") if has_controller else {"provider-id": "$PROVIDER_ID"}
 
 
 def taint(text: str) -> dict[str, str]:
-    """A taint as the API has it: `dedicated=batch:NoSchedule`."""
+    """Convert a taint such as `dedicated=batch:NoSchedule` to its API form."""
     key, _, value = text.rpartition(":")[0].partition("=")
     return {"key": key, **({"value": value} if value else {}), "effect": text.rpartition(":")[2]}
 
 
 def complete(worker: Worker) -> str:
-    """The script that writes the JoinConfiguration before each attempt: a token that has expired is not tried twice."""
+    """Render the script that rewrites the JoinConfiguration before each attempt, so an expired token is not reused."""
     return f"""\
 #!/bin/sh
 set -eu
@@ -243,7 +248,7 @@ mount --make-rshared /
 
 
 def prepare(worker: Worker) -> str:
-    """The script that runs before containerd at every boot: the kernel's settings, and the kubelet's folder."""
+    """Render the script that applies kernel settings and creates the static pod directory at each boot."""
     settings = "\n".join(f"/proc/sys/{name.replace('.', '/')} {value}" for name, value in SYSCTLS.items())
     return f"""\
 #!/bin/sh
@@ -258,7 +263,7 @@ END
 
 
 def prepare_service(worker: Worker) -> str:
-    """Its unit."""
+    """Render the unit that runs the `prepare` script before containerd."""
     network = "After=network-online.target\nWants=network-online.target\n" if worker.files else ""
     first = f"ExecStartPre={OBTAIN}\n" if worker.files else ""
     return f"""\
@@ -278,8 +283,10 @@ RequiredBy={containerd.UNIT}
 
 
 def join_service(worker: Worker) -> str:
-    """The unit that joins once, and begins anew until it has: the API may not answer, or still take the Node of the
-    machine before for Ready."""
+    """Render the unit that retries `kubeadm join` until it succeeds.
+
+    A join fails if the API is unreachable, or while the previous machine's Node is still Ready.
+    """
     first = worker_files.imports(worker.files) + (f"ExecStartPre={COMPLETE}\n" if worker.secret else "")
     return f"""\
 [Unit]
@@ -306,8 +313,10 @@ WantedBy=multi-user.target
 
 
 def ready_service(worker: Worker) -> str:
-    """The unit that tells the local cloud, once, that the worker's Node is Ready; or that it has joined, where a plugin
-    of the user's has yet to make the pod network."""
+    """Render the unit that reports to the local cloud when the Node is Ready.
+
+    If the user installs the network plugin, the unit reports as soon as the worker has joined.
+    """
     wait = "kubectl wait --for=condition=Ready node/%H --kubeconfig=/etc/kubernetes/kubelet.conf"
     waiting = f"ExecStart=/usr/bin/env {wait}\n" if worker.pod_cidr else ""
     report = json.dumps({"ready": True, "phase": "Ready"}, separators=(",", ":"))
@@ -332,11 +341,13 @@ WantedBy=multi-user.target
 
 
 def register_service(worker: Worker) -> str:
-    """The unit by which a worker gets its Node back: a restored etcd may not have it, or somebody deleted it, and a
-    kubelet makes it only when it starts."""
+    """Render the unit that restarts the kubelet if its Node is missing, as after an etcd restore or a manual deletion.
+
+    A kubelet registers its Node only at startup.
+    """
     ask = "curl --silent --output /dev/null --write-out %%{http_code} --max-time 10"
     ask += f" --cacert /etc/kubernetes/pki/ca.crt --cert {CERTIFICATE} https://{worker.endpoint}/api/v1/nodes/%H"
-    # Twice: one that has its certificate for a second only is about to make its Node.
+    # Check twice, because a kubelet that has just received its certificate is about to register.
     wait = f'gone() {{ [ "$$({ask})" = 404 ]; }}; until gone && sleep 10 && gone; do sleep 10; done'
     return f"""\
 [Unit]

@@ -1,6 +1,6 @@
-"""The files that a stock image lacks for a worker: from the stack's bucket, by the machine's own role, and checked.
+"""Render the script that downloads and verifies the files that a worker's stock image lacks.
 
-What masters get by their agent, a worker gets by a script, since it has no agent.
+The script reads the stack's bucket with the machine's own role. On control plane nodes, the agent does this instead.
 """
 
 import shlex
@@ -13,30 +13,30 @@ from kube_ha.node.kubernetes import cni
 
 OBTAIN: Final = "/usr/local/sbin/kube-ha-obtain"
 PACKAGES: Final = ("nftables",)
-"""Of its Debian, from its own mirror."""
+"""Packages that the worker installs from its Debian mirror."""
 IMAGES: Final = "/opt/kube-ha/images"
 IMPORT: Final = "ctr --namespace=k8s.io images import --local --label=io.cri-containerd.pinned=pinned"
-"""Pinned: the kubelet removes none of them to make room, since there may be no registry to pull them from again."""
+"""Import command. Images are pinned against garbage collection, because a registry may be unreachable."""
 
 
 def call(file: Artifact, *, own_plugin: bool) -> str:
-    """The command that obtains a file; it leaves one that a network plugin of the user's may have replaced."""
+    """Return the command that downloads a file. A file that the user's network plugin may have replaced is kept."""
     path = shlex.quote(file.path)
     obtain = f"obtain {shlex.quote(file.key)} {path}"
     return f"{{ [ -e {path} ] || {obtain}; }}" if own_plugin and cni.replaceable(file.path) else obtain
 
 
 def imports(files: Sequence[Artifact]) -> str:
-    """The line of a unit that gives containerd the images among the files; empty where there are none."""
+    """Return the unit directive that imports the images in `files`, or "" if there are no images."""
     if not any(file.path.startswith(f"{IMAGES}/") for file in files):
         return ""
     return f"ExecStartPre=/bin/sh -ec 'for one in {IMAGES}/*.tar; do {IMPORT} $$one; done'\n"
 
 
 def script(cloud: str, bucket: str, files: Sequence[Artifact], *, own_plugin: bool) -> str:
-    """It ends when every file is there with its sha256: containerd, which waits for it, is not started twice.
+    """Render a script that retries until all files are downloaded and verified, so that containerd starts only once.
 
-    The sha256 is taken from the key, `artifacts/<sha256>/<name>`: user data is too short to have it twice.
+    The SHA-256 is taken from the key, `artifacts/<sha256>/<name>`, to keep the user data small.
     """
     calls = [f"  {call(file, own_plugin=own_plugin)}" for file in files]
     everything = " &&\n".join(calls)
