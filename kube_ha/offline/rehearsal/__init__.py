@@ -1,7 +1,7 @@
-"""The whole life of a cloud's stack without an account: the real engine and program, a cloud that says no where the
-real one would.
+"""Emulated runs: test the whole lifecycle of a cloud stack without a cloud account.
 
-`make rehearse STACK=prod-aws`
+An emulated run uses the real Pulumi engine and program, with mock providers that reject what the cloud would reject.
+Start one with `kube-ha emulate --stack prod-aws`.
 """
 
 from kube_ha.toolchain import interruption

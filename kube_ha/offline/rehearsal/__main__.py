@@ -1,4 +1,4 @@
-"""Command line: play the whole life of a cloud stack on an emulated cloud, no account needed."""
+"""Test the whole lifecycle of a cloud stack on an emulated cloud. No cloud account is needed."""
 
 import argparse
 import signal
@@ -31,23 +31,23 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.way_error import WayError
 
 REFUSALS: Final = (RefusedError, SettingsError, TopologyError, MissingToolError, MissingArtifactsError, WayError)
-"""Errors that refuse a run before it starts."""
+"""Errors that prevent a run from starting."""
 
 ENDINGS: Final = (signal.SIGINT, signal.SIGTERM)
 
 FEW: Final = 3
-"""Types that the closing lines name; more are counted, and named on the page."""
+"""Maximum number of resource types that a summary line lists by name. The HTML report lists all types."""
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one command; the exit status."""
+    """Run one command and return its exit status."""
     parser = argparse.ArgumentParser(prog="python -m kube_ha.offline.rehearsal", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
     run = commands.add_parser("run", help="test a stack end to end on an emulated cloud")
-    run.add_argument("--stack", required=True, help="a file stacks/Pulumi.<stack>.yaml of a cloud")
-    run.add_argument("--boot", action="store_true", help="start the machines too, from their own user data (root)")
-    run.add_argument("--report", type=Path, help="where the page goes (default: build/rehearsal/<stack>.html)")
-    commands.add_parser("env", help="print the exports with which any program is previewed on mock providers")
+    run.add_argument("--stack", required=True, help="name of a cloud stack, as in stacks/Pulumi.<stack>.yaml")
+    run.add_argument("--boot", action="store_true", help="also boot the machines from their user data (requires root)")
+    run.add_argument("--report", type=Path, help="path of the HTML report (default: build/rehearsal/<stack>.html)")
+    commands.add_parser("env", help="print shell exports for previewing any Pulumi program with the mock providers")
     options = parser.parse_args(arguments)
     if options.command == "env":
         print(exports())
@@ -67,47 +67,47 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def exports() -> str:
-    """Lines for `eval`; the state is this clone's own, beside that of real stacks."""
+    """Return shell exports for `eval`. The state is stored in this clone, separate from the state of real stacks."""
     folder = environments.state() / "rehearsal"
     environment.stand_in(folder / "home", REPOSITORY / "kube_ha/offline/plugins")
     return environments.exports(environment.variables(folder / "home", folder / "state"))
 
 
 def rehearse(project: Project, report: Path, *, boot: bool = False) -> int:
-    """Play it, show each step when it is done, and write the page; the exit status."""
-    begun = time.monotonic()
+    """Run and print each step, write the HTML report, and return the exit status."""
+    started = time.monotonic()
     steps: list[Step] = []
     error = ""
-    long = "with machines that boot, for some minutes" if boot else "for a minute or so"
-    print(f"{project.stack}: end-to-end test on an emulated cloud, {long} …", file=sys.stderr, flush=True)
+    mode = "with booted machines (takes several minutes)" if boot else "without machines (takes about a minute)"
+    print(f"{project.stack}: end-to-end test on an emulated cloud, {mode} …", file=sys.stderr, flush=True)
     if boot:
         worker.prepare(project)
-    with scene(project, project.settings) as stage, lived(project, stage, boot=boot) as life:
+    with scene(project, project.settings) as cloud, lived(project, cloud, boot=boot) as life:
         try:
             for step in life.steps():
                 steps.append(step)
                 print(f"{step.title:20} {step.outcome.seconds:5.1f} s  {step.says}", flush=True)
-        except (RehearsalError, RegionError, RefusedError, CommandError, EngineError) as refused:
-            error = f"{refused}{stage.log()}"
-        checked = stage.checked(life.made)
+        except (RehearsalError, RegionError, RefusedError, CommandError, EngineError) as failure:
+            error = f"{failure}{cloud.log()}"
+        checked = cloud.checked(life.made)
     report.parent.mkdir(parents=True, exist_ok=True)
     report.write_text(
-        page(project.stack, steps, life.made, checked=checked, not_enforced=stage.not_enforced, error=error)
+        page(project.stack, steps, life.made, checked=checked, not_enforced=cloud.not_enforced, error=error)
     )
-    for way, types in ((way, types) for way, types in checked.items() if types):
-        few = ", ".join(kind.rsplit(":", 1)[1] for kind, _ in types)
-        print(f"{few if len(types) <= FEW else f'{len(types)} types'} {way}")
-    print("not tested: " + "; ".join(stage.not_enforced))
+    for method, types in ((method, types) for method, types in checked.items() if types):
+        type_names = ", ".join(kind.rsplit(":", 1)[1] for kind, _ in types)
+        print(f"{type_names if len(types) <= FEW else f'{len(types)} types'} {method}")
+    print("not tested: " + "; ".join(cloud.not_enforced))
     if error:
         print(f"error: {error}", file=sys.stderr)
-    seconds = time.monotonic() - begun
-    print(f"{project.stack}: {'failed' if error else 'as promised'} after {seconds:.0f} s; the page: {report}")
+    seconds = time.monotonic() - started
+    print(f"{project.stack}: {'failed' if error else 'passed'} after {seconds:.0f} s; report: {report}")
     return 1 if error else 0
 
 
 @contextmanager
 def lived(project: Project, stage: Any, *, boot: bool) -> Iterator[Life]:
-    """The stack's life on this stage; with machines, if they boot."""
+    """Yield the lifecycle test for a scene, with real machines if `boot` is set."""
     if boot:
         with booted.life(project, stage) as life:
             yield life
@@ -116,10 +116,12 @@ def lived(project: Project, stage: Any, *, boot: bool) -> Iterator[Life]:
 
 
 def end(number: int, frame: FrameType | None) -> None:
-    """Let a termination unwind as Ctrl-C does: the pretended cloud and the folder go with us. A second one would leave
-    some of it."""
-    for ending in ENDINGS:
-        signal.signal(ending, signal.SIG_IGN)
+    """Raise KeyboardInterrupt so that the emulator and the temporary directory are cleaned up.
+
+    Further signals are ignored, because they would interrupt the cleanup.
+    """
+    for stop_signal in ENDINGS:
+        signal.signal(stop_signal, signal.SIG_IGN)
     raise KeyboardInterrupt
 
 
@@ -129,5 +131,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main(sys.argv[1:]))
     except KeyboardInterrupt:
-        print("interrupted; nothing of the test is left", file=sys.stderr)
+        print("interrupted; the test's temporary resources were removed", file=sys.stderr)
         sys.exit(130)

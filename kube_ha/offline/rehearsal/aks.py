@@ -1,4 +1,4 @@
-"""AKS, on the mock provider that holds every request against the models of Azure's own libraries."""
+"""Emulated run for AKS. The mock provider validates every request against the Azure SDK models."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -21,12 +21,12 @@ POOL: Final = "azure-native:containerservice:AgentPool"
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["Aks"]:
-    """An empty subscription of Azure."""
+    """Yield an empty mock Azure subscription."""
     yield Aks(project.folder / "ledger", settings)
 
 
 class Aks(PublishedScene):
-    """See `kube_ha.offline.rehearsal.scene.Scene`."""
+    """The `Scene` for AKS."""
 
     changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "tags": {"team": "platform"}}
     kept = (":ManagedCluster", ":AgentPool", ":Vault", ":Key", ":BackupVault", ":BackupInstance", ":StorageAccount")
@@ -45,36 +45,36 @@ class Aks(PublishedScene):
 
     def inspect(self) -> list[str]:
         (cluster,) = (entry.state for entry in self.ledger.entries(CLUSTER))
-        wrong = [*self.wrong_of_cluster(cluster), *self.wrong_of_pools(cluster)]
-        if wrong:
-            raise RehearsalError("\n".join(wrong))
+        problems = [*self.wrong_of_cluster(cluster), *self.wrong_of_pools(cluster)]
+        if problems:
+            raise RehearsalError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a cluster of tier {cluster['sku']['tier']} with nodes in {zones} zone{'s' if zones > 1 else ''}",
-            "its API has a private address only, and no local accounts",
-            *(["Secrets are encrypted under the stack's key"] if self.levers.etcd_key else []),
+            "the API server has only a private address, and local accounts are disabled",
+            *(["Secrets are encrypted with the stack's key"] if self.levers.etcd_key else []),
         ]
 
     def wrong_of_cluster(self, cluster: Mapping[str, Any]) -> Iterator[str]:
         tier = PLANES[Cloud.AZURE][self.settings.scenario].tier
         if cluster["sku"]["tier"] != tier:
-            yield f"the tier is {cluster['sku']['tier']}, not {tier}"
+            yield f"the cluster's tier is {cluster['sku']['tier']}; expected {tier}"
         if "fqdn" in cluster or "privateFQDN" not in cluster:
-            yield "the API has a public address"
+            yield "the API server has a public address"
         if cluster["disableLocalAccounts"] is not True:
-            yield "local accounts are on"
+            yield "local accounts are enabled"
         if self.levers.etcd_key and not cluster["securityProfile"]["azureKeyVaultKms"]["enabled"]:
-            yield "Secrets are not encrypted under the stack's key"
+            yield "Secrets are not encrypted with the stack's key"
 
     def wrong_of_pools(self, cluster: Mapping[str, Any]) -> Iterator[str]:
-        wanted = set(self.settings.topology.zones)
+        expected_zones = set(self.settings.topology.zones)
         pools = [entry.state for entry in self.ledger.entries(POOL)]
         for pool in cluster["agentPoolProfiles"]:
-            if set(pool["availabilityZones"]) != wanted:
-                yield f"{pool['name']}: nodes in {', '.join(pool['availabilityZones'])}"
-        for_workloads = {zone for pool in pools for zone in pool["availabilityZones"]}
+            if set(pool["availabilityZones"]) != expected_zones:
+                yield f"node pool {pool['name']} has unexpected zones: {', '.join(pool['availabilityZones'])}"
+        workload_zones = {zone for pool in pools for zone in pool["availabilityZones"]}
         groups = {pool.name for pool in node_pools(self.settings, self.levers.node_type)}
         if missing := groups - {pool["agentPoolName"] for pool in pools}:
-            yield f"no pool {', '.join(missing)}"
-        if self.levers.own_system_pool and for_workloads != wanted:
-            yield f"workloads have nodes in {', '.join(sorted(for_workloads)) or 'no zone'}"
+            yield f"node pool not found: {', '.join(missing)}"
+        if self.levers.own_system_pool and workload_zones != expected_zones:
+            yield f"the workload node pools have unexpected zones: {', '.join(sorted(workload_zones)) or 'none'}"

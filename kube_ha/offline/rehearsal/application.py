@@ -1,4 +1,4 @@
-"""An application that keeps data, as a cluster's users have them: one pod with a volume."""
+"""A stateful test application: one pod with a persistent volume."""
 
 import json
 from typing import Any, Final
@@ -37,36 +37,38 @@ MANIFEST: Final = {
 
 
 class Application:
-    """Its state as its users see it."""
+    """Deploys the application and observes it as a cluster user would."""
 
     def __init__(self, cluster: Cluster, aws: Aws) -> None:
         self.cluster, self.kubectl, self.aws = cluster, cluster.kubectl, aws
         self.kubectl.create(MANIFEST)
 
     def runs_on(self) -> str:
-        """The instance on which its pod runs; empty where it does not."""
+        """Return the ID of the instance that runs the pod, or an empty string if the pod is not running."""
         names = {
             pod["spec"].get("nodeName")
             for pod in self.kubectl.get("pods", f"--selector=app={NAME}")["items"]
             if pod["status"]["phase"] == "Running" and "deletionTimestamp" not in pod["metadata"]
         }
-        return next((one for one, node in self.cluster.nodes().items() if node["metadata"]["name"] in names), "")
+        return next(
+            (instance_id for instance_id, node in self.cluster.nodes().items() if node["metadata"]["name"] in names), ""
+        )
 
     def left(self, identity: str) -> bool:
-        """Whether its pod runs on another instance than this."""
+        """Return whether the pod now runs on a different instance."""
         return self.runs_on() not in ("", identity)
 
     def volume(self) -> dict[str, Any]:
-        """Its PersistentVolume."""
+        """Return the pod's PersistentVolume."""
         claim = self.kubectl.get("persistentvolumeclaim", CLAIM)
         return self.kubectl.get("persistentvolume", claim["spec"]["volumeName"])
 
     def write(self, text: str) -> None:
-        """Into its volume, where its pod runs."""
+        """Write text to the volume, on the machine that runs the pod."""
         self._within(f"echo '{text}' > written && sync")
 
     def read(self) -> str:
-        """The content of its volume."""
+        """Return the text that `write` stored on the volume."""
         return self._within("cat written").strip()
 
     def _within(self, command: str) -> str:
@@ -74,19 +76,22 @@ class Application:
         return self.cluster.region.machines[self.runs_on()].run("sh", "-c", f"cd {folder} && {command}")
 
     def grow(self) -> None:
-        """Ask for a larger volume, and wait until AWS has made it so. Its file system follows on the worker, which the
-        kernel allows to whoever may do anything (`CAP_SYS_RESOURCE`): not to containers of every host."""
-        wanted = {"spec": {"resources": {"requests": {"storage": LARGER}}}}
-        self.kubectl.run("patch", "persistentvolumeclaim", CLAIM, f"--patch={json.dumps(wanted)}")
-        self.cluster.wait("a volume grows", lambda: self.volume()["spec"]["capacity"]["storage"] == LARGER)
+        """Request a larger volume and wait until AWS has resized it.
+
+        This does not wait for the file system to grow. That needs `CAP_SYS_RESOURCE`, which containers lack on some
+        hosts.
+        """
+        patch = {"spec": {"resources": {"requests": {"storage": LARGER}}}}
+        self.kubectl.run("patch", "persistentvolumeclaim", CLAIM, f"--patch={json.dumps(patch)}")
+        self.cluster.wait("the volume is resized", lambda: self.volume()["spec"]["capacity"]["storage"] == LARGER)
 
     def remove(self) -> None:
-        """Delete it with its data, and wait until AWS has the volume no more."""
+        """Delete the application and its claim, and wait until the EBS volume is deleted."""
         volume = self.volume()["spec"]["csi"]["volumeHandle"]
         self.kubectl.run("delete", "statefulset", NAME)
         self.kubectl.run("delete", "persistentvolumeclaim", CLAIM, "--wait=false")
 
-        def gone() -> bool:
-            return volume not in {one["VolumeId"] for one in self.aws("ec2", "describe_volumes")["Volumes"]}
+        def is_deleted() -> bool:
+            return volume not in {entry["VolumeId"] for entry in self.aws("ec2", "describe_volumes")["Volumes"]}
 
-        self.cluster.wait(f"{volume} is deleted with its claim", gone)
+        self.cluster.wait(f"{volume} is deleted with its claim", is_deleted)

@@ -1,4 +1,4 @@
-"""The life of a stack whose machines really boot: what there is to see of them between the engine's steps."""
+"""Lifecycle test for a stack whose machines really boot. It checks the machines between the Pulumi operations."""
 
 import json
 import os
@@ -33,79 +33,79 @@ from kube_ha.toolchain.install import Installer
 from kube_ha.toolchain.versions import tool
 
 STEADY_SECONDS: Final = 15.0
-"""How long a member is watched after its network was configured anew: its agent looks every few seconds."""
+"""Time to wait after a network restart before checking the members. The agent checks every few seconds."""
 
 SYSTEM: Final = ("dnsmasq", "haproxy", "iproute2", "mmdebstrap", "nftables", "systemd-nspawn", "util-linux")
-"""Tools of the table of versions that a region runs on."""
+"""System tools that the emulated region needs, by their names in the table of tool versions."""
 
 FAULTS: Final = ("zone-silent", "master-power-off")
-"""The faults made by EC2's API: a network ACL cuts a zone, and an instance is stopped."""
+"""Faults that the EC2 API can inject: a network ACL isolates a zone, or an instance is stopped."""
 
 WORKERS: Final = [{"name": "general", "count": 1}]
-"""A group for a stack that has none."""
+"""Worker group to add to a stack that has none."""
 
 CROWD: Final = 4
-"""Control plane machines per processor from which a group of workers is too much: with it, API servers time out and
-controllers lose their leases."""
+"""Number of control plane machines per CPU at which the worker group test is skipped.
+
+At this load, extra workers make API servers time out and controllers lose their leases.
+"""
 
 DATA: Final = "written-before"
-"""A ConfigMap that has to outlive machines."""
+"""Name of a ConfigMap, and content of a volume, that must survive machine replacement."""
 
 
 def prepare(stack: str, settings: Settings) -> None:
-    """Make what needs the world: within its region a rehearsal reaches nothing.
+    """Download and build everything in advance, because the emulated region has no internet access.
 
     Raises:
-        RefusedError: there is nothing to boot, or not here.
-        WayError: something that it takes can be had in no way.
+        RefusedError: The stack is not self-managed on AWS, or the user is not root.
+        WayError: A required tool or artifact cannot be obtained.
     """
     if (settings.cloud, settings.control_plane) != (Cloud.AWS, Management.SELF_MANAGED):
-        raise RefusedError(
-            f"stack {stack}: its machines are its cloud's own; BOOT=1 accepts self-managed stacks on AWS"
-        )
+        raise RefusedError(f"stack {stack}: cannot boot its machines. --boot supports only self-managed stacks on AWS")
     if os.geteuid() != 0:
-        raise RefusedError("machines boot in namespaces of their own, which needs root: run as root")
+        raise RefusedError("--boot creates Linux namespaces, which requires root. Run the command as root")
     installer = Installer()
-    for needed in map(tool, SYSTEM):
-        installer.install(needed)
+    for system_tool in map(tool, SYSTEM):
+        installer.install(system_tool)
     self_managed_aws.prepare()
     ebs.build(stock.build() / "root")
 
 
 @contextmanager
 def life(project: Project, scene: SelfManagedAws) -> Iterator["BootedLife"]:
-    """The life of a stack on an emulated AWS, with a region in which its machines run."""
+    """Start an emulated AWS region and yield the lifecycle test whose machines run in it."""
     settings = scene.settings
     network = str(settings.network.cidr.network_address).rpartition(".")[0]
     folder = project.folder / "region"
     folder.mkdir()
-    crowded = no_room(settings.topology, len(os.sched_getaffinity(0)))
-    scene.not_enforced = (*coverage.NOT_BOOTED, *([crowded] if crowded else []))
-    # Machines that boot take their time: those that there are will do.
-    group = {} if settings.workers or crowded else {"workers": WORKERS}
+    skip_reason = no_room(settings.topology, len(os.sched_getaffinity(0)))
+    scene.not_enforced = (*coverage.NOT_BOOTED, *([skip_reason] if skip_reason else []))
+    # Booting machines is slow, so the change step does not add control plane nodes.
+    group = {} if settings.workers or skip_reason else {"workers": WORKERS}
     scene.changes = {"etcd": self_managed_aws.SLOWER_ETCD, **group}
-    sandbox.weigh_cloud(settings.topology.machines + 2)  # a worker and its successor
+    sandbox.weigh_cloud(settings.topology.machines + 2)  # a worker and its replacement
     emulator = scene.environment[ENDPOINT_VARIABLE].removeprefix("http://")
     region = Region(scene.aws, emulator, network, folder=folder, image=stock.build(), label=sandbox.label())
     try:
         sandbox.name(region.resolver)
-        yield BootedLife(Engine(project, scene.environment), scene, region, settings.topology, grouped=not crowded)
+        yield BootedLife(Engine(project, scene.environment), scene, region, settings.topology, grouped=not skip_reason)
     finally:
         region.close()
 
 
 def no_room(topology: Topology, processors: int) -> str:
-    """Why a group of workers is not tested on this host; empty where it is."""
+    """Return why this host cannot test a worker group, or an empty string if it can."""
     if topology.machines < CROWD * processors:
         return ""
     return (
-        f"a group of workers and their volumes: beside {topology.machines} machines that takes "
-        f"{topology.machines // CROWD + 1} processors, and this host has {processors}"
+        f"a worker group and its volumes: with {topology.machines} control plane machines this needs"
+        f" {topology.machines // CROWD + 1} CPUs, and this host has {processors}"
     )
 
 
 class BootedLife(Life):
-    """Looks at the machines between the engine's steps."""
+    """Lifecycle test that also checks the running machines between the Pulumi operations."""
 
     def __init__(
         self, engine: Engine, scene: SelfManagedAws, region: Region, topology: Topology, *, grouped: bool
@@ -118,7 +118,7 @@ class BootedLife(Life):
         self.kubeconfig, self.kubectl = kubeconfig, Kubectl(str(kubeconfig))
         self.cluster = Cluster(region, self.kubectl)
         self.took: dict[str, float] = {}
-        """Instance → seconds from its power to its Node's being Ready."""
+        """Seconds from power-on until the Node was Ready, by instance ID."""
 
     def between(self, title: str) -> Iterator[Step]:
         steps: Mapping[str, tuple[Callable[[], Step], ...]] = {
@@ -129,22 +129,22 @@ class BootedLife(Life):
         yield from (step() for step in steps.get(title, ()))
 
     def still_there(self, before: set[str]) -> None:
-        """They replace themselves, and may begin at once: `rolled` looks at it."""
+        """Skip this check: booted machines may start to replace themselves at once. `check_rollout` covers them."""
 
     @property
     def drills(self) -> Sequence[Callable[[], Step]]:
-        """One control plane node has no failover."""
+        """The drills to run. A single control plane node has no failover to test."""
         return [partial(self.drill, fault) for fault in FAULTS] if len(self.topology.masters) > 1 else ()
 
     def drill(self, fault: str) -> Step:
-        """A fault by EC2's API, under the drills' load and by their verdict."""
-        begun, folder, stack = time.monotonic(), self.engine.project.folder, self.engine.project.stack
+        """Inject a fault through the EC2 API while the drill's clients run, and check the drill's verdict."""
+        started, folder, stack = time.monotonic(), self.engine.project.folder, self.engine.project.stack
         inventory = folder / "inventory.yaml"
         inventory.write_text(json.dumps({"cloud": "aws", "region": self.aws.region, "cluster": stack}))
-        where = [f"--kubeconfig={self.kubeconfig}", f"--inventory={inventory}", f"--harm={stack}"]
-        what = [f"--fault={fault}", f"--pace={drilled.PACE}", f"--output={folder / fault}"]
-        command = [sys.executable, "-m", "kube_ha.drills", "run", *where, *what]
-        # A drill asks the emulator, regardless of this desk's login.
+        target_options = [f"--kubeconfig={self.kubeconfig}", f"--inventory={inventory}", f"--harm={stack}"]
+        drill_options = [f"--fault={fault}", f"--pace={drilled.PACE}", f"--output={folder / fault}"]
+        command = [sys.executable, "-m", "kube_ha.drills", "run", *target_options, *drill_options]
+        # The drill must use the emulator, whatever AWS credentials the workstation has.
         account = dict.fromkeys(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), "emulated")
         emulator = {"AWS_ENDPOINT_URL": self.scene.environment[ENDPOINT_VARIABLE], "AWS_EC2_METADATA_DISABLED": "true"}
         env = {**self.engine.env, **account, **emulator}
@@ -154,172 +154,207 @@ class BootedLife(Life):
             program = self.engine.project.program
             return subprocess.run(command, cwd=program, env=env, capture_output=True, text=True, check=False)
 
-        done = drilled.finished(attempt, fault, folder / fault)
+        result = drilled.finished(attempt, fault, folder / fault)
         if not drilled.held(fault, folder / fault):
-            raise RehearsalError(f"drill {fault} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
-        return seen(f"drill {fault}", begun, "no write lost, full redundancy restored; times are not judged")
+            raise RehearsalError(
+                f"drill {fault} failed with exit status {result.returncode}:\n{result.stdout}{result.stderr}"
+            )
+        return seen(f"drill {fault}", started, "no write lost, full redundancy restored; timing is not checked")
 
     def all_ready(self) -> bool:
-        """Whether the agents of all control plane machines say so."""
+        """Return whether the agents of all control plane machines report ready."""
         machines = [machine for machine in list(self.region.machines.values()) if not machine.instance.worker]
-        return sum(self.cluster.status(one).startswith("ready:") for one in machines) == self.topology.machines
+        return (
+            sum(self.cluster.status(machine_entry).startswith("ready:") for machine_entry in machines)
+            == self.topology.machines
+        )
 
     def nodes(self) -> Step:
-        """All Nodes are Ready, for the administrator whom the stack made."""
-        begun = time.monotonic()
+        """Wait until all Nodes are Ready, using the stack's admin kubeconfig."""
+        started = time.monotonic()
         self.kubeconfig.write_text(self.engine.outputs()["kubeconfig"])
-        took = self.wait_for_nodes("all Nodes Ready", set())
-        return seen("nodes", begun, f"{len(took)} Ready; from power to Ready: {listed(took)}")
+        boot_seconds = self.wait_for_nodes("all Nodes Ready", set())
+        return seen("nodes", started, f"{len(boot_seconds)} Ready; from power-on to Ready: {listed(boot_seconds)}")
 
     def wait_for_nodes(self, what: str, gone: set[str], seconds: float = BOOT_SECONDS) -> Mapping[str, float]:
-        """Wait until every master is a Ready Node, and no instance of `gone` is left; new master → seconds."""
+        """Wait until every control plane node is Ready and the instances in `gone` no longer exist.
+
+        Return the seconds from power-on to Ready for each new node.
+        """
         before = set(self.took) | gone
 
         def all_ready() -> bool:
-            ready = {one: after for one, after in self.cluster.ready().items() if one in self.machines(worker=False)}
+            ready = {
+                instance_id: elapsed
+                for instance_id, elapsed in self.cluster.ready().items()
+                if instance_id in self.machines(worker=False)
+            }
             self.took = {**ready, **self.took}
             return len(ready) == len(self.topology.masters) and not gone & (set(ready) | set(self.region.machines))
 
         self.cluster.wait(what, all_ready, seconds)
-        return {one: after for one, after in self.took.items() if one not in before}
+        return {instance_id: elapsed for instance_id, elapsed in self.took.items() if instance_id not in before}
 
     def worker(self) -> Step:
-        """A machine with the cloud-init of `make worker` joins, and leaves again."""
-        begun = time.monotonic()
+        """Join a machine with the cloud-init from `kube-ha worker`, and then remove the machine."""
+        started = time.monotonic()
         text = workers.user_data(self.engine, self.topology.zones[0], worker.kind())
-        desk = self.region.machines[next(iter(self.machines(worker=False)))]
-        with worker.started(self.aws, desk, text) as identity:
-            self.cluster.wait("a worker is a Ready Node", lambda: identity in self.cluster.ready())
-            after = time.monotonic() - self.region.machines[identity].begun
-            self.kubectl.run("delete", "node", self.cluster.nodes()[identity]["metadata"]["name"])
+        workstation = self.region.machines[next(iter(self.machines(worker=False)))]
+        with worker.started(self.aws, workstation, text) as instance_id:
+            self.cluster.wait("a worker is a Ready Node", lambda: instance_id in self.cluster.ready())
+            elapsed = time.monotonic() - self.region.machines[instance_id].begun
+            self.kubectl.run("delete", "node", self.cluster.nodes()[instance_id]["metadata"]["name"])
         return seen(
-            "worker", begun, f"{identity} joined with the cloud-init of `make worker`: Ready after {after:.0f} s"
+            "worker",
+            started,
+            f"{instance_id} joined with the cloud-init from `kube-ha worker`: Ready after {elapsed:.0f} s",
         )
 
     def group(self) -> Step:
-        """A group's workers end, gracefully and by a loss of power, and a pod has its data on each successor; a worker
-        outlives its Node."""
-        begun = time.monotonic()
+        """Check that a pod keeps its data when its worker is drained or loses power.
+
+        Also check that the volume can grow, and that a worker registers again after its Node is deleted.
+        """
+        started = time.monotonic()
         application = Application(self.cluster, self.aws)
         self.cluster.wait("a pod with a volume runs on a worker", lambda: application.runs_on() != "")
-        says = [f"a pod with an EBS volume ran after {time.monotonic() - begun:.0f} s"]
+        summary = [f"a pod with an EBS volume ran after {time.monotonic() - started:.0f} s"]
         application.write(DATA)
-        for how, end in (("drained", self.end), ("without power", self.cut_power)):
-            identity, ended = application.runs_on(), time.monotonic()
-            end(identity)
-            self.cluster.wait(f"the pod runs elsewhere than on {identity}", partial(application.left, identity))
+        for event, stop in (("drained", self.end), ("lost power", self.cut_power)):
+            instance_id, stopped_at = application.runs_on(), time.monotonic()
+            stop(instance_id)
+            self.cluster.wait(
+                f"the pod has moved from {instance_id} to another worker", partial(application.left, instance_id)
+            )
             successor = application.runs_on()
-            says.append(f"{identity} {how}: its pod runs on {successor} after {time.monotonic() - ended:.0f} s")
-            if (found := application.read()) != DATA:
-                raise RehearsalError(f"the volume on {successor} has {found!r}, not what was written before")
-        self.cluster.wait(f"{successor} tells its group that its Node is Ready", lambda: self.in_service(successor))
+            summary.append(
+                f"{instance_id} {event}: its pod runs on {successor} after {time.monotonic() - stopped_at:.0f} s"
+            )
+            if (content := application.read()) != DATA:
+                raise RehearsalError(
+                    f"the volume on {successor} contains {content!r}, not the data that was written before"
+                )
+        self.cluster.wait(f"{successor} is InService in its Auto Scaling group", lambda: self.in_service(successor))
         application.grow()
         application.remove()
         deleted = self.cluster.nodes()[successor]["metadata"]
         self.kubectl.run("delete", "node", deleted["name"])
-        self.cluster.wait("a worker has a Node again", lambda: self.has_another_node(successor, deleted))
-        return seen("group", begun, "; ".join(says))
+        self.cluster.wait("the worker has registered a new Node", lambda: self.has_another_node(successor, deleted))
+        return seen("group", started, "; ".join(summary))
 
     def in_service(self, identity: str) -> bool:
-        """Whether no lifecycle hook holds an instance."""
-        found = self.aws("autoscaling", "describe_auto_scaling_instances", InstanceIds=[identity])
-        return [one["LifecycleState"] for one in found["AutoScalingInstances"]] == ["InService"]
+        """Return whether an instance is InService, which means that no lifecycle hook holds it."""
+        response = self.aws("autoscaling", "describe_auto_scaling_instances", InstanceIds=[identity])
+        return [entry["LifecycleState"] for entry in response["AutoScalingInstances"]] == ["InService"]
 
     def end(self, identity: str) -> None:
-        """Have a worker's group end it. Without a word from the worker it would wait for longer than this."""
+        """Terminate a worker through its group. The wait times out unless the worker completes its lifecycle hook."""
         request = {"InstanceId": identity, "ShouldDecrementDesiredCapacity": False}
         self.aws("autoscaling", "terminate_instance_in_auto_scaling_group", **request)
-        self.cluster.wait("a worker is drained", lambda: identity not in self.region.machines)
+        self.cluster.wait("the worker is drained and terminated", lambda: identity not in self.region.machines)
 
     def cut_power(self, identity: str) -> None:
-        """Have a machine die."""
         self.region.machines[identity].cut_power()
 
     def has_another_node(self, identity: str, before: Mapping[str, Any]) -> bool:
-        """Whether a machine is Ready as another Node than it was."""
+        """Return whether an instance is Ready with a new Node object."""
         return identity in self.cluster.ready() and self.cluster.nodes()[identity]["metadata"]["uid"] != before["uid"]
 
     def machines(self, *, worker: bool) -> set[str]:
-        """Instances that are workers, or those that are not."""
-        return {one for one, machine in self.region.machines.items() if machine.instance.worker is worker}
+        """Return the IDs of either the workers or the control plane machines."""
+        return {
+            instance_id for instance_id, machine in self.region.machines.items() if machine.instance.worker is worker
+        }
 
     def network(self) -> Step:
-        """Debian's own network service is configured anew, as by an update of its package, and no member is lost."""
-        begun = time.monotonic()
+        """Restart systemd-networkd, as a package update does, and check that no member is lost."""
+        started = time.monotonic()
         before, nodes = self.machines(worker=False), set(self.cluster.ready())
         for machine in map(self.region.machines.__getitem__, before):
-            # In a container the agent has made /sys writable, and networkd would wait for udev for ever.
+            # In a container the agent makes /sys writable, and networkd would then wait for udev forever.
             machine.run("mount", "-o", "remount,bind,ro", "/sys")
             machine.run("systemctl", "restart", "systemd-networkd")
             machine.run("netplan", "apply")
         time.sleep(STEADY_SECONDS)
         self.cluster.wait("all Nodes Ready after `netplan apply`", lambda: nodes <= set(self.cluster.ready()))
-        return seen("netplan apply", begun, f"all have their addresses, and serve: {len(before)}")
+        return seen("netplan apply", started, f"machines that kept their addresses and still serve: {len(before)}")
 
     def replacement(self) -> Step:
-        """A terminated instance comes back by its group, with its volume and all that was written."""
-        begun = time.monotonic()
-        self.kubectl.run("create", "configmap", DATA, f"--from-literal=at={begun}")
+        """Terminate an instance and check that its replacement has the same volume and data."""
+        started = time.monotonic()
+        self.kubectl.run("create", "configmap", DATA, f"--from-literal=at={started}")
         written = self.kubectl.get("configmap", DATA)
-        identity, machine = next((one, each) for one, each in self.region.machines.items() if each.attached)
-        volumes = set(machine.attached)
-        self.aws("ec2", "terminate_instances", InstanceIds=[identity])
-        took = self.wait_for_nodes(f"a successor of {machine}", {identity})
-        # Masters are Ready all the time where etcd has machines of its own.
-        self.cluster.wait(
-            f"a successor of {machine} has its volumes",
-            lambda: any(set(each.attached) == volumes for each in self.region.machines.values()),
+        instance_id, machine = next(
+            (candidate_id, candidate) for candidate_id, candidate in self.region.machines.items() if candidate.attached
         )
-        successor = next(each for each in self.region.machines.values() if each.instance.name == machine.instance.name)
+        volumes = set(machine.attached)
+        self.aws("ec2", "terminate_instances", InstanceIds=[instance_id])
+        boot_seconds = self.wait_for_nodes(f"the replacement for {machine} is Ready", {instance_id})
+        # If etcd has dedicated machines, the Nodes stay Ready throughout, so also wait for the volumes.
+        self.cluster.wait(
+            f"the replacement for {machine} has attached its volumes",
+            lambda: any(set(candidate.attached) == volumes for candidate in self.region.machines.values()),
+        )
+        successor = next(
+            candidate for candidate in self.region.machines.values() if candidate.instance.name == machine.instance.name
+        )
         if self.kubectl.get("configmap", DATA)["metadata"]["uid"] != written["metadata"]["uid"]:
-            raise RehearsalError(f"{successor} has not what was written before {machine} was terminated")
-        says = f"{successor.instance.id} took the place of {identity}, with its volume and data"
-        return seen("replacement", begun, f"{says}; from power to Ready: {listed(took)}" if took else says)
+            raise RehearsalError(f"{successor} has lost data that was written before {machine} was terminated")
+        summary = f"{successor.instance.id} replaced {instance_id} and kept its volume and data"
+        return seen(
+            "replacement",
+            started,
+            f"{summary}; from power-on to Ready: {listed(boot_seconds)}" if boot_seconds else summary,
+        )
 
     def rolled(self) -> Step:
-        """Machines on an older version of their template replace themselves, one after another."""
-        begun = time.monotonic()
+        """Check that machines on an old launch template version replace themselves, one at a time."""
+        started = time.monotonic()
         before = set(self.outdated())
-        wanted = "all machines on their groups' newest template"
-        took = self.wait_for_nodes(wanted, before, BOOT_SECONDS * max(len(before), 1))
-        # The last one may have been an etcd machine, which is no Node, and which its group lists until it is off.
-        self.cluster.wait(wanted, lambda: not self.outdated())
+        condition = "all machines use the newest launch template version"
+        boot_seconds = self.wait_for_nodes(condition, before, BOOT_SECONDS * max(len(before), 1))
+        # The last machine may be an etcd machine, which has no Node. Its group lists it until it has stopped.
+        self.cluster.wait(condition, lambda: not self.outdated())
         self.cluster.wait("all control plane machines are ready again", self.all_ready)
-        return seen("roll", begun, f"replaced by themselves: {len(before)}; from power to Ready: {listed(took)}")
+        return seen(
+            "roll",
+            started,
+            f"machines replaced automatically: {len(before)}; from power-on to Ready: {listed(boot_seconds)}",
+        )
 
     def gone(self) -> Step:
-        """Nothing is left of the machines: not in the account, and not on this host."""
-        begun = time.monotonic()
-        self.cluster.wait("machines are gone from this host", lambda: not self.region.remains())
-        if left := list(remains(self.aws)):
-            raise RehearsalError(f"destroy left in the account: {', '.join(left)}")
-        return seen("gone", begun, "no instance, volume, interface, process, mount, namespace or loop device is left")
+        """Check that the machines left nothing behind, in the account or on this host."""
+        started = time.monotonic()
+        self.cluster.wait("all machines are removed from this host", lambda: not self.region.remains())
+        if leftovers := list(remains(self.aws)):
+            raise RehearsalError(f"destroy left resources in the account: {', '.join(leftovers)}")
+        return seen("gone", started, "no instance, volume, interface, process, mount, namespace or loop device is left")
 
     def outdated(self) -> list[str]:
-        """Instances whose group has a newer template."""
+        """Return the instances that do not use their group's current launch template version."""
         groups = self.aws("autoscaling", "describe_auto_scaling_groups")["AutoScalingGroups"]
         return [
-            one["InstanceId"]
+            entry["InstanceId"]
             for group in groups
-            if "LaunchTemplate" in group  # those of workers have several types
-            for one in group["Instances"]
-            if one["LaunchTemplate"]["Version"] != group["LaunchTemplate"]["Version"]
+            if "LaunchTemplate" in group  # worker groups use a mixed instances policy
+            for entry in group["Instances"]
+            if entry["LaunchTemplate"]["Version"] != group["LaunchTemplate"]["Version"]
         ]
 
 
 def listed(took: Mapping[str, float]) -> str:
-    """Seconds, shortest first."""
-    return ", ".join(f"{after:.0f} s" for after in sorted(took.values()))
+    """Format durations, shortest first."""
+    return ", ".join(f"{elapsed:.0f} s" for elapsed in sorted(took.values()))
 
 
 def seen(title: str, begun: float, says: str) -> Step:
-    """A step of machines, without the engine."""
+    """Return the step for a machine check, which has no Pulumi operation."""
     return Step(title, Outcome("machines", ok=True, seconds=time.monotonic() - begun, operations=(), output=""), says)
 
 
 def remains(aws: Aws) -> Iterator[str]:
-    """Ids of instances, volumes and network interfaces that still cost something, whoever made them."""
+    """Yield the IDs of all instances, volumes and network interfaces in the account, including those outside the stack."""
     for reservation in aws("ec2", "describe_instances")["Reservations"]:
-        yield from (one["InstanceId"] for one in reservation["Instances"] if one["State"]["Name"] != "terminated")
-    yield from (one["VolumeId"] for one in aws("ec2", "describe_volumes")["Volumes"])
-    yield from (one["NetworkInterfaceId"] for one in aws("ec2", "describe_network_interfaces")["NetworkInterfaces"])
+        yield from (entry["InstanceId"] for entry in reservation["Instances"] if entry["State"]["Name"] != "terminated")
+    yield from (entry["VolumeId"] for entry in aws("ec2", "describe_volumes")["Volumes"])
+    yield from (entry["NetworkInterfaceId"] for entry in aws("ec2", "describe_network_interfaces")["NetworkInterfaces"])

@@ -1,4 +1,4 @@
-"""A rehearsal's coverage: which types were checked how, and what the emulator lets pass."""
+"""What an emulated run on AWS checks for each resource type, and what it does not test."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -7,34 +7,34 @@ from typing import Any, Final
 from kube_ha.offline.plugins.aws.kinds import KINDS
 
 ALWAYS: Final = (
-    "conditions of IAM policies; and the engine's requests are the account owner's, which nobody judges",
-    "quotas and capacity of an account",
-    "differences of properties in a refresh: it finds only what is gone",
-    "Debian's public image parameter: another image of the emulator's stands for it",
+    "IAM policy conditions, and permissions for Pulumi's own requests, which use the account owner's credentials",
+    "account quotas and capacity",
+    "property drift: a refresh detects only deleted resources",
+    "Debian's public image parameter: the emulator substitutes another image",
 )
 
 NOT_ENFORCED: Final = (
     *ALWAYS,
-    "health of targets: every machine is healthy, so `up` never waits for one to answer",
-    "machines: they exist, and boot nothing (BOOT=1 starts those of self-managed stacks)",
+    "target health: every machine counts as healthy, so `up` never waits for one",
+    "machines: they exist as records but do not boot (--boot starts the machines of a self-managed stack)",
 )
 
 NOT_BOOTED: Final = (
     *ALWAYS,
-    "what a container lacks of a machine: a kernel, udev, a root that grows, and a clock of its own",
-    "Debian's mirror and the registries of images: workers get nftables, pause and kube-proxy from a folder",
+    "machine features that a container lacks: its own kernel and clock, udev, and a resizable root disk",
+    "the Debian mirror and image registries: workers get nftables, pause and kube-proxy from a local directory",
 )
-"""The same where machines boot."""
+"""What a run with booted machines does not test."""
 
 
 def checked(resources: Sequence[Mapping[str, Any]]) -> dict[str, list[tuple[str, int]]]:
-    """How → types and how many of each."""
-    counted = Counter(found["type"] for found in resources if found["type"] in KINDS)
-    ways: dict[str, list[tuple[str, int]]] = {
-        "carried out on the emulator, each request held against AWS's own service model": [],
-        "held against AWS's own service model only: the emulator lacks it": [],
+    """Return the resource types and their counts, grouped by how they were checked."""
+    counts = Counter(resource["type"] for resource in resources if resource["type"] in KINDS)
+    by_method: dict[str, list[tuple[str, int]]] = {
+        "created in the emulator, with each request validated against the AWS service model": [],
+        "only validated against the AWS service model (not supported by the emulator)": [],
     }
-    carried_out, modelled = ways.values()
-    for kind, count in sorted(counted.items()):
-        (carried_out if KINDS[kind].emulated else modelled).append((kind, count))
-    return ways
+    emulated, validated = by_method.values()
+    for kind, count in sorted(counts.items()):
+        (emulated if KINDS[kind].emulated else validated).append((kind, count))
+    return by_method

@@ -1,4 +1,4 @@
-"""The verdict on a drill whose machines share two cores with their cloud."""
+"""Runs and evaluates drills whose machines share the host's CPUs with the emulated cloud."""
 
 import sys
 from collections.abc import Callable
@@ -11,28 +11,32 @@ from kube_ha.drills import store
 from kube_ha.drills.judge import Verdict, judge, worst
 
 PACE: Final = 5
-"""Clients ask a fifth as often as on a local stack."""
+"""Factor by which clients send requests less often than on a local stack."""
 
 ATTEMPTS: Final = 3
 
 
 def finished(attempt: Callable[[], CompletedProcess[str]], fault: str, output: Path) -> CompletedProcess[str]:
-    """Run a drill, and again while it breaks off without a result: on a busy host the load balancer ends the
-    connections of an API server that misses its checks. A result stands, whatever it is."""
-    done = attempt()
+    """Run a drill, and retry only if it aborts without a result.
+
+    On a busy host, the load balancer closes the connections to an API server that misses its health checks.
+    """
+    result = attempt()
     for _ in range(ATTEMPTS - 1):
         if store.load(output).get(fault):
             break
-        print(f"  drill {fault} broke off, and is run again: {done.stderr.strip()}", file=sys.stderr, flush=True)
-        done = attempt()
-    return done
+        print(
+            f"  drill {fault} aborted without a result; retrying: {result.stderr.strip()}", file=sys.stderr, flush=True
+        )
+        result = attempt()
+    return result
 
 
 def held(fault: str, output: Path) -> bool:
-    """Whether a drill came to its end, lost nothing, and full redundancy came back.
+    """Return whether a drill finished, lost no writes and restored full redundancy.
 
-    Times are not judged: a successor boots on the very processors that serve. So a run counts that was too slow, or
-    void on a busy host: its writes were compared.
+    Timing is not checked, because a replacement boots on the same CPUs that serve requests. A run that was too slow or
+    inconclusive still counts, because its writes were compared.
     """
-    runs = [one.run for one in store.load(output).get(fault, ())]
+    runs = [record.run for record in store.load(output).get(fault, ())]
     return bool(runs) and worst(judge(faults.load()[fault], runs, floor=None)) is not Verdict.FAILED

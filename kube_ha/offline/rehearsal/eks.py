@@ -1,4 +1,4 @@
-"""EKS on an emulated AWS."""
+"""Emulated run for EKS."""
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,29 +21,29 @@ from kube_ha.offline.rehearsal.scene import WORKERS, RehearsalError
 from kube_ha.settings.stack import Settings
 
 OFFICE: Final = "9.9.9.0/24"
-"""As the internet sees it: EKS takes no other for a public endpoint."""
+"""A public CIDR range, because EKS rejects private ranges for a public endpoint."""
 DOMAIN: Final = "example.com"
 
 NOT_ENFORCED: Final = (
-    "conditions of IAM policies, and IAM as such: every request of the test is the account owner's",
-    "quotas and capacity of an account, and which versions and add-ons EKS offers",
-    "deletion protection, tier, zonal shift, upgrade policy and node repair of a cluster: the emulator keeps none of "
-    "them, so only the requests are held against AWS's model",
-    "nodes and add-ons: they exist, and run nothing",
-    "differences of properties in a refresh: it finds only what is gone",
+    "IAM permissions and policy conditions: every request uses the account owner's credentials",
+    "account quotas and capacity, and which versions and add-ons EKS offers",
+    "a cluster's deletion protection, tier, zonal shift, upgrade policy and node repair: the emulator does"
+    " not store them, so the requests are only validated against the AWS service model",
+    "nodes and add-ons: they exist as records but do not run",
+    "property drift: a refresh detects only deleted resources",
 )
 
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["Eks"]:
-    """The emulator, and a domain of the workloads' that is there before the cluster."""
+    """Start the emulator, with an existing hosted zone for the workloads."""
     log = project.folder / "emulator.log"
     with emulator(log) as url:
         yield Eks(Aws(url, settings.region), {ENDPOINT_VARIABLE: url}, settings, log, stack=project.stack)
 
 
 class Eks(EmulatedAws):
-    """See `kube_ha.offline.rehearsal.scene.Scene`."""
+    """The `Scene` for EKS."""
 
     kept: tuple[str, ...] = ("eks/cluster:Cluster", "eks/nodeGroup:NodeGroup", "kms/key:Key", "backup/vault:Vault")
     not_enforced: Sequence[str] = NOT_ENFORCED
@@ -68,14 +68,14 @@ class Eks(EmulatedAws):
 
     @property
     def cluster(self) -> dict[str, Any]:
-        """The only one."""
+        """The only cluster in the emulator."""
         (name,) = self.aws("eks", "list_clusters")["clusters"]
-        found: dict[str, Any] = self.aws("eks", "describe_cluster", name=name)["cluster"]
-        return found
+        description: dict[str, Any] = self.aws("eks", "describe_cluster", name=name)["cluster"]
+        return description
 
     @property
     def nodes(self) -> list[dict[str, Any]]:
-        """Groups of nodes."""
+        """The cluster's node groups."""
         name = self.cluster["name"]
         groups = self.aws("eks", "list_nodegroups", clusterName=name)["nodegroups"]
         return [
@@ -84,78 +84,81 @@ class Eks(EmulatedAws):
         ]
 
     def inspect(self) -> list[str]:
-        """The findings, in words."""
-        look = Inspection(self.aws, self.settings.topology)
-        wrong = [
-            *look.subnets(),
-            *look.policies(),
+        inspection = Inspection(self.aws, self.settings.topology)
+        problems = [
+            *inspection.subnets(),
+            *inspection.policies(),
             *self.wrong_of_cluster(self.cluster),
             *self.wrong_of_nodes(),
             *self.wrong_of_backups(),
         ]
-        if wrong:
-            raise RehearsalError("\n".join(wrong))
+        if problems:
+            raise RehearsalError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a {PLANES[self.settings.cloud][self.settings.scenario].tier} cluster with nodes in {zones} zones",
-            f"its API has a private address{', and a public one' if self.settings.load_balancer.public else ' only'}",
-            "all five logs",
-            "secrets and backups encrypted under the stack's key",
-            "no policy with a star where AWS can be narrowed",
+            "the API server has a private"
+            f" address{', and a public one' if self.settings.load_balancer.public else ' only'}",
+            "all five control plane logs enabled",
+            "secrets and backups encrypted with the stack's key",
+            "no wildcard in IAM policies where AWS supports a narrower scope",
         ]
 
     def wrong_of_cluster(self, cluster: Mapping[str, Any]) -> Iterator[str]:
-        reached = cluster["resourcesVpcConfig"]
+        vpc_config = cluster["resourcesVpcConfig"]
         public = self.settings.load_balancer.public
-        if reached["endpointPublicAccess"] is not public or not reached["endpointPrivateAccess"]:
-            yield f"the API is reached by {reached}"
-        if self.zones_of(reached["subnetIds"]) != set(self.settings.topology.zones):
-            yield "the control plane is not in the declared zones"
+        if vpc_config["endpointPublicAccess"] is not public or not vpc_config["endpointPrivateAccess"]:
+            yield f"unexpected API endpoint access: {vpc_config}"
+        if self.zones_of(vpc_config["subnetIds"]) != set(self.settings.topology.zones):
+            yield "the control plane is not in the configured zones"
         (logging,) = cluster["logging"]["clusterLogging"]
         if set(logging["types"]) != set(LOGS):
-            yield f"logs: {', '.join(logging['types'])}"
+            yield f"unexpected control plane log types: {', '.join(logging['types'])}"
         (encryption,) = cluster["encryptionConfig"]
         if encryption["resources"] != ["secrets"]:
-            yield f"encrypted: {encryption}"
+            yield f"unexpected encryption configuration: {encryption}"
 
     def wrong_of_nodes(self) -> Iterator[str]:
         zones = self.settings.topology.zones
         pools = {pool.name: pool for pool in node_pools(self.settings)}
         if missing := pools.keys() - {group["nodegroupName"] for group in self.nodes}:
-            yield f"no group of nodes {', '.join(missing)}"
+            yield f"node group not found: {', '.join(missing)}"
         for group in self.nodes:
             pool = pools.get(group["nodegroupName"])
             if self.zones_of(group["subnets"]) != set(pool.zones if pool else zones):
-                yield f"{group['nodegroupName']} is not in the declared zones"
-            wanted = pool.fewest if pool else len(zones) * self.settings.nodes.per_zone
-            if group["scalingConfig"]["desiredSize"] != wanted:
-                yield f"{group['nodegroupName']}: {group['scalingConfig']}"
+                yield f"node group {group['nodegroupName']} is not in the configured zones"
+            expected_size = pool.fewest if pool else len(zones) * self.settings.nodes.per_zone
+            if group["scalingConfig"]["desiredSize"] != expected_size:
+                yield f"node group {group['nodegroupName']} has an unexpected size: {group['scalingConfig']}"
 
     def wrong_of_backups(self) -> Iterator[str]:
-        # Also those of the stack before it was made again.
+        # This includes vaults that an earlier deployment of the stack left behind.
         for vault in self.aws("backup", "list_backup_vaults")["BackupVaultList"]:
             if not vault["EncryptionKeyArn"]:
-                yield "backups are not encrypted under the stack's key"
+                yield "backups are not encrypted with the stack's key"
             if bool(vault["Locked"]) is not LEVERS[self.settings.scenario].backups_locked:
-                yield f"backups locked: {vault['Locked']}"
+                yield f"unexpected backup vault lock: Locked is {vault['Locked']}"
 
     def zones_of(self, subnets: Sequence[str]) -> set[str]:
-        found = self.aws("ec2", "describe_subnets", SubnetIds=list(subnets))["Subnets"]
-        return {subnet["AvailabilityZone"] for subnet in found}
+        description = self.aws("ec2", "describe_subnets", SubnetIds=list(subnets))["Subnets"]
+        return {subnet["AvailabilityZone"] for subnet in description}
 
     def running(self) -> set[str]:
         return {self.cluster["arn"], *(group["nodegroupArn"] for group in self.nodes)}
 
     def unharmed(self, before: set[str], operations: Sequence[Operation]) -> str:
         size = sum(group["scalingConfig"]["desiredSize"] for group in self.nodes)
-        return f"neither the cluster nor its nodes replaced; there are {size} nodes now"
+        return f"the cluster and its nodes were not replaced; there are {size} nodes now"
 
     def unlock(self) -> Sequence[str]:
         return ()
 
     def left(self) -> str:
-        """EKS writes logs for some minutes after a cluster's end; `make down` and the next `make up` remove them."""
+        """Also test log group cleanup. EKS writes logs for a few minutes after a cluster is deleted.
+
+        `kube-ha down` and the next `kube-ha up` delete those logs.
+        """
         self.aws("logs", "create_log_group", logGroupName=leftovers.log_group(self.stack))
         leftovers.remove_logs(self.aws.client, self.stack)
-        kept = self.aws("backup", "list_backup_vaults")["BackupVaultList"]
-        return f"{len(kept)} backup vault kept" if kept else ""
+        vaults = self.aws("backup", "list_backup_vaults")["BackupVaultList"]
+        return f"{len(vaults)} backup vault kept" if vaults else ""

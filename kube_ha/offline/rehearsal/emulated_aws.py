@@ -1,4 +1,4 @@
-"""The common part of all rehearsals on an emulated AWS."""
+"""Code that all emulated runs on AWS share."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -10,7 +10,7 @@ from kube_ha.settings.stack import Settings
 
 
 class EmulatedAws:
-    """The part of `kube_ha.offline.rehearsal.scene.Scene` that does not depend on who runs the control plane."""
+    """The part of `Scene` that is the same for EKS and self-managed control planes."""
 
     def __init__(self, aws: Aws, environment: Mapping[str, str], settings: Settings, log: Path) -> None:
         self.aws, self.environment = aws, environment
@@ -18,17 +18,17 @@ class EmulatedAws:
 
     def take_away(self) -> str:
         alarms = self.aws("cloudwatch", "describe_alarms")["MetricAlarms"]
-        taken = str(next(alarm["AlarmName"] for alarm in alarms if alarm["AlarmName"]))
-        self.aws("cloudwatch", "delete_alarms", AlarmNames=[taken])
-        return taken
+        alarm_name = str(next(alarm["AlarmName"] for alarm in alarms if alarm["AlarmName"]))
+        self.aws("cloudwatch", "delete_alarms", AlarmNames=[alarm_name])
+        return alarm_name
 
     def checked(self, resources: Sequence[Mapping[str, object]]) -> Ways:
         return coverage.checked(resources)
 
     def log(self) -> str:
-        """How a request ended that the emulator stumbled over."""
-        _, stumbled, trace = self.errors.read_text().rpartition("Traceback (most recent call last)")
-        # The frames of its web server come first, and requests that went well follow the error.
+        """Return the end of the emulator's last traceback, or an empty string if there is none."""
+        _, marker, trace = self.errors.read_text().rpartition("Traceback (most recent call last)")
+        # Skip the web server's frames at the start, and the successful requests that follow the error.
         lines = trace.splitlines()[1:]
-        error = next((number for number, line in enumerate(lines) if not line.startswith(" ")), len(lines))
-        return "\n".join(["", "the emulator itself:", *lines[: error + 1][-12:]]) if stumbled else ""
+        error = next((index for index, line in enumerate(lines) if not line.startswith(" ")), len(lines))
+        return "\n".join(["", "emulator traceback:", *lines[: error + 1][-12:]]) if marker else ""

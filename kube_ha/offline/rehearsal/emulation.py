@@ -1,4 +1,4 @@
-"""The emulated cloud of a rehearsal: a process that lives as long as the rehearsal does."""
+"""Runs the AWS emulator as a child process for the duration of an emulated run."""
 
 import subprocess
 import sys
@@ -9,7 +9,7 @@ from pathlib import Path
 
 @contextmanager
 def emulator(log: Path) -> Iterator[str]:
-    """An emulator's URL; what it prints beside goes to `log`."""
+    """Start the emulator and yield its URL. The emulator's standard error goes to `log`."""
     with (
         log.open("w") as errors,
         subprocess.Popen(
@@ -22,7 +22,7 @@ def emulator(log: Path) -> Iterator[str]:
         try:
             url = process.stdout.readline().strip() if process.stdout else ""
             if not url:
-                raise RuntimeError(f"the emulator of AWS ended at once: {log.read_text()}")
+                raise RuntimeError(f"the AWS emulator exited during startup: {log.read_text()}")
             yield url
         finally:
             process.kill()

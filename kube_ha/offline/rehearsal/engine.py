@@ -1,4 +1,4 @@
-"""The real engine, asked to do one thing and to say in events what it did."""
+"""Runs Pulumi operations for an emulated run and reads their results from the event log."""
 
 import json
 import time
@@ -15,18 +15,18 @@ from kube_ha.offline.rehearsal.project import Project
 
 @dataclass(frozen=True)
 class Operation:
-    """The engine's operation on a resource: `create`, `update`, `replace`, `delete`, `same`, `refresh`."""
+    """An operation on one resource: `create`, `update`, `replace`, `delete`, `same` or `refresh`."""
 
     kind: str
     type: str
     name: str
     changed: tuple[str, ...] = ()
-    """Properties."""
+    """Names of the changed properties."""
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """How a command ended."""
+    """The result of a command."""
 
     command: str
     ok: bool
@@ -36,7 +36,7 @@ class Outcome:
 
     @property
     def counts(self) -> Counter[str]:
-        """Operations by kind; what stays as it is is not counted."""
+        """Number of operations of each kind, without unchanged resources."""
         return Counter(operation.kind for operation in self.operations if operation.kind != "same")
 
     def of(self, kind: str) -> list[Operation]:
@@ -44,7 +44,7 @@ class Outcome:
 
 
 class Engine(cli.Engine):
-    """The CLI on a rehearsal's project."""
+    """The Pulumi CLI, set up for the project of an emulated run."""
 
     def __init__(self, project: Project, cloud: Mapping[str, str]) -> None:
         super().__init__(project.stack, project.folder)
@@ -53,31 +53,31 @@ class Engine(cli.Engine):
         self.select()
 
     def operate(self, command: str, *arguments: str) -> Outcome:
-        """`up`, `refresh` or `destroy`."""
+        """Run `pulumi up`, `pulumi refresh` or `pulumi destroy`."""
         events = self.project.folder / "events.json"
         events.unlink(missing_ok=True)
         options = ("--yes", "--suppress-progress", "--stack", self.stack, "--event-log", str(events))
-        begun = time.monotonic()
-        done = self.told(command, *options, *arguments)
+        started = time.monotonic()
+        result = self.told(command, *options, *arguments)
         return Outcome(
             command=f"pulumi {command}",
-            ok=done.returncode == 0,
-            seconds=time.monotonic() - begun,
+            ok=result.returncode == 0,
+            seconds=time.monotonic() - started,
             operations=tuple(operations(events)),
-            output=done.stdout + done.stderr,
+            output=result.stdout + result.stderr,
         )
 
     def resources(self) -> list[dict[str, Any]]:
-        """Exported anew each time: other processes change a rehearsal's state too."""
+        """Export the state on every call, because other processes also change it."""
         self._deployment = None
         return super().resources()
 
 
 def operations(events: Path) -> list[Operation]:
-    """The operations in an event log, one entry per resource."""
+    """Return the operations in an event log, one for each resource."""
     if not events.exists():
         return []
-    found = []
+    parsed = []
     for line in events.read_text().splitlines():
         event = json.loads(line)
         meta = (event.get("resOutputsEvent") or event.get("resourcePreEvent") or {}).get("metadata")
@@ -85,7 +85,7 @@ def operations(events: Path) -> list[Operation]:
             continue
         if "resourcePreEvent" in event and meta["op"] == "same":
             continue
-        found.append(
+        parsed.append(
             Operation(meta["op"], meta["type"], meta["urn"].rsplit("::", 1)[1], tuple(meta.get("diffs") or ()))
         )
-    return found
+    return parsed

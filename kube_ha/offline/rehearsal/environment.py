@@ -1,4 +1,4 @@
-"""The engine's environment in a rehearsal: mock providers where it looks for plugins, and no way to a real account."""
+"""Pulumi's environment in an emulated run: mock providers as plugins, and no credentials for a real account."""
 
 import os
 from collections.abc import Mapping
@@ -10,16 +10,16 @@ from kube_ha.toolchain import plugins
 from kube_ha.toolchain.cache import binary
 
 STAND_INS: Final = ("aws", "azure-native", "gcp", "random", "tls")
-"""As the engine spells their packages."""
+"""Pulumi package names of the mock providers."""
 
 ACCOUNTS: Final = ("ARM_", "AWS_", "AZURE_", "CLOUDSDK_", "GCLOUD_", "GOOGLE_", "PULUMI_")
-"""How the names of variables begin that say which account to use, or how."""
+"""Prefixes of environment variables that select or configure an account."""
 
-PASSPHRASE: Final = "rehearsal"  # noqa: S105 - of a state without a secret of anybody
+PASSPHRASE: Final = "rehearsal"  # noqa: S105 - the state holds no real secrets
 
 
 def stand_in(home: Path, providers: Path) -> None:
-    """Have the engine whose PULUMI_HOME is `home` find the mock providers of a folder."""
+    """Install the mock providers from the directory `providers` as plugins in the PULUMI_HOME directory `home`."""
     for name in STAND_INS:
         folder = plugins.folder(home, name, version(f"pulumi-{name}"))
         folder.mkdir(parents=True, exist_ok=True)
@@ -29,12 +29,12 @@ def stand_in(home: Path, providers: Path) -> None:
 
 
 def variables(home: Path, state: Path, environ: Mapping[str, str] = os.environ) -> dict[str, str]:
-    """The variables to set on top of `environ`; makes the state's folder."""
+    """Create the state directory and return the variables to set on top of `environ`."""
     state.mkdir(parents=True, exist_ok=True)
     pulumi = str(binary("pulumi").parent)
-    others = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder != pulumi]
+    other_folders = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder != pulumi]
     return {
-        "PATH": os.pathsep.join([pulumi, *others]),
+        "PATH": os.pathsep.join([pulumi, *other_folders]),
         "PULUMI_BACKEND_URL": f"file://{state}",
         "PULUMI_CONFIG_PASSPHRASE": PASSPHRASE,
         "PULUMI_DEBUG_COMMANDS": "true",
@@ -45,6 +45,6 @@ def variables(home: Path, state: Path, environ: Mapping[str, str] = os.environ) 
 
 
 def whole(home: Path, state: Path, cloud: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> dict[str, str]:
-    """Everything that a process of the rehearsal has, the way to the pretended cloud too: nobody's account is in it."""
-    ours = {name: value for name, value in environ.items() if not name.startswith(ACCOUNTS)}
-    return {**ours, **variables(home, state, ours), **cloud}
+    """Return the full environment for a process: `environ` without account variables, plus the emulator's variables."""
+    inherited = {name: value for name, value in environ.items() if not name.startswith(ACCOUNTS)}
+    return {**inherited, **variables(home, state, inherited), **cloud}

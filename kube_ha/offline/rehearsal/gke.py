@@ -1,4 +1,4 @@
-"""GKE, on the mock provider that holds every request against Google's discovery documents."""
+"""Emulated run for GKE. The mock provider validates every request against Google's discovery documents."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -24,12 +24,12 @@ OFFICE: Final = "192.0.2.0/24"
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["Gke"]:
-    """An empty project of Google Cloud."""
+    """Yield an empty mock Google Cloud project."""
     yield Gke(project.folder / "ledger", settings)
 
 
 class Gke(PublishedScene):
-    """See `kube_ha.offline.rehearsal.scene.Scene`."""
+    """The `Scene` for GKE."""
 
     changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "loadBalancer": {"cidrs": [OFFICE]}}
     kept = (":Cluster", ":NodePool", ":CryptoKey", ":BackupPlan")
@@ -44,32 +44,32 @@ class Gke(PublishedScene):
     def inspect(self) -> list[str]:
         (cluster,) = (entry.state for entry in self.ledger.entries(CLUSTER))
         pools = [entry.state for entry in self.ledger.entries(POOL)]
-        wrong = [*self.wrong_of_cluster(cluster), *self.wrong_of_pools(pools)]
-        if wrong:
-            raise RehearsalError("\n".join(wrong))
+        problems = [*self.wrong_of_cluster(cluster), *self.wrong_of_pools(pools)]
+        if problems:
+            raise RehearsalError("\n".join(problems))
         zones = len(self.settings.topology.zones)
         return [
             f"a {PLANES[Cloud.GCP][self.settings.scenario].tier} cluster with nodes in {zones} zone(s)",
-            "its API has a private address, and a name that IAM guards",
-            "secrets encrypted under the stack's key",
+            "the API server has a private address, and a DNS endpoint that IAM protects",
+            "secrets encrypted with the stack's key",
         ]
 
     def wrong_of_cluster(self, cluster: Mapping[str, Any]) -> Iterator[str]:
         regional = self.settings.scenario is not Scenario.DEVELOPMENT
         if (cluster["location"] == self.settings.region) is not regional:
-            yield f"the cluster is in {cluster['location']}"
+            yield f"the cluster has an unexpected location: {cluster['location']}"
         if cluster["privateClusterConfig"]["publicEndpoint"]:
-            yield "the API has a public address"
+            yield "the API server has a public address"
         if not cluster["controlPlaneEndpointsConfig"]["dnsEndpointConfig"]["allowExternalTraffic"]:
-            yield "nobody gets in: the DNS endpoint is closed"
+            yield "the API server is unreachable: the DNS endpoint does not allow external traffic"
         if cluster["databaseEncryption"]["state"] != "ENCRYPTED":
             yield "secrets are not encrypted"
 
     def wrong_of_pools(self, pools: Sequence[Mapping[str, Any]]) -> Iterator[str]:
         if missing := {pool.name for pool in pools_of(self.settings) if pool.name} - {pool["name"] for pool in pools}:
-            yield f"no pool {', '.join(missing)}"
+            yield f"node pool not found: {', '.join(missing)}"
         for pool in pools:
             if set(pool["nodeLocations"]) != set(self.settings.topology.zones):
-                yield f"{pool['name']}: nodes in {', '.join(pool['nodeLocations'])}"
+                yield f"node pool {pool['name']} has unexpected zones: {', '.join(pool['nodeLocations'])}"
             if not all(pool["management"].values()):
-                yield f"{pool['name']}: neither repaired nor upgraded"
+                yield f"node pool {pool['name']}: auto-repair or auto-upgrade is disabled"

@@ -1,4 +1,4 @@
-"""Keys, requests and certificates, as the official tls provider names and makes them."""
+"""Resource types of the mock tls provider: private keys, certificate requests and certificates."""
 
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256
@@ -48,7 +48,7 @@ def pem(key: Key, form: serialization.PrivateFormat) -> str:
 def loaded(text: str) -> Key:
     key = serialization.load_pem_private_key(text.encode(), None)
     if not isinstance(key, Key):
-        raise ValueError(f"{type(key).__name__} is not covered; accepted: ECDSA, RSA")
+        raise ValueError(f"{type(key).__name__} is not supported; accepted: ECDSA, RSA")
     return key
 
 
@@ -80,15 +80,15 @@ def make_private_key(inputs: Properties) -> Properties:
 
 
 def subject(inputs: Properties) -> x509.Name:
-    given = inputs.get("subject") or {}
-    unknown = set(given) - set(SUBJECT)
+    fields = inputs.get("subject") or {}
+    unknown = set(fields) - set(SUBJECT)
     if unknown:
-        raise ValueError(f"subject: {', '.join(sorted(unknown))} not covered; accepted: {', '.join(SUBJECT)}")
-    return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in given.items()])
+        raise ValueError(f"subject: {', '.join(sorted(unknown))} not supported; accepted: {', '.join(SUBJECT)}")
+    return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in fields.items()])
 
 
 def with_names(builder: Builder, inputs: Properties) -> Builder:
-    """With the alternative names, if there are some."""
+    """Add the subject alternative names, if the inputs have any."""
     names: list[x509.GeneralName] = [x509.DNSName(name) for name in inputs.get("dnsNames") or []]
     names += [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
     return builder.add_extension(x509.SubjectAlternativeName(names), critical=False) if names else builder
@@ -110,20 +110,20 @@ def builder_for(inputs: Properties, name: x509.Name, public: Any, issuer: x509.N
     unknown = uses - set(KEY_USES) - set(EXTENDED_USES)
     if unknown:
         accepted = ", ".join([*KEY_USES, *EXTENDED_USES])
-        raise ValueError(f"allowedUses: {', '.join(sorted(unknown))} not covered; accepted: {accepted}")
-    is_authority = bool(inputs.get("isCaCertificate"))
+        raise ValueError(f"allowedUses: {', '.join(sorted(unknown))} not supported; accepted: {accepted}")
+    is_ca = bool(inputs.get("isCaCertificate"))
     start = datetime.now(UTC).replace(microsecond=0)
     builder = (
         x509.CertificateBuilder(issuer, name, public, x509.random_serial_number())
         .not_valid_before(start)
         .not_valid_after(start + timedelta(hours=float(inputs["validityPeriodHours"])))
-        .add_extension(x509.BasicConstraints(ca=is_authority, path_length=None), critical=True)
+        .add_extension(x509.BasicConstraints(ca=is_ca, path_length=None), critical=True)
         .add_extension(x509.KeyUsage(**{argument: use in uses for use, argument in KEY_USES.items()}), critical=True)
     )
     extended: list[ObjectIdentifier] = [oid for use, oid in EXTENDED_USES.items() if use in uses]
     if extended:
         builder = builder.add_extension(x509.ExtendedKeyUsage(extended), critical=False)
-    if is_authority or inputs.get("setSubjectKeyId"):
+    if is_ca or inputs.get("setSubjectKeyId"):
         builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(public), critical=False)
     return builder
 
@@ -146,13 +146,13 @@ def make_self_signed(inputs: Properties) -> Properties:
 
 
 def make_locally_signed(inputs: Properties) -> Properties:
-    authority = x509.load_pem_x509_certificate(inputs["caCertPem"].encode())
+    ca = x509.load_pem_x509_certificate(inputs["caCertPem"].encode())
     key = loaded(inputs["caPrivateKeyPem"])
     request = x509.load_pem_x509_csr(inputs["certRequestPem"].encode())
-    builder = builder_for(inputs, request.subject, request.public_key(), authority.subject)
+    builder = builder_for(inputs, request.subject, request.public_key(), ca.subject)
     for extension in request.extensions:
         builder = builder.add_extension(extension.value, extension.critical)
-    identifier = authority.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
+    identifier = ca.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     builder = builder.add_extension(
         x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(identifier.value), critical=False
     )
@@ -160,9 +160,9 @@ def make_locally_signed(inputs: Properties) -> Properties:
 
 
 def due(state: Properties) -> bool:
-    """Whether a certificate is in its early renewal period, or past its end."""
-    end = datetime.fromisoformat(state["validityEndTime"])
-    return datetime.now(UTC) >= end - timedelta(hours=float(state.get("earlyRenewalHours") or 0))
+    """Return whether a certificate has expired or is in its early renewal period."""
+    expiry = datetime.fromisoformat(state["validityEndTime"])
+    return datetime.now(UTC) >= expiry - timedelta(hours=float(state.get("earlyRenewalHours") or 0))
 
 
 IDENTITY: Final = frozenset({"subject", "dnsNames", "ipAddresses", "privateKeyPem"})
