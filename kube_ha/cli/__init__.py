@@ -1,4 +1,4 @@
-"""The commands, among them `make up` and `make down` around `pulumi up` and `pulumi destroy`."""
+"""Implementation of the `kube-ha` commands that operate on a stack."""
 
 from kube_ha.toolchain import interruption
 

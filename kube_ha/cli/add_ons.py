@@ -1,5 +1,7 @@
-"""Objects of a managed cluster that its cloud's API does not make: a default StorageClass on EKS, and add-ons that are
-spread over the zones."""
+"""Kubernetes objects that a managed cluster needs but its cloud API does not create.
+
+These are a default StorageClass and the manifests that spread add-ons across zones.
+"""
 
 import sys
 from collections.abc import Sequence
@@ -24,42 +26,54 @@ POOL: Final = "gcp:container/nodePool:NodePool"
 
 
 def show(engine: Engine) -> int:
-    """YAML for `kubectl apply --server-side --force-conflicts`, to standard output.
+    """Print YAML for `kubectl apply --server-side --force-conflicts`.
 
     Raises:
-        RefusedError: the stack is not up, or it is no managed one.
+        RefusedError: The stack is not deployed, or its control plane is self-managed.
     """
     resources = engine.resources()
-    plane = declared(resources)
-    if plane is None:
-        raise RefusedError(f"stack {engine.stack} is not up: its cluster has no add-ons yet")
-    if plane["controlPlane"] != Management.MANAGED:
-        raise RefusedError(f"stack {engine.stack} is self-managed: its add-ons are spread when they are made")
-    objects = [*storage_classes(resources), *manifests(Cloud(plane["cloud"]), len(plane["zones"]))]
+    declaration = declared(resources)
+    if declaration is None:
+        raise RefusedError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
+    if declaration["controlPlane"] != Management.MANAGED:
+        raise RefusedError(f"stack {engine.stack} is self-managed, so its add-ons are already spread across zones")
+    objects = [*storage_classes(resources), *manifests(Cloud(declaration["cloud"]), len(declaration["zones"]))]
     yaml.safe_dump_all(objects, sys.stdout, sort_keys=False)
     return 0
 
 
 def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
-    """Those that a cluster needs of us. AKS and GKE make an encrypted default of their own; where the disks of a GKE
-    cluster's nodes are under the stack's key, those of volumes are too.
+    """Return the StorageClasses that kube-ha must create.
+
+    AKS and GKE create their own encrypted default. If a GKE cluster's node disks use the stack's KMS key, its volumes
+    need a StorageClass with that key too.
     """
-    if any(found["type"] == EKS for found in resources):
-        return [storage_class.eks(found["outputs"]["arn"]) for found in resources if found["type"] == KEY]
-    nodes = [found["outputs"]["nodeConfig"] for found in resources if found["type"] == POOL]
-    return [storage_class.gke(one["resourceLabels"], key) for one in nodes[:1] if (key := one.get("bootDiskKmsKey"))]
+    if any(resource["type"] == EKS for resource in resources):
+        return [storage_class.eks(resource["outputs"]["arn"]) for resource in resources if resource["type"] == KEY]
+    node_configs = [resource["outputs"]["nodeConfig"] for resource in resources if resource["type"] == POOL]
+    return [
+        storage_class.gke(config["resourceLabels"], key)
+        for config in node_configs[:1]
+        if (key := config.get("bootDiskKmsKey"))
+    ]
 
 
 def complete(engine: Engine, kubectl: Kubectl) -> int:
-    """Make the default StorageClass, unless the cluster has one; the exit status."""
+    """Create the default StorageClass unless the cluster has one. Return the exit status."""
     try:
-        for needed in storage_classes(engine.resources()):
-            there = [found["metadata"] for found in kubectl.get("storageclasses")["items"]]
-            others = [one for one in there if one["name"] not in GOOGLES]
-            if not any(one["name"] == NAME or one.get("annotations", {}).get(DEFAULT) == "true" for one in others):
-                kubectl.create(needed)
-                console.print(f"StorageClass {NAME} is the default: volumes under the stack's own key")
+        for manifest in storage_classes(engine.resources()):
+            existing = [item["metadata"] for item in kubectl.get("storageclasses")["items"]]
+            others = [metadata for metadata in existing if metadata["name"] not in GOOGLES]
+            if not any(
+                metadata["name"] == NAME or metadata.get("annotations", {}).get(DEFAULT) == "true"
+                for metadata in others
+            ):
+                kubectl.create(manifest)
+                console.print(f"created the default StorageClass {NAME}, which encrypts volumes with the stack's key")
     except RefusedError as error:
-        complain(f"stack {engine.stack} is up without a default StorageClass; run `make up` again: {error}")
+        complain(
+            f"stack {engine.stack} is deployed, but its default StorageClass could not be created: {error}. Run"
+            f" `kube-ha up --stack {engine.stack}` again"
+        )
         return 1
     return 0

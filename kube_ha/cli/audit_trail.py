@@ -1,4 +1,4 @@
-"""The author of a change, from the API servers' audit logs, which control plane nodes put into the stack's bucket."""
+"""Finds the author of a change in the API server audit logs, which control plane nodes upload to the stack's bucket."""
 
 import gzip
 import json
@@ -20,62 +20,67 @@ from kube_ha.node.kubernetes.stored import Name
 WRITES: Final = frozenset({"create", "update", "patch"})
 DELETIONS: Final = frozenset({"delete", "deletecollection"})
 READS: Final = (b'"verb":"get"', b'"verb":"list"', b'"verb":"watch"')
-"""Most of a log: not parsed."""
+"""Markers of read requests. Reads are most of a log, so they are skipped before JSON parsing."""
 APART_SECONDS: Final = 10.0
-"""Between an API server's clock with a slow answer, and the clock of whoever wrote the change down."""
+"""Maximum time between an audit event and the recorded change. Covers slow responses and clock skew."""
 CONTROLLERS: Final = "system:serviceaccount:kube-system:"
 TOGETHER: Final = 8
 
 
 @dataclass(frozen=True)
 class Request:
-    """One that changed something."""
+    """A successful API request that modified an object."""
 
     at: float
     did: frozenset[str]
-    """Its possible effects on the object: `created`, `changed`, `deleted`."""
+    """Possible effects on the object: `created`, `changed` or `deleted`."""
     by: str
 
 
 class AuditTrail:
-    """Requests by what they changed: resource, namespace and name, which is empty for a whole collection."""
+    """Index of requests by resource, namespace and name. The name is empty for a request on a whole collection."""
 
     def __init__(self, events: Iterable[dict[str, Any]] = ()) -> None:
         self._requests: dict[tuple[str, str, str], list[Request]] = defaultdict(list)
         for event in events:
             if event["verb"] not in WRITES | DELETIONS or event.get("responseStatus", {}).get("code", 200) >= 300:
                 continue
-            about = event.get("objectRef", {})
-            resource = about.get("resource", "")
-            # The request for a Namespace says its name twice.
-            namespace = "" if resource == "namespaces" else about.get("namespace", "")
+            object_ref = event.get("objectRef", {})
+            resource = object_ref.get("resource", "")
+            # A request for a Namespace has the same value in `namespace` and `name`.
+            namespace = "" if resource == "namespaces" else object_ref.get("namespace", "")
             at = datetime.fromisoformat(event["stageTimestamp"].replace("Z", "+00:00")).timestamp()
             request = Request(at, effects(event), who(event))
-            self._requests[resource, namespace, about.get("name", "")].append(request)
+            self._requests[resource, namespace, object_ref.get("name", "")].append(request)
 
     def author(self, name: Name, at: float, what: str) -> str:
-        """The user who `created`, `changed` or `deleted` an object at that moment; empty if the logs do not say.
+        """Return the user who `created`, `changed` or `deleted` an object at Unix time `at`, or "" if unknown.
 
-        A deletion may have been asked for long before: finalizers and graceful ends come first.
+        A delete request can be much older than the deletion, because finalizers and graceful termination run first.
         """
-        found = self._requests.get((name.resource, name.namespace, name.name), ())
+        requests = self._requests.get((name.resource, name.namespace, name.name), ())
         if what == "deleted":
-            found = (*found, *self._requests.get((name.resource, name.namespace, ""), ()))
-        longest = math.inf if what == "deleted" else APART_SECONDS
-        near = [one for one in found if what in one.did and -APART_SECONDS < at - one.at < longest]
-        return min(near, key=lambda one: abs(at - one.at)).by if near else ""
+            requests = (*requests, *self._requests.get((name.resource, name.namespace, ""), ()))
+        max_delay = math.inf if what == "deleted" else APART_SECONDS
+        candidates = [
+            request for request in requests if what in request.did and -APART_SECONDS < at - request.at < max_delay
+        ]
+        return min(candidates, key=lambda request: abs(at - request.at)).by if candidates else ""
 
 
 def effects(event: dict[str, Any]) -> frozenset[str]:
-    """A request's possible effects: one that deletes only changes what waits for its finalizers, and one for a
-    subresource, such as a pod's binding, creates nothing."""
+    """Return the possible effects of a request.
+
+    A delete request only changes an object that still has finalizers. A request for a subresource, such as a pod's
+    binding, creates nothing.
+    """
     if event["verb"] in DELETIONS:
         return frozenset({"changed", "deleted"})
     return frozenset({"changed"} if event["objectRef"].get("subresource") else {"changed", "created"})
 
 
 def who(event: dict[str, Any]) -> str:
-    """A controller by its name; others by user and program, such as kubernetes-admin (kubectl)."""
+    """Return a controller's name, or a user and client such as `kubernetes-admin (kubectl)`."""
     user = str(event["user"].get("username", ""))
     if user.startswith(CONTROLLERS):
         return user.removeprefix(CONTROLLERS)
@@ -84,21 +89,21 @@ def who(event: dict[str, Any]) -> str:
 
 
 def read(known: Memory, begin: float, now: float) -> AuditTrail:
-    """The entries from a Unix time on. Raises `CloudError` if the store does not answer."""
+    """Load the audit events since Unix time `begin`. Raise `CloudError` if the object store is unreachable."""
     days = {day(min(moment, now)) for moment in range(int(begin), int(now + DAY_SECONDS), int(DAY_SECONDS))}
-    listed = (one for name in sorted(days) for one in known.store.list(f"{Keys(known.uid).audit}{name}/"))
-    # Each holds what came before it was put there.
-    keys = [one.key for one in listed if one.modified >= begin]
+    entries = (entry for name in sorted(days) for entry in known.store.list(f"{Keys(known.uid).audit}{name}/"))
+    # A file contains only events from before its upload.
+    keys = [entry.key for entry in entries if entry.modified >= begin]
     with ThreadPoolExecutor(TOGETHER) as pool:
-        return AuditTrail(event for found in pool.map(lambda key: events(known.store, key), keys) for event in found)
+        return AuditTrail(event for batch in pool.map(lambda key: events(known.store, key), keys) for event in batch)
 
 
 def events(store: Store, key: str) -> list[dict[str, Any]]:
-    """Of one piece of a log, those that are no reads; a piece may be deleted meanwhile, and its last line be torn."""
-    found = []
+    """Return the events of one log file, except reads. Tolerate a deleted file and a truncated last line."""
+    parsed = []
     with suppress(NotFoundError):
         for line in gzip.decompress(store.get(key)[0]).splitlines():
             with suppress(ValueError):
                 if not any(verb in line for verb in READS):
-                    found.append(json.loads(line))
-    return found
+                    parsed.append(json.loads(line))
+    return parsed

@@ -1,4 +1,4 @@
-"""Which generations of its authorities and keys a stack has and is to have: how far an `up` may go."""
+"""Reads, validates and writes the generations of a stack's CAs and keys."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,64 +15,62 @@ from kube_ha.settings.stack import NAMESPACE, Settings
 
 @dataclass(frozen=True)
 class Rotated:
-    """The keys that rotate together."""
+    """A set of keys that are rotated together."""
 
     name: str
-    """Of the setting, of what a control plane declares, and of what machines say that they began with."""
+    """Name of the setting. The control plane's declaration and the machines' records use the same name."""
     held_by: tuple[str, ...]
-    """Which of the declared machines have some of it."""
+    """Roles of the machines that hold these keys, as named in the declaration."""
 
     @property
     def key(self) -> str:
-        """Of the setting in a stack's configuration."""
         return f"{NAMESPACE}:{self.name}"
 
     def wanted(self, settings: Settings) -> AuthoritySettings:
-        """Those of the settings."""
-        found: AuthoritySettings = getattr(settings, self.name)
-        return found
+        generations: AuthoritySettings = getattr(settings, self.name)
+        return generations
 
     def of(self, said: Mapping[str, Any]) -> AuthoritySettings:
-        """Those that a control plane was last brought up with, or a machine began with."""
+        """Return the generations in a control plane's declaration or in a machine's record."""
         return AuthoritySettings.model_validate(said.get(self.name, {}))
 
 
 AUTHORITIES: Final = Rotated("authorities", held_by=("masters", "members"))
 KEYS: Final = Rotated("keys", held_by=("masters",))
-"""Of service accounts' tokens and of Secrets at rest."""
+"""The keys that sign service account tokens and encrypt Secrets at rest."""
 
 
 def check(engine: Engine) -> None:
-    """That an `up` goes no further than one step of each rotation.
+    """Check that an update advances each rotation by at most one step.
 
     Raises:
-        RefusedError: it would; what is up and what is to be would not trust each other.
+        RefusedError: The update skips a step, so old and new machines would not trust each other.
     """
-    plane, settings = deployed(engine), configuration.settings(engine)
-    if plane is None or settings.control_plane is Management.MANAGED:
+    declaration, settings = deployed(engine), configuration.settings(engine)
+    if declaration is None or settings.control_plane is Management.MANAGED:
         return
-    for rotated in (AUTHORITIES, KEYS):
-        now, wanted = rotated.of(plane), rotated.wanted(settings)
-        if not wanted.reachable_from(now):
+    for key_set in (AUTHORITIES, KEYS):
+        current, configured = key_set.of(declaration), key_set.wanted(settings)
+        if not configured.reachable_from(current):
             raise RefusedError(
-                f"{rotated.key}: got {said(wanted)}, and what is up has {said(now)}: they would not trust each other;"
-                f" accepted: {said(now)}, and next {said(now.following)} (make rotate-{rotated.name} does a step)"
+                f"cannot change {key_set.key} from ({said(current)}) to ({said(configured)}): old and new machines"
+                " would not trust each other. Keep the current value, or use the next step"
+                f" ({said(current.following)}). `{key_set.command} --stack {engine.stack}` performs one step"
             )
 
 
 def deployed(engine: Engine) -> Mapping[str, Any] | None:
-    """The declaration of a self-managed control plane at its last `up`; None if there is none."""
-    plane = declared(engine.resources())
-    return plane if plane and plane.get("controlPlane") == Management.SELF_MANAGED else None
+    """Return the declaration of the deployed self-managed control plane, or None if there is none."""
+    declaration = declared(engine.resources())
+    return declaration if declaration and declaration.get("controlPlane") == Management.SELF_MANAGED else None
 
 
 def said(generations: AuthoritySettings) -> str:
-    """In words, as the settings name it."""
     return f"signing {generations.signing}, trusted {list(generations.trusted)}"
 
 
 def write(engine: Engine, rotated: Rotated, generations: AuthoritySettings) -> None:
-    """Into the stack's settings."""
+    """Write the generations to the stack's configuration."""
     engine.read("config", "rm", rotated.key, "--stack", engine.stack)
     values = {f"{rotated.key}.signing": generations.signing}
     values |= {f"{rotated.key}.trusted[{index}]": number for index, number in enumerate(generations.trusted)}

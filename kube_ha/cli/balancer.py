@@ -1,4 +1,4 @@
-"""`make balancer`: the configuration of the load balancer that a team has already, for the stack as its file has it."""
+"""`kube-ha balancer`: prints the configuration for a user's existing load balancer."""
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -24,11 +24,10 @@ KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "citrix": citrix.render,
 }
 ADDRESSED: Final = ("f5", "citrix")
-"""Those that serve many addresses, and are told which."""
+"""Load balancers that serve many virtual addresses, so their configuration must name one."""
 
 
 def show(engine: Engine, kind: str, address: str) -> int:
-    """Print it; the exit status."""
     settings = configuration.settings(engine)
     front = told(engine.stack, settings, kind, address)
     sys.stdout.write(KINDS[kind](replace(front, nodes=nodes(engine, settings))))
@@ -36,39 +35,44 @@ def show(engine: Engine, kind: str, address: str) -> int:
 
 
 def remind(engine: Engine) -> None:
-    """Before the first `up` of a stack whose load balancer is a team's own: its nodes wait for it."""
+    """Before the first update, remind the user to configure their own load balancer. The nodes wait for it."""
     endpoint = configuration.settings(engine).load_balancer.endpoint
     if endpoint is not None and not engine.resources():
         say(
-            f"the nodes of {engine.stack} become ready once {endpoint} leads to them:"
-            f" make balancer STACK={engine.stack} KIND=haproxy"
+            f"the nodes of {engine.stack} become ready only after your load balancer at {endpoint} forwards"
+            f" to them. Print its configuration with `kube-ha balancer --stack {engine.stack} --kind haproxy`"
         )
 
 
 def told(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
-    """The load balancer's settings but for the nodes; `address` is its own, if the stack's file has its name.
+    """Return the load balancer's frontend, without nodes.
+
+    Args:
+        address: IP address of the load balancer, for stacks whose endpoint is a DNS name.
 
     Raises:
-        RefusedError: the stack makes its own, no such kind is known, or its address is missing.
+        RefusedError: The stack creates its own load balancer, the kind is unknown, or the address is missing or
+            invalid.
     """
     endpoint = settings.load_balancer.endpoint
     if endpoint is None:
         raise RefusedError(
-            f"stack {stack} has no load balancer of yours: set {NAMESPACE}:loadBalancer.endpoint to its address or name"
+            f"stack {stack} does not use an existing load balancer. Set {NAMESPACE}:loadBalancer.endpoint to"
+            " your load balancer's address or DNS name"
         )
     if kind not in KINDS:
-        raise RefusedError(f"KIND={kind}: accepted: {', '.join(KINDS)}")
+        raise RefusedError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
     if address and not numeric(address):
-        raise RefusedError(f"ADDRESS={address}: expected an IPv4 address, such as 192.0.2.10")
+        raise RefusedError(f"--address {address}: expected an IPv4 address, such as 192.0.2.10")
     host, _, port = endpoint.partition(":")
-    own = address or settings.load_balancer.own_address
-    if own is None and kind in ADDRESSED:
-        raise RefusedError(f"KIND={kind} takes the address that {host} stands for: ADDRESS=192.0.2.10")
-    return Front(stack=stack, address=own, port=int(port), asks_agents=settings.cloud is Cloud.LOCAL)
+    frontend_address = address or settings.load_balancer.own_address
+    if frontend_address is None and kind in ADDRESSED:
+        raise RefusedError(f"--kind {kind} needs the IP address of {host}. Add it, for example --address 192.0.2.10")
+    return Front(stack=stack, address=frontend_address, port=int(port), asks_agents=settings.cloud is Cloud.LOCAL)
 
 
 def nodes(engine: Engine, settings: Settings) -> Sequence[Peer]:
-    """The control plane nodes that the stack has once it is up."""
+    """Return the control plane nodes with their fixed addresses. The stack does not have to be deployed."""
     topology = settings.topology
     reserved = cloud_commands.of(settings.cloud).reserved_addresses(engine, settings)
     return [Peer(name=master.name, zone=master.zone, address=reserved[master.name]) for master in topology.masters]

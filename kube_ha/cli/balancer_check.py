@@ -1,4 +1,4 @@
-"""`make check` of a load balancer that is a team's own: whether it behaves, as clients of a stack that is up see it."""
+"""Tests a user's existing load balancer from a client's point of view, for `kube-ha check` on a deployed stack."""
 
 import base64
 import http.client
@@ -22,18 +22,18 @@ from kube_ha.node.health import API_PORT
 
 PATIENCE_SECONDS: Final = 5.0
 TRIES: Final = 3
-"""A connection may go to a node that ended a moment ago."""
+"""Number of attempts. A connection can go to a node that has just stopped."""
 IDLE_SECONDS: Final = 65.0
-"""More than the 50 or 60 s that load balancers come with; after 90 s the API server itself ends a connection."""
+"""Longer than the usual default idle timeouts of 50 or 60 s, and shorter than the API server's own 90 s."""
 CONNECTIONS: Final = 10
-"""To each node, where all get as many."""
+"""Test connections per node."""
 DETECTION_SECONDS: Final = 7.0
-"""Within which a node that is not ready has to be out: so long an API server that ends still serves."""
+"""Time in which the load balancer must remove an unready node. A stopping API server still serves for this long."""
 
 
 @dataclass(frozen=True)
 class Front:
-    """The API's address, and the certificate that is trusted."""
+    """An API address and the TLS context that verifies its certificate."""
 
     host: str
     port: int
@@ -43,62 +43,64 @@ class Front:
         return f"{self.host}:{self.port}"
 
     def connected(self) -> ssl.SSLSocket:
-        """A connection to whichever node it leads to. Raises `OSError`."""
-        plain = socket.create_connection((self.host, self.port), PATIENCE_SECONDS)
+        """Open a TLS connection. Raise `OSError` on failure."""
+        tcp_socket = socket.create_connection((self.host, self.port), PATIENCE_SECONDS)
         try:
-            return self.tls.wrap_socket(plain, server_hostname=self.host)
+            return self.tls.wrap_socket(tcp_socket, server_hostname=self.host)
         except OSError:
-            plain.close()
+            tcp_socket.close()
             raise
 
     def status(self, path: str) -> int:
-        """Of an answer; 0 where none comes."""
-        asked = http.client.HTTPSConnection(self.host, self.port, timeout=PATIENCE_SECONDS, context=self.tls)
+        """Return the HTTP status of a GET request, or 0 if there is no response."""
+        connection = http.client.HTTPSConnection(self.host, self.port, timeout=PATIENCE_SECONDS, context=self.tls)
         try:
-            asked.request("GET", path)
-            return asked.getresponse().status
+            connection.request("GET", path)
+            return connection.getresponse().status
         except (OSError, http.client.HTTPException):
             return 0
         finally:
-            asked.close()
+            connection.close()
 
     def ready(self) -> bool:
-        """Whether who answers there can serve."""
         return self.status("/readyz") == http.client.OK
 
 
 def findings(
     text: str, nodes: Sequence[Peer], *, port: int = API_PORT, idle: float = IDLE_SECONDS
 ) -> Iterator[Finding]:
-    """The findings at the endpoint of a stack's kubeconfig; `port` is that of the nodes."""
-    host, own_port = kubeconfig.endpoint(text)
+    """Test the endpoint of a kubeconfig. `port` is the API server port on the nodes."""
+    host, endpoint_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
-    authority = kubeconfig.authorities(text).decode()
-    front = Front(host, own_port, cluster_tls.trusting(authority))
-    if (wrong := unreachable(front) or refused(front, authority, document["users"][0]["user"])) is not None:
-        yield wrong
+    ca_certificate = kubeconfig.authorities(text).decode()
+    endpoint = Front(host, endpoint_port, cluster_tls.trusting(ca_certificate))
+    if (
+        failure := unreachable(endpoint) or refused(endpoint, ca_certificate, document["users"][0]["user"])
+    ) is not None:
+        yield failure
         return
-    yield fact(f"{front} answers with the API's own certificate, and client certificates pass")
+    yield fact(f"{endpoint} presents the API server's certificate and passes client certificates through")
     with ThreadPoolExecutor(1) as pool:
-        silence = pool.submit(silent, front, idle)
-        yield from shares(front, {node.name: Front(node.address, port, front.tls) for node in nodes})
-        yield silence.result()
+        idle_test = pool.submit(silent, endpoint, idle)
+        yield from shares(endpoint, {node.name: Front(node.address, port, endpoint.tls) for node in nodes})
+        yield idle_test.result()
 
 
 def unreachable(front: Front) -> Finding | None:
-    """Why clients do not reach the API's own certificate."""
-    for left in reversed(range(TRIES)):
+    """Return a problem if a TLS handshake with the API server fails, otherwise None."""
+    for tries_left in reversed(range(TRIES)):
         try:
             front.connected().close()
         except socket.gaierror:
-            return problem(f"{front.host} has no address: enter it into your DNS")
+            return problem(f"{front.host} does not resolve. Add a DNS record for it")
         except ssl.SSLCertVerificationError as error:
             return problem(
-                f"{front} answers with another certificate than the API's ({error.verify_message}): TLS ends there, and"
-                " client certificates with it; have it pass TCP on as it is (layer 4)"
+                f"{front} does not present the API server's certificate ({error.verify_message}). The load"
+                " balancer terminates TLS, which breaks client certificates. Configure it to forward TCP"
+                " unchanged (layer 4)"
             )
         except OSError as error:
-            if not left:
+            if not tries_left:
                 return no_api(front, error)
         else:
             break
@@ -106,17 +108,17 @@ def unreachable(front: Front) -> Finding | None:
 
 
 def no_api(front: Front, error: object) -> Finding:
-    """Of one that no API server answers through."""
     return problem(
-        f"{front} leads to no API server that answers ({error}): see that the load balancer runs, that this desk"
-        f" reaches it, and that it reaches port {API_PORT} of the nodes that `make balancer` names"
+        f"no API server responds through {front} ({error}). Check that the load balancer is running, that"
+        f" this workstation can reach it, and that it can reach port {API_PORT} of the nodes that `kube-ha"
+        " balancer` lists"
     )
 
 
 def refused(front: Front, authority: str, user: Mapping[str, str]) -> Finding | None:
-    """Whether the administrator is somebody else behind it."""
+    """Return a problem if the administrator's client certificate does not work through the load balancer."""
     tls = cluster_tls.trusting(authority)
-    # Python takes them from a file alone, and only its owner reads a temporary one.
+    # Python loads a client certificate only from a file. A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile() as pair:
         pair.write(b"".join(base64.b64decode(user[f"client-{part}-data"]) for part in ("certificate", "key")))
         pair.flush()
@@ -125,76 +127,82 @@ def refused(front: Front, authority: str, user: Mapping[str, str]) -> Finding | 
     status = next(filter(None, (administrator.status("/api/v1/nodes?limit=1") for _ in range(TRIES))), 0)
     if status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN):
         return problem(
-            f"{front} does not pass the administrator's certificate on (HTTP {status}): have it pass TCP on as it is"
-            " (layer 4)"
+            f"{front} does not pass the administrator's client certificate through (HTTP {status}). Configure"
+            " the load balancer to forward TCP unchanged (layer 4)"
         )
-    return None if status == http.client.OK else no_api(front, f"HTTP {status}" if status else "no answer")
+    return None if status == http.client.OK else no_api(front, f"HTTP {status}" if status else "no response")
 
 
 def shares(front: Front, nodes: dict[str, Front]) -> Iterator[Finding]:
-    """Which nodes get connections, and whether those do that are not ready."""
-    out = unready(nodes)
-    if unseen := len(out) == len(nodes):  # one at least has just answered
-        out = []
-    if out:
+    """Report how connections are distributed, and whether unready nodes receive any."""
+    not_ready = unready(nodes)
+    if no_direct_access := len(not_ready) == len(nodes):  # One node has just responded, so direct access is blocked.
+        not_ready = []
+    if not_ready:
         time.sleep(DETECTION_SECONDS)
-    got, failed = count(front, nodes, CONNECTIONS * len(nodes))
-    # A node that became ready meanwhile may have connections, and one that ceased to be may have had them.
-    out = [name for name in unready(nodes) if name in out]
-    yield fact("new connections: " + ", ".join(f"{name} {got[name]}" for name in nodes))
-    for name in out:
-        if got[name]:
-            yield problem(f"{name} is not ready and gets connections: have the load balancer check HTTPS /readyz")
+    counts, failed = count(front, nodes, CONNECTIONS * len(nodes))
+    # Readiness can change during the test. Judge only nodes that were unready both before and after it.
+    not_ready = [name for name in unready(nodes) if name in not_ready]
+    yield fact("new connections: " + ", ".join(f"{name} {counts[name]}" for name in nodes))
+    for name in not_ready:
+        if counts[name]:
+            yield problem(f"{name} is not ready but receives connections. Configure an HTTPS health check on /readyz")
     if failed:
-        why = f"while {', '.join(out)} is not ready" if out else "though no node is known to be unready"
+        context = (
+            f"while {', '.join(not_ready)} is not ready" if not_ready else "although no node is known to be unready"
+        )
         yield problem(
-            f"{failed} of {CONNECTIONS * len(nodes)} new connections failed {why}: have it check HTTPS /readyz"
+            f"{failed} of {CONNECTIONS * len(nodes)} new connections failed {context}. Configure an HTTPS health"
+            " check on /readyz"
         )
-    if missed := [name for name in nodes if not got[name] and name not in out]:
+    if missed := [name for name in nodes if not counts[name] and name not in not_ready]:
         yield note(
-            f"{', '.join(missed)} got none: either the load balancer does not know the node (`make balancer` does),"
-            " or it keeps each client at one"
+            f"{', '.join(missed)} received no connections. Either the node is missing from the load balancer"
+            " (compare with `kube-ha balancer`), or the load balancer uses session affinity"
         )
-    if unseen:
-        yield note("this desk reaches no node itself: it cannot tell whether one that is not ready gets connections")
-    elif not out:
-        yield note("every node is ready: whether one that is not gets connections, a check tells while one is replaced")
+    if no_direct_access:
+        yield note("health checks were not tested, because this workstation cannot reach the nodes directly")
+    elif not not_ready:
+        yield note(
+            "health checks were not tested, because all nodes are ready. Run this check again while a node is"
+            " being replaced"
+        )
 
 
 def unready(nodes: dict[str, Front]) -> list[str]:
-    """Those that cannot serve, asked directly."""
+    """Return the nodes that fail a direct readiness check."""
     with ThreadPoolExecutor(len(nodes)) as pool:
         answers = pool.map(Front.ready, nodes.values())
         return [name for name, ready in zip(nodes, answers, strict=True) if not ready]
 
 
 def count(front: Front, nodes: dict[str, Front], times: int) -> tuple[Counter[str], int]:
-    """How many of so many connections each node got, by its address in its certificate; and how many failed."""
-    got, failed = Counter[str](), 0
+    """Open `times` connections. Return the count per node, identified by its certificate, and the number of failures."""
+    counts, failed = Counter[str](), 0
     for _ in range(times):
         try:
             with front.connected() as connection:
-                names = {str(one[1]) for one in (connection.getpeercert() or {}).get("subjectAltName", ())}
+                names = {str(entry[1]) for entry in (connection.getpeercert() or {}).get("subjectAltName", ())}
         except OSError:
             failed += 1
             continue
-        got.update(name for name, node in nodes.items() if node.host in names)
-    return got, failed
+        counts.update(name for name, node in nodes.items() if node.host in names)
+    return counts, failed
 
 
 def silent(front: Front, seconds: float) -> Finding:
-    """Whether a connection outlives a silence."""
-    asked = http.client.HTTPSConnection(front.host, front.port, timeout=PATIENCE_SECONDS, context=front.tls)
+    """Test whether a connection stays open while it is idle for `seconds`."""
+    connection = http.client.HTTPSConnection(front.host, front.port, timeout=PATIENCE_SECONDS, context=front.tls)
     try:
         for pause in (seconds, 0):
-            asked.request("GET", "/readyz")
-            asked.getresponse().read()
+            connection.request("GET", "/readyz")
+            connection.getresponse().read()
             time.sleep(pause)
     except (OSError, http.client.HTTPException):
         return problem(
-            f"a connection that was silent for {seconds:g} s is gone: raise the load balancer's idle timeout to an"
-            " hour, or `kubectl exec` and `kubectl logs --follow` end in the middle"
+            f"a connection was closed after {seconds:g} s of idle time. Raise the load balancer's idle"
+            " timeout to one hour, or `kubectl exec` and `kubectl logs --follow` will be disconnected"
         )
     finally:
-        asked.close()
-    return fact(f"a connection that was silent for {seconds:g} s lives on")
+        connection.close()
+    return fact(f"a connection stayed open during {seconds:g} s of idle time")

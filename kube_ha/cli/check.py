@@ -1,5 +1,6 @@
-"""`make check`: what would stop an `up` in a cloud's account, and what it costs, before anything is made; and whether a
-load balancer that is a team's own behaves, once the stack is up.
+"""`kube-ha check`: finds problems in a cloud account and estimates the cost before anything is created.
+
+On a deployed stack it also tests the user's own load balancer, if there is one.
 """
 
 from kube_ha.cli import balancer, balancer_check, cloud_commands, configuration, kubeconfig
@@ -12,51 +13,45 @@ from kube_ha.toolchain.progress import console, say, step
 
 
 def check(engine: Engine) -> int:
-    """Look, and say all of it; the exit status is 1 where there is a problem.
+    """Print all findings. Return 1 if any finding is a problem, otherwise 0.
 
     Raises:
-        RefusedError: there is nothing to look at.
+        RefusedError: The stack has neither a cloud account nor an existing load balancer to check.
     """
     settings = configuration.settings(engine)
-    has_own = settings.load_balancer.endpoint is not None
-    if settings.cloud is Cloud.LOCAL and not has_own:
+    has_own_balancer = settings.load_balancer.endpoint is not None
+    if settings.cloud is Cloud.LOCAL and not has_own_balancer:
         raise RefusedError(f"stack {engine.stack} is local: there is no cloud account to check")
-    found = [] if settings.cloud is Cloud.LOCAL else account(engine, settings)
-    return tell(engine.stack, [*found, *(behaviour(engine, settings) if has_own else ())])
+    findings = [] if settings.cloud is Cloud.LOCAL else account(engine, settings)
+    return tell(engine.stack, [*findings, *(behaviour(engine, settings) if has_own_balancer else ())])
 
 
 def refuse(engine: Engine) -> None:
-    """Refuse an `up` if `check` finds a problem in the account.
-
-    Raises:
-        RefusedError: it would fail.
-    """
+    """Raise `RefusedError` if the cloud account has a problem that would make an update fail."""
     settings = configuration.settings(engine)
     if settings.cloud is not Cloud.LOCAL and tell(engine.stack, account(engine, settings)) != 0:
         raise RefusedError(
-            f"stack {engine.stack}: nothing was created, because `up` would fail on the problems above; to skip"
-            f" this check: `pulumi up --stack {engine.stack}`"
+            f"stack {engine.stack} was not changed, because the update would fail. Fix the problems above. To"
+            f" skip this check, run `pulumi up --stack {engine.stack}`"
         )
 
 
 def account(engine: Engine, settings: Settings) -> list[Finding]:
-    """The findings on a cloud's account, in the order in which they are printed."""
     commands = cloud_commands.of(settings.cloud)
-    with step(f"account of {engine.stack}"):
+    with step(f"checking the cloud account of {engine.stack}"):
         return commands.check_account(engine.stack, settings, configuration.provider(engine, settings.cloud))
 
 
 def behaviour(engine: Engine, settings: Settings) -> list[Finding]:
-    """How a load balancer does that is a team's own; it leads nowhere before the stack is up."""
     if not engine.resources():
-        return [note("your load balancer: checked once the stack is up")]
-    with step(f"load balancer of {engine.stack}"):
+        return [note("your load balancer can be checked only after the stack is deployed")]
+    with step(f"checking the load balancer of {engine.stack}"):
         return list(balancer_check.findings(kubeconfig.of(engine), balancer.nodes(engine, settings)))
 
 
 def tell(stack: str, found: list[Finding]) -> int:
-    """Say it, a line each; 1 where there is a problem."""
+    """Print one line per finding. Return 1 if any finding is a problem, otherwise 0."""
     console.print(f"stack {stack}:")
-    for one in found:
-        say(f"  {one}")
-    return int(any(one.kind is Kind.PROBLEM for one in found))
+    for finding in found:
+        say(f"  {finding}")
+    return int(any(finding.kind is Kind.PROBLEM for finding in found))

@@ -1,4 +1,4 @@
-"""The parts of the commands that differ between clouds. A cloud's entry in the registry names its subclass."""
+"""The cloud-specific parts of the commands. Each cloud's registry entry names its subclass."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class CloudCommands:
-    """The defaults, for a cloud that needs nothing special. A cloud's methods may raise `RefusedError`."""
+    """Default behavior for a cloud that needs nothing special. Overrides may raise `RefusedError`."""
 
     def check_account(self, stack: str, settings: Settings, provider: Mapping[str, str]) -> list[Finding]:
-        """Return what would stop an `up`, and what the stack costs."""
+        """Return the problems that would make an update fail, and the stack's estimated cost."""
         return []
 
     def store(self, engine: Engine) -> Store | None:
@@ -35,30 +35,37 @@ class CloudCommands:
         raise RefusedError(f"cloud {settings.cloud}: control plane nodes have no fixed addresses")
 
     def forwarding(self, engine: Engine, host: str, port: int) -> Forwarding:
-        """Return a way to tunnel to a private API."""
-        raise RefusedError(f"{host}:{port} does not answer this machine: go where its network is, by VPN or a bastion")
+        """Return an object that opens tunnels to a private API server."""
+        raise RefusedError(
+            f"cannot reach {host}:{port} from this workstation. Connect to the cluster's network through a VPN or"
+            " a bastion host"
+        )
 
     def describe_nodes(self, engine: Engine) -> str:
         """Return the cloud's view of the control plane nodes, as the start of a sentence."""
         return ""
 
     def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
-        """Print how to use the API if only the cloud itself can run kubectl there. Return whether that is so."""
+        """Print how to run kubectl through the cloud if that is the only access to the API. Return whether it is."""
         return False
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl] | None:
-        """Return a kubectl that also works where the cloud must run it, or None if the cloud cannot do that."""
+        """Return a kubectl that runs through the cloud when necessary, or None if the cloud has no such feature."""
         return None
 
     def finish_upgrade(self, engine: Engine, version: str) -> None:
-        """Upgrade the node pools that do not follow a managed control plane by themselves."""
+        """Upgrade the node pools that do not follow a managed control plane automatically."""
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        """Lift the cloud's own deletion protections. Return a line for each resource that outlives the stack."""
+        """Turn off the cloud's deletion protections. Return a line for each resource that is kept after the stack is
+        destroyed.
+        """
         return []
 
     def sweep(self, engine: Engine) -> list[str]:
-        """Delete what an earlier managed cluster of this name left behind. Return a line for each thing that stays."""
+        """Delete the leftovers of an earlier managed cluster with this name. Return a line for each resource that
+        remains.
+        """
         return []
 
     def pod_volumes(self, engine: Engine) -> list[str]:

@@ -22,15 +22,15 @@ def is_own_program(project: Path) -> bool:
     """Return whether a project is a user's own program, rather than a clone or a project of stack files."""
     if not (project / FILE).is_file():
         return False
-    # A stack file names kube-ha in its keys, unless that is the project's own name.
+    # A stack file's keys start with `kube-ha:`, unless the project itself is named kube-ha.
     stacks = list(project.glob("stacks/Pulumi.*.yaml"))
-    # Without its zero bytes, ASCII text in UTF-16 is found too.
+    # Removing zero bytes lets the pattern also match ASCII text in UTF-16 files.
     texts = (file.read_bytes().replace(b"\0", b"") for file in (project / FILE, *stacks))
     return not stacks or not any(map(STACK_FILES.search, texts))
 
 
 class ComponentEngine(Engine):
-    """Shows commands only that component's resources and outputs. Uses the user's own login and passphrase."""
+    """An engine that exposes only one component's resources and outputs. Uses the user's own login and passphrase."""
 
     def __init__(self, stack: str, repository: Path, cluster: str = "") -> None:
         self.stack, self.repository, self.env = stack, repository, dict(os.environ)
@@ -50,10 +50,10 @@ class ComponentEngine(Engine):
 
     def outputs(self) -> dict[str, Any]:
         resources = component_state.resources_of(self.decrypted(), self.cluster)
-        return dict(next(one.get("outputs") or {} for one in resources if one["type"] in CONTROL_PLANES))
+        return dict(next(resource.get("outputs") or {} for resource in resources if resource["type"] in CONTROL_PLANES))
 
     def config(self, namespace: str) -> dict[str, str]:
-        """Return what a stack file would have below a namespace: the component's settings, or its provider's."""
+        """Return the component's settings or its provider's settings, in the form of a stack file's namespace."""
         if namespace == NAMESPACE:
             return component_state.settings_of(super().resources(), self.cluster)
         provider = component_state.provider_of(super().resources(), self.cluster, namespace)

@@ -1,4 +1,4 @@
-"""Finds a control plane component, its settings and its provider in the state of a user's own program. Pure."""
+"""Finds a control plane component, its settings and its provider in the state of a user's own program. Does no I/O."""
 
 import json
 from collections.abc import Sequence
@@ -13,31 +13,35 @@ from kube_ha.settings.memory import SETTINGS
 
 
 def choose(resources: Sequence[Resource], stack: str, wanted: str) -> str:
-    """Return the name of the cluster that a command is for. Raises `RefusedError` unless that is clear."""
-    names = sorted({name(one) for one in resources if one["type"] in CONTROL_PLANES})
+    """Return the name of the cluster that a command applies to. Raise `RefusedError` if it is unknown or ambiguous."""
+    names = sorted({name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
     if not names:
         raise RefusedError(f"stack {stack} has no kube-ha control plane. `pulumi stack ls` lists the project's stacks")
     if wanted and wanted not in names:
-        raise RefusedError(f"CLUSTER={wanted}: stack {stack} has no such cluster; it has {', '.join(names)}")
+        raise RefusedError(f"--cluster {wanted}: not found in stack {stack}. Available clusters: {', '.join(names)}")
     if not wanted and len(names) > 1:
-        raise RefusedError(f"stack {stack} has the clusters {', '.join(names)}. Choose one: add CLUSTER={names[0]}")
+        raise RefusedError(
+            f"stack {stack} has several clusters: {', '.join(names)}. Choose one, for example --cluster {names[0]}"
+        )
     return wanted or names[0]
 
 
 def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
-    """Return a cluster's control plane, its descendants and its saved settings. A state lists parents first."""
-    found: dict[str, Resource] = {}
-    for one in resources:
-        is_root = one["type"] in (*CONTROL_PLANES, STASH) and name(one) == cluster
-        if is_root or one.get("parent") in found:
-            found[one["urn"]] = one
-    return list(found.values())
+    """Return a cluster's control plane, its descendants and its saved settings. Relies on the state listing parents
+    first.
+    """
+    selected: dict[str, Resource] = {}
+    for resource in resources:
+        is_root = resource["type"] in (*CONTROL_PLANES, STASH) and name(resource) == cluster
+        if is_root or resource.get("parent") in selected:
+            selected[resource["urn"]] = resource
+    return list(selected.values())
 
 
 def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
-    """Return the settings of a cluster's last complete update, as the engine passes those of a stack file."""
-    for one in resources_of(resources, cluster):
-        saved = one["outputs"].get("input") if one["type"] == STASH else None
+    """Return the settings of a cluster's last complete update, encoded like Pulumi configuration values."""
+    for resource in resources_of(resources, cluster):
+        saved = resource["outputs"].get("input") if resource["type"] == STASH else None
         if isinstance(saved, dict) and SETTINGS in saved:
             return {key: config_text(value) for key, value in json.loads(saved[SETTINGS]).items()}
     raise RefusedError(f"cluster {cluster} has no saved settings. Complete one `pulumi up` with kube-ha 0.3.0 or newer")
@@ -45,9 +49,9 @@ def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
 
 def provider_of(resources: Sequence[Resource], cluster: str, package: str) -> dict[str, Any]:
     """Return the settings of the provider that manages a cluster's resources."""
-    own = (one for one in resources_of(resources, cluster) if one["type"].startswith(f"{package}:"))
-    urn = next((one["provider"].rpartition("::")[0] for one in own if one.get("provider")), None)
-    return next((dict(one.get("inputs") or {}) for one in resources if one["urn"] == urn), {})
+    managed = (resource for resource in resources_of(resources, cluster) if resource["type"].startswith(f"{package}:"))
+    urn = next((resource["provider"].rpartition("::")[0] for resource in managed if resource.get("provider")), None)
+    return next((dict(resource.get("inputs") or {}) for resource in resources if resource["urn"] == urn), {})
 
 
 def is_encrypted(value: Any) -> bool:

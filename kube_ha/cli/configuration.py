@@ -1,4 +1,4 @@
-"""A stack file's configuration, as the engine hands it to the program; also of a stack that is not there yet."""
+"""Reads a stack's configuration as the Pulumi engine would pass it to the program. The stack need not exist yet."""
 
 import json
 from typing import Any
@@ -11,37 +11,33 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 
 
 def of(engine: Engine, namespace: str) -> dict[str, str]:
-    """Keys without this namespace → values; what is not text is JSON. Secrets are in the clear."""
+    """Return the values in a namespace, by key without the prefix. Non-string values are JSON. Secrets are decrypted."""
     if isinstance(engine, ComponentEngine):
         return engine.config(namespace)
-    said = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}
-    full = {key if ":" in key else f"{NAMESPACE}:{key}": value for key, value in said.items()}
+    config = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}
+    qualified = {key if ":" in key else f"{NAMESPACE}:{key}": value for key, value in config.items()}
     return {
         key.removeprefix(f"{namespace}:"): text(engine, key, value)
-        for key, value in full.items()
+        for key, value in qualified.items()
         if key.startswith(f"{namespace}:")
     }
 
 
 def provider(engine: Engine, cloud: Cloud) -> dict[str, str]:
-    """The same of what a cloud's provider is told of: which account, and as whom."""
+    """Return the configuration of the cloud's provider, which selects the account and the credentials."""
     return of(engine, CLOUDS[cloud].provider)
 
 
 def text(engine: Engine, key: str, value: Any) -> str:
-    """A value as the engine holds it."""
+    """Return a value as a string. Ask Pulumi to decrypt it if it contains a secret."""
     if isinstance(value, str):
         return value
-    written = json.dumps(value, ensure_ascii=False)
-    return engine.read("config", "get", key, "--stack", engine.stack).strip() if '"secure":' in written else written
+    encoded = json.dumps(value, ensure_ascii=False)
+    return engine.read("config", "get", key, "--stack", engine.stack).strip() if '"secure":' in encoded else encoded
 
 
 def settings(engine: Engine) -> Settings:
-    """Those of the program.
-
-    Raises:
-        EngineError: they cannot be.
-    """
+    """Return the stack's validated settings. Raise `EngineError` if they are invalid."""
     try:
         return load({f"{NAMESPACE}:{key}": value for key, value in of(engine, NAMESPACE).items()})
     except SettingsError as error:

@@ -1,4 +1,4 @@
-"""Asks for the cluster's name before something that cannot be taken back."""
+"""Asks the user to confirm an irreversible action."""
 
 import sys
 
@@ -6,19 +6,20 @@ from kube_ha.cli.refused import RefusedError
 
 
 def confirm(stack: str, what: str, without_terminal: str = "YES=1 answers") -> None:
-    """Ask for the cluster's name, to do `what`.
+    """Ask the user to type the cluster's name.
 
     Args:
-        without_terminal: what to do where nobody can be asked.
+        action: Completes the prompt "Type the cluster's name to ...".
+        without_terminal: Advice to show if standard input is not a terminal.
 
     Raises:
-        RefusedError: another answer, or nobody to ask.
+        RefusedError: The answer is wrong, or there is no terminal.
     """
     if not sys.stdin.isatty():
-        raise RefusedError(f"nothing was changed: confirming it takes a terminal; {without_terminal}")
+        raise RefusedError(f"nothing was changed: confirmation requires a terminal. {without_terminal}")
     try:
         answer = input(f"Type the cluster's name, {stack}, to {what}: ")
     except EOFError:
         answer = ""
     if answer != stack:
-        raise RefusedError(f"that was not {stack}; nothing was changed")
+        raise RefusedError(f"nothing was changed: the answer did not match {stack}")

@@ -1,4 +1,4 @@
-"""`make connect`: a way from this desk to the private API of a stack, for as long as it runs."""
+"""`kube-ha connect`: opens a tunnel from the workstation to a private API server."""
 
 import threading
 
@@ -9,30 +9,30 @@ from kube_ha.toolchain.progress import console, say
 
 
 def connect(engine: Engine) -> int:
-    """Open it, say how to use it, and keep it open until Ctrl-C; the exit status.
+    """Open the tunnel, print how to use it, and keep it open until Ctrl-C.
 
     Raises:
-        RefusedError: there is none; says what is missing.
+        RefusedError: The tunnel cannot be opened.
     """
     text, path = kubeconfig.of(engine), kubeconfig.kubeconfig_path(engine.stack, engine.cluster)
-    use = f"  export KUBECONFIG={path}\n  kubectl get nodes"
+    usage = f"  export KUBECONFIG={path}\n  kubectl get nodes"
     if is_local(engine) or kubeconfig.answers(text):
         kubeconfig.write_private(path, text)
-        say(f"the API of {engine.cluster} is reachable from here:\n{use}")
+        say(f"the API of {engine.cluster} is reachable from here:\n{usage}")
         return 0
     if invoke(engine, text):
         return 0
 
-    def tell(news: str) -> None:
-        say(f"{engine.stack}: {news}")
+    def report(message: str) -> None:
+        say(f"{engine.stack}: {message}")
 
-    way = Way(text, forwarding(engine, text), preferred_port(engine.cluster), tell)
+    tunnel = Way(text, forwarding(engine, text), preferred_port(engine.cluster), report)
     console.print(f"connecting to the API of {engine.cluster} …")
     try:
-        with way:
-            kubeconfig.write_private(path, way.kubeconfig)
-            say(f"In another terminal:\n{use}\nCtrl-C ends it.")
+        with tunnel:
+            kubeconfig.write_private(path, tunnel.kubeconfig)
+            say(f"In another terminal:\n{usage}\nPress Ctrl-C to close the tunnel.")
             threading.Event().wait()
     except KeyboardInterrupt:
-        console.print(f"\nclosed; again: make connect STACK={engine.stack}")
+        console.print(f"\ntunnel closed. To open it again, run `kube-ha connect --stack {engine.stack}`")
     return 0
