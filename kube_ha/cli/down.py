@@ -1,4 +1,6 @@
-"""`make down`: says which data goes, then destroys the stack with what is protected, and says what stays."""
+"""`kube-ha down`: lists the data to be deleted, destroys the stack including protected resources, and lists what
+remains.
+"""
 
 import subprocess
 import sys
@@ -14,10 +16,10 @@ from kube_ha.toolchain.progress import console, say
 
 
 def down(engine: Engine) -> int:
-    """Destroy the stack; the exit status. Run again after a failure, it goes on.
+    """Destroy the stack. After a failure, running the command again resumes the deletion.
 
     Raises:
-        RefusedError: it is another clone's, or it is not on this machine and nobody confirmed that all of it goes.
+        RefusedError: The stack belongs to another clone, or the user did not confirm the deletion of a cloud stack.
     """
     resources = engine.resources()
     local = deletion.is_local(resources)
@@ -28,51 +30,53 @@ def down(engine: Engine) -> int:
             raise RefusedError(str(error)) from None
     interrupted.release_lock(engine)
     interrupted.forget_creates(engine)
-    stays: list[str] = []
+    remaining: list[str] = []
     if not resources:
         say(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")
     else:
         announce(engine.stack, resources)
         if not local:
-            confirm(engine.stack, "delete all of it", "run `make down` on a terminal")
-            stays = unlock(engine, resources)
+            confirm(
+                engine.stack,
+                "delete the cluster and its data",
+                f"Run `kube-ha down --stack {engine.stack}` in a terminal",
+            )
+            remaining = unlock(engine, resources)
             provider_guards.lift(engine, resources)
         engine.read("state", "unprotect", "--all", "--yes", "--stack", engine.stack)
         try:
             engine.run("destroy", "--yes", "--skip-preview", "--stack", engine.stack)
-            stays += [*leftovers.sweep(engine), *leftovers.volumes(engine)]
+            remaining += [*leftovers.sweep(engine), *leftovers.volumes(engine)]
         finally:
-            # Also where it failed: what is no longer in the state by then is named nowhere else.
-            tell(stays)
+            # Print these after a failure too. Resources that have already left the state are listed nowhere else.
+            tell(remaining)
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
     if local:
-        # Resources that an interrupted run made and never wrote into the state.
+        # Delete resources that an interrupted run created but never recorded in the state.
         purge = [sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", engine.stack]
         return subprocess.run(purge, cwd=engine.repository, env=engine.env, check=False).returncode
     return 0
 
 
 def unlock(engine: Engine, resources: list[deletion.Resource]) -> list[str]:
-    """Lift what the cloud itself protects; what stays there all the same, a line each."""
+    """Turn off the cloud's deletion protections. Return a line for each resource that will be kept."""
     return cloud_commands.of(configuration.settings(engine).cloud).unlock(engine, resources)
 
 
 def tell(stays: list[str]) -> None:
-    """Name what outlives the stack."""
     if stays:
-        console.print("still there, with the command that removes it:")
+        console.print("these resources still exist. To delete them, use the commands shown:")
     for line in stays:
         say(f"  {line}")
 
 
 def announce(stack: str, resources: list[deletion.Resource]) -> None:
-    """Say what is lost, and what is not."""
-    gone, kept = deletion.data(resources), deletion.data(resources, kept=True)
-    holds = " and permanently its data:" if gone else "; no data is lost"
-    say(f"stack {stack}: this deletes the cluster{holds}")
-    for line in gone:
+    deleted, kept = deletion.data(resources), deletion.data(resources, kept=True)
+    suffix = " and permanently deletes this data:" if deleted else ". No data is lost"
+    say(f"stack {stack}: this deletes the cluster{suffix}")
+    for line in deleted:
         say(f"  {line}")
     if kept:
-        console.print("it keeps:")
+        console.print("these resources are kept:")
     for line in kept:
         say(f"  {line}")

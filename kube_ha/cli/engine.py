@@ -1,4 +1,4 @@
-"""Runs the Pulumi CLI on one stack of this repository."""
+"""Runs the Pulumi CLI on one stack of the project."""
 
 import json
 import signal
@@ -11,25 +11,28 @@ from kube_ha.cli import login
 from kube_ha.toolchain.cache import binary
 
 READING: Final = ("config get", "preview", "stack export", "stack output")
-"""Commands that leave a stack's state as it is."""
+"""Pulumi commands that do not modify the state."""
 
 
 class EngineError(Exception):
-    """The CLI failed; it has told the user why itself, unless the message says so."""
+    """A Pulumi command or another operation on the stack failed."""
 
 
 class Engine:
-    """The CLI, in the environment that `make env` prints; for a cloud stack, with its user's login."""
+    """The Pulumi CLI, in the environment that `kube-ha env` prints. Cloud stacks use the user's own Pulumi login."""
 
     def __init__(self, stack: str, repository: Path) -> None:
         stacks = sorted(path.name.split(".")[1] for path in (repository / "stacks").glob("Pulumi.*.yaml"))
         if stack not in stacks:
-            raise EngineError(f"stack {stack}: no file stacks/Pulumi.{stack}.yaml; there are {', '.join(stacks)}")
+            raise EngineError(
+                f"stack {stack} not found: there is no file stacks/Pulumi.{stack}.yaml. Available stacks:"
+                f" {', '.join(stacks)}"
+            )
         self.stack = stack
         self.repository = repository
         self.env = login.environ_of(stack, repository)
         self._deployment: dict[str, Any] | None = None
-        """The state as it was exported last; None where a command may have changed it since."""
+        """Cached state export. Reset to None by any command that may change the state."""
 
     @cached_property
     def cluster(self) -> str:
@@ -38,24 +41,24 @@ class Engine:
 
     @cached_property
     def pulumi(self) -> str:
-        """The CLI; looked for when it is asked something, which not every command does."""
+        """Path of the Pulumi CLI. Looked up lazily, because some commands do not need it."""
         return str(binary("pulumi"))
 
     def run(self, *arguments: str) -> None:
-        """Run a command that shows its own progress. An interrupt is the CLI's to handle: it ends in its own time.
+        """Run a command that prints its own progress. On Ctrl-C, wait for Pulumi to stop by itself.
 
         Raises:
-            EngineError: it failed.
-            KeyboardInterrupt: it was interrupted.
+            EngineError: The command failed.
+            KeyboardInterrupt: The command was interrupted.
         """
         self._deployment = None
         interrupts: list[int] = []
         with subprocess.Popen([self.pulumi, *arguments], cwd=self.repository, env=self.env) as process:
-            before = signal.signal(signal.SIGINT, lambda number, _: interrupts.append(number))
+            previous_handler = signal.signal(signal.SIGINT, lambda number, _: interrupts.append(number))
             try:
                 status = process.wait()
             finally:
-                signal.signal(signal.SIGINT, before)
+                signal.signal(signal.SIGINT, previous_handler)
         if status != 0 and interrupts:
             raise KeyboardInterrupt
         if status != 0:
@@ -64,22 +67,22 @@ class Engine:
             )
 
     def select(self) -> None:
-        """Make the stack the current one, and make it where it is not."""
+        """Select the stack, and create it if it does not exist."""
         self.read("stack", "select", "--create", self.stack)
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """A quiet command's output; `typed` is its input, for what must not be among its arguments.
+        """Run a command and return its output. Pass secrets through `stdin`, never as arguments.
 
         Raises:
-            EngineError: it failed; with what it said.
+            EngineError: The command failed. The message includes its output.
         """
-        done = self.told(*arguments, typed=typed)
-        if done.returncode != 0:
-            raise EngineError(f"pulumi {' '.join(arguments)}: {(done.stderr or done.stdout).strip()}")
-        return done.stdout
+        result = self.told(*arguments, typed=typed)
+        if result.returncode != 0:
+            raise EngineError(f"pulumi {' '.join(arguments)}: {(result.stderr or result.stdout).strip()}")
+        return result.stdout
 
     def told(self, *arguments: str, typed: str | None = None) -> subprocess.CompletedProcess[str]:
-        """A command's output for an input, and whether it failed."""
+        """Run a command and capture its output, without raising an error on failure."""
         if not " ".join(arguments).startswith(READING):
             self._deployment = None
         command = [self.pulumi, *arguments, "--non-interactive"]
@@ -88,18 +91,18 @@ class Engine:
         )
 
     def outputs(self) -> dict[str, Any]:
-        """The stack's outputs, secrets in the clear."""
-        found: dict[str, Any] = json.loads(
+        """Return the stack's outputs with secrets decrypted."""
+        values: dict[str, Any] = json.loads(
             self.read("stack", "output", "--json", "--show-secrets", "--stack", self.stack)
         )
-        return found
+        return values
 
     def resources(self) -> list[dict[str, Any]]:
-        """The stack's resources, as its state has them; secrets stay encrypted. None of a stack that was never up."""
+        """Return the resources in the state, with secrets still encrypted. Empty if the stack was never deployed."""
         return self._deployed("resources")
 
     def pending(self) -> list[dict[str, Any]]:
-        """The operations that an interrupted run left pending, with their `type` and their `resource`."""
+        """Return the pending operations of an interrupted run. Each has a `type` and a `resource`."""
         return self._deployed("pending_operations")
 
     def _deployed(self, what: str) -> list[dict[str, Any]]:
@@ -111,5 +114,5 @@ class Engine:
                     return []
                 raise
             self._deployment = exported.get("deployment") or {}
-        found: list[dict[str, Any]] = self._deployment.get(what) or []
-        return found
+        entries: list[dict[str, Any]] = self._deployment.get(what) or []
+        return entries

@@ -1,7 +1,7 @@
-"""A snapshot's content, read from the file itself: no etcd has to run for it, and no more than a page is in memory.
+"""Reads an etcd snapshot file directly, without running etcd and without loading the file into memory.
 
-The file is a bbolt database (go.etcd.io/bbolt, internal/common): pages of a tree whose branches lead to leaves. etcd's
-bucket `key` has an entry for every revision that is left, oldest first.
+The file is a bbolt database (go.etcd.io/bbolt, internal/common): a B+ tree of branch and leaf pages. etcd's bucket
+`key` has one entry for each revision that was not compacted, oldest first.
 """
 
 import mmap
@@ -16,7 +16,7 @@ from kube_ha.node.etcd.protobuf import fields
 from kube_ha.node.kubernetes.stored import PROTOBUF, nested
 
 HEADER: Final = struct.Struct("<QHHI")
-"""Of a page: number, kind, how many elements, how many pages more it takes."""
+"""Page header: page ID, flags, element count and number of overflow pages."""
 BRANCH: Final = struct.Struct("<IIQ")
 LEAF: Final = struct.Struct("<IIII")
 META: Final = struct.Struct("<IIIIQQQQQQ")
@@ -26,10 +26,10 @@ IS_BRANCH, IS_LEAF, IS_BUCKET = 0x01, 0x02, 0x01
 
 SMALLEST_PAGE: Final = 1024
 DEEPEST: Final = 20
-"""A tree of a few levels holds all that fits into etcd."""
+"""Maximum tree depth. The largest etcd database needs only a few levels."""
 
 TOMBSTONE_BYTES: Final = 18
-"""Length of a revision's key where that deleted something; else it is one shorter."""
+"""Length of the revision key of a deletion. Other revision keys are one byte shorter."""
 
 Buffer = mmap.mmap | bytes
 
@@ -39,7 +39,7 @@ class DatabaseError(ValueError):
 
 
 class Entry(NamedTuple):
-    """One revision's change of a key."""
+    """The change to one key in one revision."""
 
     key: bytes
     value: bytes
@@ -48,20 +48,20 @@ class Entry(NamedTuple):
 
 @dataclass(frozen=True)
 class Summary:
-    """The facts of a cluster's snapshot before it goes elsewhere."""
+    """Facts about a snapshot that matter when it is restored into another cluster."""
 
     secret: bytes | None = None
-    """The Secret that was written last, as it is stored; None where there is none."""
+    """Stored bytes of the most recently written Secret, or None if there is no Secret."""
     names: Mapping[str, list[str]] = field(default_factory=dict)
-    """Kind, of those in `KINDS` → names."""
+    """Object names for each kind in `KINDS`."""
     api_address: str = ""
-    """Of the Service `kubernetes`, the first of the cluster's range for Services; empty where it does not say."""
+    """ClusterIP of the Service `kubernetes`, which is the first address of the Service range. Empty if unknown."""
 
 
 SECRETS: Final = b"/registry/secrets/"
 API_SERVICE: Final = b"/registry/services/specs/default/kubernetes"
 RAW, SPEC, CLUSTER_IP = 2, 2, 3
-"""Fields of a `runtime.Unknown`, of a Service, and of its ServiceSpec."""
+"""Protobuf field numbers in `runtime.Unknown`, Service and ServiceSpec."""
 
 KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/minions/": "Nodes",
@@ -70,11 +70,11 @@ KINDS: Final[Mapping[bytes, str]] = {
     b"/registry/persistentvolumes/": "PersistentVolumes",
     b"/registry/daemonsets/": "DaemonSets",
 }
-"""Kinds that belong to a cluster's place, and may be in the way elsewhere."""
+"""Kinds that depend on the original cluster's environment and may cause problems in another cluster."""
 
 
 def summary(file: Path) -> Summary:
-    """Read it once, newest first. Raises `DatabaseError`."""
+    """Summarize a snapshot in one pass. Raise `DatabaseError` if the file is damaged."""
     secret, seen, names = None, set(), dict[str, list[str]]()
     address = ""
     for entry in newest_first(file):
@@ -88,11 +88,11 @@ def summary(file: Path) -> Summary:
         seen.add(entry.key)
         if not entry.deleted:
             names.setdefault(KINDS[kind], []).append(entry.key.removeprefix(kind).decode(errors="replace"))
-    return Summary(secret, {kind: sorted(found) for kind, found in names.items()}, address)
+    return Summary(secret, {kind: sorted(kind_names) for kind, kind_names in names.items()}, address)
 
 
 def cluster_ip(service: bytes) -> str:
-    """Of a Service as it is stored; empty where that cannot be read, as of an encrypted one."""
+    """Return the ClusterIP of a stored Service, or "" if the value is unreadable, for example because it is encrypted."""
     part = service.removeprefix(PROTOBUF)
     try:
         for number in (RAW, SPEC, CLUSTER_IP):
@@ -103,15 +103,15 @@ def cluster_ip(service: bytes) -> str:
 
 
 def newest_first(file: Path) -> Iterator[Entry]:
-    """The change of each remaining revision. Raises `DatabaseError`."""
+    """Yield the change of each revision, newest first. Raise `DatabaseError` if the file is damaged."""
     try:
         with file.open("rb") as opened, mmap.mmap(opened.fileno(), 0, access=mmap.ACCESS_READ) as content:
             tree = _Tree(content)
             for _, revision, stored in tree.bucket(b"key"):
-                said = dict(fields(stored))
-                key, value = said.get(1, b""), said.get(5, b"")
+                record = dict(fields(stored))
+                key, value = record.get(1, b""), record.get(5, b"")
                 if not isinstance(key, bytes) or not isinstance(value, bytes):
-                    raise DatabaseError("an entry is none of etcd's")
+                    raise DatabaseError("an entry is not in etcd's format")
                 yield Entry(key, value, len(revision) == TOMBSTONE_BYTES)
     except DatabaseError as error:
         raise DatabaseError(f"{file.name}: {error}") from None
@@ -120,32 +120,34 @@ def newest_first(file: Path) -> Iterator[Entry]:
 
 
 class _Tree:
-    """Buckets of a database; entries come last first."""
+    """Reader for the buckets of a bbolt database. Yields entries in reverse order."""
 
     def __init__(self, content: mmap.mmap) -> None:
         self._content = content
-        places = [0, *(SMALLEST_PAGE << power for power in range(7))]
-        found = [meta for place in places if (meta := self._meta(place)) is not None]
-        if not found:
-            raise DatabaseError("it does not begin as a database does")
-        _, self._page_bytes, self._root, pages = max(found)
+        offsets = [0, *(SMALLEST_PAGE << power for power in range(7))]
+        metas = [meta for offset in offsets if (meta := self._meta(offset)) is not None]
+        if not metas:
+            raise DatabaseError("no valid database header was found")
+        _, self._page_bytes, self._root, pages = max(metas)
         if pages * self._page_bytes > len(content):
-            raise DatabaseError(f"{len(content)} bytes are there, its pages take {pages * self._page_bytes}")
+            raise DatabaseError(
+                f"the file is truncated: it has {len(content)} bytes, expected {pages * self._page_bytes}"
+            )
         self._left = pages
-        """Pages that may still be read: in a damaged tree a branch may lead back."""
+        """Number of pages that may still be read. Stops the endless loop that a cycle in a damaged tree would cause."""
 
     def bucket(self, name: bytes) -> Iterator[tuple[int, bytes, bytes]]:
-        """Flags, key and value of a bucket's entries."""
+        """Yield the flags, key and value of each entry in a bucket."""
         for flags, key, value in self._entries(self._content, self._root * self._page_bytes):
             if flags & IS_BUCKET and key == name:
                 (root,) = struct.unpack_from("<Q", value)
-                # A small bucket is a page inside its entry.
+                # A small bucket is stored inline, as a page inside its own entry.
                 yield from self._entries(*((self._content, root * self._page_bytes) if root else (value, 16)))
                 return
-        raise DatabaseError(f"it has no bucket {name.decode()}: it is another program's")
+        raise DatabaseError(f"bucket {name.decode()} is missing, so this is not an etcd database")
 
     def _meta(self, place: int) -> tuple[int, int, int, int] | None:
-        """Transaction, bytes of a page, root page and number of pages, as the page at `place` says; None if none."""
+        """Return the transaction ID, page size, root page and page count from a meta page, or None if it is invalid."""
         at = place + HEADER.size
         if at + META.size > len(self._content):
             return None
@@ -170,8 +172,8 @@ class _Tree:
 
 
 def _fnv(content: bytes) -> int:
-    """FNV-1a of 64 bits."""
-    found = 0xCBF29CE484222325
+    """Return the 64-bit FNV-1a hash."""
+    digest = 0xCBF29CE484222325
     for byte in content:
-        found = (found ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF
-    return found
+        digest = (digest ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF
+    return digest

@@ -1,4 +1,4 @@
-"""`make fetch-snapshot`: a snapshot as a file, to be kept elsewhere or restored into another stack."""
+"""`kube-ha fetch-snapshot`: downloads a snapshot, to keep it elsewhere or to restore it into another stack."""
 
 from pathlib import Path
 
@@ -11,28 +11,31 @@ from kube_ha.toolchain.progress import say
 
 
 def fetch(memory: Memory, name: str | None, file: Path) -> int:
-    """Write the snapshot called `name`, else the newest, to a file that is not there yet; the exit status.
+    """Download the named snapshot, or the newest if `name` is None, to a new file.
 
     Raises:
-        RefusedError: there is no such snapshot, it is damaged, or the file is there.
+        RefusedError: The snapshot is missing or damaged, or the file already exists.
     """
     if file.exists():
         raise RefusedError(f"{file}: already exists; choose another file name")
-    known = SnapshotStore(memory.store, memory.uid)
-    snapshot = existing(known, name) if name is not None else known.catalogue().newest
+    snapshot_store = SnapshotStore(memory.store, memory.uid)
+    snapshot = existing(snapshot_store, name) if name is not None else snapshot_store.catalogue().newest
     if snapshot is None:
-        raise RefusedError("there is no snapshot yet: make snapshot takes one")
-    fresh = file.with_name(f".{file.name}.new")
+        raise RefusedError("there are no snapshots yet. Take one with `kube-ha snapshot`")
+    partial_file = file.with_name(f".{file.name}.new")
     try:
-        # The file exposes all of the cluster but its encrypted objects.
-        fresh.touch(mode=0o600)
-        memory.store.download(memory_key := known.keys.database(snapshot.name), str(fresh))
-        if (digest := verified(fresh)) != known.metadata(snapshot.name).sha256:
-            raise RefusedError(f"{memory_key}: sha256 is {digest}, and not what was written")
-        fresh.rename(file)
+        # Restrict access, because the file exposes every object in the cluster that is not encrypted.
+        partial_file.touch(mode=0o600)
+        memory.store.download(object_key := snapshot_store.keys.database(snapshot.name), str(partial_file))
+        if (digest := verified(partial_file)) != snapshot_store.metadata(snapshot.name).sha256:
+            raise RefusedError(
+                f"{object_key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
+                " snapshot with --snapshot"
+            )
+        partial_file.rename(file)
     except (OSError, DamagedError) as error:
         raise RefusedError(f"{snapshot.name}: {error}") from None
     finally:
-        fresh.unlink(missing_ok=True)
-    say(f"{snapshot.name}, {readable(file.stat().st_size)}, verified, is {file}")
+        partial_file.unlink(missing_ok=True)
+    say(f"saved {snapshot.name} to {file} ({readable(file.stat().st_size)}, checksum verified)")
     return 0

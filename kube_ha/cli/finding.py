@@ -1,4 +1,4 @@
-"""The findings on a cloud's account, in the same words for every cloud."""
+"""Results of the account and upgrade checks, in one format for all clouds."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
@@ -11,17 +11,17 @@ Refusal = TypeVar("Refusal", bound=Exception)
 
 
 class Kind(StrEnum):
-    """How much it matters."""
+    """Severity of a finding. The value is the prefix of the printed line."""
 
     FACT = ""
     NOTE = "note: "
     PROBLEM = "problem: "
-    """`up` would fail on it."""
+    """The update would fail."""
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One line; that of a problem ends with its remedy."""
+    """One line of a report. The text of a problem ends with the fix."""
 
     kind: Kind
     text: str
@@ -33,21 +33,21 @@ class Finding:
 def all_of(
     looks: Mapping[str, Iterable[Finding]], refused: type[Refusal], why: Callable[[Refusal], str]
 ) -> Iterator[Finding]:
-    """The findings of each check; of one that the cloud refuses, that it was not done, and why."""
-    for what, found in looks.items():
+    """Yield the findings of each check. If the cloud rejects a check, yield a note with the reason instead."""
+    for label, findings in looks.items():
         try:
-            yield from found
+            yield from findings
         except refused as error:
-            yield note(f"{what}: not checked ({why(error)})")
+            yield note(f"{label}: not checked ({why(error)})")
 
 
 def room(now: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
-    """The finding for a lack of room; if only groups of workers at their largest have none, `up` works all the same."""
-    found = list(now)
-    yield from found
-    if not any(one.kind is Kind.PROBLEM for one in found):
-        short = (one.text for one in grown if one.kind is Kind.PROBLEM)
-        yield from (note(f"while all groups of workers are at their largest: {text}") for text in short)
+    """Yield the quota findings for the initial size. A shortage only at the maximum size is a note, not a problem."""
+    findings = list(now)
+    yield from findings
+    if not any(finding.kind is Kind.PROBLEM for finding in findings):
+        shortages = (finding.text for finding in grown if finding.kind is Kind.PROBLEM)
+        yield from (note(f"with all worker groups at their maximum size: {text}") for text in shortages)
 
 
 def fact(text: str) -> Finding:
@@ -63,14 +63,14 @@ def problem(text: str) -> Finding:
 
 
 def costs(bill: Bill, grown: Bill) -> Iterator[Finding]:
-    """A stack's monthly cost, the sum first.
+    """Yield the stack's monthly cost, starting with the total.
 
     Args:
-        grown: the same once autoscalers have made each group of workers as large as it may be.
+        grown: The bill with every worker group at its maximum size.
     """
-    yield fact(f"a month costs about US$ {bill.dollars:,.0f}, by {bill.source}")
+    yield fact(f"estimated cost: US$ {bill.dollars:,.0f} per month, based on {bill.source}")
     if grown.dollars > bill.dollars:
-        yield fact(f"up to US$ {grown.dollars:,.0f} while all groups of workers are at their largest")
+        yield fact(f"up to US$ {grown.dollars:,.0f} with all worker groups at their maximum size")
     for item in bill.items:
-        yield fact(f"{item.dollars:9,.2f}  {item.what}" if item.dollars else f"{'?':>9}  {item.what}, without a price")
-    yield fact(f"{'+':>9}  traffic, logs, metrics, snapshots: by use")
+        yield fact(f"{item.dollars:9,.2f}  {item.what}" if item.dollars else f"{'?':>9}  {item.what} (price unknown)")
+    yield fact(f"{'+':>9}  traffic, logs, metrics and snapshots, billed by usage")

@@ -1,4 +1,6 @@
-"""Protected resources that a stack has dropped: they would make an `up` or its preview fail."""
+"""Unprotects resources that were removed from a stack's settings. Their protection would make an update or preview
+fail.
+"""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -11,60 +13,68 @@ from kube_ha.settings.stack import Settings
 from kube_ha.toolchain.progress import console, say
 
 VOLUMES: Final = ("aws:ebs/volume:Volume", "local:index:Volume")
-"""Types of what members keep their data on, each named as its member."""
+"""Resource types of etcd data volumes. Each volume is named after its etcd member."""
 
 BALANCER: Final = "aws:lb/loadBalancer:LoadBalancer"
 
 
 @contextmanager
 def volumes_released(engine: Engine) -> Iterator[None]:
-    """Within this the engine may delete them; what it did not is protected again afterwards."""
-    protected = [one for one in engine.resources() if one["type"] in VOLUMES and one.get("protect")]
-    wanted = members(engine) if protected else set()
-    found = [one for one in protected if name(one) not in wanted]
-    if found:
-        names = ", ".join(name(one) for one in found)
-        said = "no member of this stack any more. Its volume goes with its machine; the others have the same data"
-        say(f"{names}: {said}")
-        change(engine, "unprotect", found)
+    """Let Pulumi delete the volumes of removed etcd members. On exit, protect the volumes that still exist again."""
+    protected = [resource for resource in engine.resources() if resource["type"] in VOLUMES and resource.get("protect")]
+    member_names = members(engine) if protected else set()
+    removed = [resource for resource in protected if name(resource) not in member_names]
+    if removed:
+        names = ", ".join(name(resource) for resource in removed)
+        explanation = (
+            "no longer an etcd member of this stack. Its volume is deleted with its machine. The other members"
+            " hold the same data"
+        )
+        say(f"{names}: {explanation}")
+        change(engine, "unprotect", removed)
     try:
         yield
     finally:
-        there = {one["urn"] for one in engine.resources()} if found else set()
-        change(engine, "protect", [one for one in found if one["urn"] in there])
+        existing = {resource["urn"] for resource in engine.resources()} if removed else set()
+        change(engine, "protect", [resource for resource in removed if resource["urn"] in existing])
 
 
 def members(engine: Engine) -> set[str]:
-    """Names of those that the stack is to have."""
     return {member.name for member in configuration.settings(engine).topology.members}
 
 
 def change(engine: Engine, how: str, resources: list[Resource]) -> None:
-    """Protect them, or not."""
+    """Run `pulumi state protect` or `pulumi state unprotect` on the resources."""
     if resources:
-        engine.read("state", how, *(one["urn"] for one in resources), "--yes", "--stack", engine.stack)
+        engine.read("state", how, *(resource["urn"] for resource in resources), "--yes", "--stack", engine.stack)
 
 
 def unlock_balancers(engine: Engine) -> None:
-    """Let the engine delete those on AWS. Raises `RefusedError` where AWS does not."""
-    there = [one for one in engine.resources() if one["type"] == BALANCER]
-    if not there:
+    """Turn off deletion protection on AWS load balancers that the update deletes. Raise `RefusedError` on failure."""
+    existing = [resource for resource in engine.resources() if resource["type"] == BALANCER]
+    if not existing:
         return
-    found = unwanted(configuration.settings(engine), engine.stack, there)
-    for one in found:
-        console.print(f"load balancer {name(one)}: this stack has it no more, or another one in its place: deleted")
-    if found:
+    removed = unwanted(configuration.settings(engine), engine.stack, existing)
+    for resource in removed:
+        console.print(
+            f"load balancer {name(resource)} will be deleted, because the stack's settings remove or replace it"
+        )
+    if removed:
         from kube_ha.cli.aws import protections, session  # noqa: PLC0415 - the SDK is slow to import
 
-        protections.lift(session.of(engine), found)
+        protections.lift(session.of(engine), removed)
 
 
 def unwanted(settings: Settings, stack: str, balancers: Sequence[Resource]) -> list[Resource]:
-    """Those that the settings do not have; nobody can move one into the internet or out of it."""
-    said = settings.load_balancer
+    """Return the load balancers to delete. A switch between internal and internet-facing requires a replacement."""
+    config = settings.load_balancer
     internal = {stack: True} if settings.topology.load_balancer else {}
-    if said.public:
+    if config.public:
         internal[f"{stack}-public"] = False
-    if said.certificate:
-        internal[f"{stack}-tokens"] = not said.public
-    return [one for one in balancers if internal.get(name(one)) is not bool(one["inputs"].get("internal"))]
+    if config.certificate:
+        internal[f"{stack}-tokens"] = not config.public
+    return [
+        resource
+        for resource in balancers
+        if internal.get(name(resource)) is not bool(resource["inputs"].get("internal"))
+    ]

@@ -1,4 +1,4 @@
-"""A cluster's history in its object store: the moments that people ask for."""
+"""Looks up earlier states of a cluster in the snapshots and recorded changes in its object store."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -13,68 +13,70 @@ from kube_ha.node.kubernetes.stored import Name, is_ending, is_kind, named
 
 
 class History:
-    """One cluster's. Raises `CloudError` where its store does not answer."""
+    """The snapshots and recorded changes of one cluster. Methods raise `CloudError` if the object store is unreachable."""
 
     def __init__(self, known: Memory) -> None:
         self._store = ChangeStore(known.store, known.uid)
-        self.segments = sorted(self._store.segments(), key=lambda one: (one.first, one.last))
+        self.segments = sorted(self._store.segments(), key=lambda segment: (segment.first, segment.last))
         self.snapshots = SnapshotStore(known.store, known.uid).catalogue().snapshots
 
     def since(self, moment: float) -> Iterator[Change]:
-        """The writes from a Unix time on, each once."""
+        """Yield each change since a Unix time exactly once."""
         return (
-            one for one in self._store.read(one for one in self.segments if one.time >= moment) if one.time >= moment
+            entry
+            for entry in self._store.read(entry for entry in self.segments if entry.time >= moment)
+            if entry.time >= moment
         )
 
     def backwards(self) -> Iterator[Change]:
-        """All that is known, the latest first."""
-        known = float("inf")
+        """Yield all recorded changes, newest first."""
+        oldest_seen = float("inf")
         for end in range(len(self.segments), 0, -TOGETHER):
-            some = self.segments[max(end - TOGETHER, 0) : end]
-            found: list[Change] = []
-            # Writes after a damaged one of these are left out.
+            batch = self.segments[max(end - TOGETHER, 0) : end]
+            changes: list[Change] = []
+            # Within this batch, changes after a damaged segment are skipped.
             with suppress(BrokenSegmentError):
-                found.extend(one for one in self._store.read(some) if one.revision < known)
-            yield from reversed(found)
-            known = min(known, some[0].first)
+                changes.extend(change for change in self._store.read(batch) if change.revision < oldest_seen)
+            yield from reversed(changes)
+            oldest_seen = min(oldest_seen, batch[0].first)
 
     def before(self, revision: int) -> Snapshot | None:
-        """The snapshot from which changes lead to a revision without a gap; None where there is none."""
-        fitting = [one for one in self.snapshots if one.revision <= revision]
-        newest = max(fitting, key=lambda one: (one.revision, one.time), default=None)
+        """Return the newest snapshot from which the recorded changes reach `revision` without a gap, or None."""
+        candidates = [snapshot for snapshot in self.snapshots if snapshot.revision <= revision]
+        newest = max(candidates, key=lambda snapshot: (snapshot.revision, snapshot.time), default=None)
         return newest if newest and reached(self.segments, newest.revision) >= revision else None
 
     def revision_at(self, snapshot: Snapshot, moment: float) -> int:
-        """The last revision by a Unix time after the snapshot before it."""
+        """Return the last revision written by Unix time `moment`, starting from an earlier snapshot."""
         changes = self._store.read(following(self.segments, snapshot.revision), snapshot.revision)
         revision = snapshot.revision
         with suppress(BrokenSegmentError):
-            for one in takewhile(lambda one: one.time <= moment, changes):
-                revision = one.revision
+            for change in takewhile(lambda change: change.time <= moment, changes):
+                revision = change.revision
         return revision
 
 
 def deletion(changes: Iterable[Change], namespace: str, kind_and_name: str) -> Change | None:
-    """With what the last deletion of an object, or of a namespace, began; None where there was none.
+    """Return the change that started the last deletion of an object or namespace, or None if there was no deletion.
 
     Args:
-        changes: the latest first.
-        namespace: the object's, or the one that was deleted.
-        kind_and_name: kind/name; empty where the namespace is meant.
+        changes: Changes, newest first.
+        namespace: The object's namespace, or the deleted namespace.
+        kind_and_name: The object as kind/name. Empty to look for the namespace itself.
     """
-    began = None
-    for one in changes:
-        if not is_meant(named(one.key), namespace, kind_and_name):
+    first_change = None
+    for change in changes:
+        if not is_meant(named(change.key), namespace, kind_and_name):
             continue
-        if is_ending(one.value) or (one.deleted and began is None):
-            began = one
-        elif began is not None:
-            return began
-    return began
+        if is_ending(change.value) or (change.deleted and first_change is None):
+            first_change = change
+        elif first_change is not None:
+            return first_change
+    return first_change
 
 
 def is_meant(one: Name | None, namespace: str, kind_and_name: str) -> bool:
-    """Whether the words name the object."""
+    """Return whether `namespace` and `kind_and_name` identify the object."""
     if one is None:
         return False
     if not kind_and_name:

@@ -1,4 +1,4 @@
-"""The leftovers of a killed run in a stack: its lock, and creates that nobody saw the end of."""
+"""Cleans up after a killed Pulumi run: its stack lock and its pending create operations."""
 
 import json
 import os
@@ -13,17 +13,17 @@ from kube_ha.toolchain.progress import console
 
 
 def release_lock(engine: Engine) -> None:
-    """Have the CLI release the stack's locks where all of them are left over by engines of this machine.
+    """Release the stack's locks if all of them belong to dead processes on this host.
 
     Raises:
-        RefusedError: a run on this machine holds one. The CLI would advise to delete it.
+        RefusedError: A running process on this host holds a lock. Pulumi's own error would advise deleting that lock.
     """
     locks = read_locks(Path(engine.env["PULUMI_BACKEND_URL"].removeprefix("file://")), engine.stack)
     for lock in locks:
         if lock.get("hostname") == socket.gethostname() and "pid" in lock and not left_over(lock):
             raise RefusedError(
-                f"stack {engine.stack} is being changed by process {lock['pid']}: wait until it has ended."
-                f" Only if that process is not Pulumi: pulumi cancel {engine.stack}"
+                f"stack {engine.stack} is locked by process {lock['pid']}. Wait for that process to finish."
+                f" Only if it is not a Pulumi process, run `pulumi cancel {engine.stack}`"
             )
     if locks and all(left_over(lock) for lock in locks):
         console.print(f"releasing the lock of an interrupted run on stack {engine.stack}")
@@ -31,12 +31,12 @@ def release_lock(engine: Engine) -> None:
 
 
 def read_locks(backend: Path, stack: str) -> list[dict[str, object]]:
-    """The locks of a stack in a backend that is a folder; none where it is somewhere else."""
+    """Return the stack's locks in a file backend. Empty for other backends."""
     return [json.loads(path.read_text()) for path in sorted(backend.glob(f".pulumi/locks/**/{stack}/*.json"))]
 
 
 def left_over(lock: dict[str, object]) -> bool:
-    """Whether the process that holds a lock was on this machine and is gone."""
+    """Return whether the lock belongs to a process on this host that has exited."""
     pid = lock.get("pid")
     if lock.get("hostname") != socket.gethostname() or not isinstance(pid, int):
         return False
@@ -46,18 +46,18 @@ def left_over(lock: dict[str, object]) -> bool:
         return True
     except PermissionError:
         return False
-    # Killed, and not yet buried by whoever adopted it.
+    # A zombie process has exited too, although its parent has not reaped it yet.
     fields = processes.stat(pid)
     return fields is not None and fields[0] in "ZX"
 
 
 def forget_creates(engine: Engine) -> None:
-    """Clear pending creates if all of them are on this machine.
+    """Clear the pending create operations if all of them are for local resources.
 
-    The local cloud removes by itself what a provider did not live to confirm. Of a real cloud only its owner can say
-    whether something was made, so there the engine's own warning stands.
+    The local cloud deletes unconfirmed resources automatically. In a real cloud only the account's owner can tell
+    whether a resource was created, so Pulumi's warning remains.
     """
-    begun = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
-    if begun and deletion.is_local(begun):
+    pending = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
+    if pending and deletion.is_local(pending):
         console.print(f"clearing pending operations of an interrupted run on stack {engine.stack}")
         engine.read("refresh", "--clear-pending-creates", "--yes", "--skip-preview", "--stack", engine.stack)

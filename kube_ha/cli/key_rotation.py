@@ -1,4 +1,6 @@
-"""`make rotate-keys`: the keys of service accounts' tokens and of Secrets at rest, in the same steps as authorities."""
+"""`kube-ha rotate-keys`: rotates the service account signing key and the Secret encryption key, in the same steps as
+CAs.
+"""
 
 from datetime import UTC, datetime
 from typing import Final
@@ -17,60 +19,64 @@ from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 from kube_ha.toolchain.progress import say, step
 
-WITHOUT: Final = "NOW=1 continues all the same, for a key that has leaked: old tokens are refused then"
+WITHOUT: Final = "If a key has leaked, add --now to continue anyway. Old tokens are then rejected"
 
 
 class ServiceKeys(Rotation):
-    """Both together: whoever can read one of them, on a master or in Pulumi's state, can read the other."""
+    """Rotates both keys together, because anyone who can read one key on a node or in the state can also read the
+    other.
+    """
 
     rotated = KEYS
-    trust = """\
-API servers also accept tokens and read Secrets of key generation {newest}; generation {signing} still signs and
-encrypts."""
-    sign = "key generation {newest} signs tokens and encrypts Secrets; then every Secret is written again."
-    retire = """\
-tokens of key generation {oldest} are no longer accepted, and its key for Secrets leaves the API servers.
-Before you confirm, replace every token that kubectl create token made with a --duration of more than an hour, and
-restart pods whose programs read their token only once."""
+    trust = (
+        "API servers also accept tokens and read Secrets of key generation {newest}. Generation {signing} still"
+        " signs and encrypts."
+    )
+    sign = "key generation {newest} signs tokens and encrypts Secrets. All Secrets are then re-encrypted."
+    retire = (
+        "tokens of key generation {oldest} are rejected, and its encryption key is removed from the API"
+        " servers.\nBefore you confirm, replace every token from `kubectl create token` with a --duration of"
+        " more than one hour,\nand restart pods that read their token only at startup."
+    )
 
     def __init__(self, *, at_once: bool = False) -> None:
         self.at_once = at_once
-        """Whether tokens of before may be turned away."""
+        """Whether to continue even though old tokens that are still in use will be rejected."""
 
     def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
-        """Have every Secret encrypted with the key of now, also those that a restore has brought since."""
+        """Re-encrypt every Secret with the current key, including Secrets that a restore brought back."""
         if now.signing == FIRST:
             return
         restored = read_order(known.store, known.uid)
-        with administrator(engine) as kubectl, step("every Secret is written anew"):
+        with administrator(engine) as kubectl, step("re-encrypting all Secrets"):
             rewriting.encrypt_anew(kubectl)
-        done = Encrypted(key=encryption.name(now.signing), generation=restored.generation if restored else 0)
-        known.store.put(Keys(known.uid).encrypted, done.encode())
+        marker = Encrypted(key=encryption.name(now.signing), generation=restored.generation if restored else 0)
+        known.store.put(Keys(known.uid).encrypted, marker.encode())
 
     def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
-        """No token of before may be left that a step turns away, nor published keys without the one that signs next."""
+        """Check that no old token is still in use, and that cached copies of the published keys have expired."""
         if len(now.trusted) == 1:
             return
-        retires = now.signing == now.trusted[-1]
+        is_retiring = now.signing == now.trusted[-1]
         with administrator(engine) as kubectl:
             since = tokens.signed_since(kubectl)
-            kept = tokens.in_secrets(kubectl) if retires else []
-            pods = tokens.in_pods(kubectl, since) if retires else []
+            old_secrets = tokens.in_secrets(kubectl) if is_retiring else []
+            pods = tokens.in_pods(kubectl, since) if is_retiring else []
         if pods:
-            say(f"pods that run since before ({len(pods)}): {listed(pods)}")
-        if kept:
+            say(f"pods that started before the signing key changed ({len(pods)}): {listed(pods)}")
+        if old_secrets:
             self.refuse(
-                f"{listed(kept)}: a Secret with a token of generation {now.trusted[0]}; delete it, create it again, and"
-                " give the new token to whoever uses the old one"
+                f"these Secrets hold a token of key generation {now.trusted[0]}: {listed(old_secrets)}. Delete and"
+                " recreate each Secret, then give the new token to its clients"
             )
         if datetime.now(UTC) < (end := since + tokens.LIFE):
             self.refuse(
-                f"tokens and published keys of before this step are good until {end.astimezone():%H:%M:%S}: run the"
-                " same command again then"
+                "tokens and cached public keys from before the last step are valid until"
+                f" {end.astimezone():%H:%M:%S}. Run this command again after that time"
             )
 
     def refuse(self, why: str) -> None:
-        """Raises `RefusedError` unless nothing is to be waited for."""
+        """Raise `RefusedError`, or only print a warning if `--now` was given."""
         if not self.at_once:
             raise RefusedError(f"{why}. {WITHOUT}")
-        say(f"not waited for: {why}")
+        say(f"continuing because of --now: {why}")

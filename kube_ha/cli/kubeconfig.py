@@ -1,4 +1,4 @@
-"""`make kubeconfig`: the administrator's kubeconfig of a stack that is up, and how a desk gets at its API."""
+"""`kube-ha kubeconfig`, and helpers that read, adapt and save the administrator's kubeconfig."""
 
 import base64
 import os
@@ -19,52 +19,49 @@ PATIENCE_SECONDS: Final = 3.0
 
 
 def show(engine: Engine) -> int:
-    """Print it; the exit status."""
     sys.stdout.write(of(engine))
     return 0
 
 
 def of(engine: Engine) -> str:
-    """The text; who has it administers the cluster.
-
-    Raises:
-        EngineError: the stack is not up.
+    """Return the administrator's kubeconfig, which grants full access. Raise `EngineError` if the stack is not
+    deployed.
     """
     outputs = engine.outputs() if engine.resources() else {}
     if "kubeconfig" not in outputs:
-        raise EngineError(f"stack {engine.stack} is not up: make up STACK={engine.stack}")
+        raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
     return str(outputs["kubeconfig"])
 
 
 def endpoint(kubeconfig: str) -> tuple[str, int]:
-    """Host and port of the API."""
+    """Return the API server's host and port."""
     server = urlsplit(cluster(yaml.safe_load(kubeconfig))["server"])
     return str(server.hostname), server.port or 443
 
 
 def authorities(kubeconfig: str) -> bytes:
-    """Certificates of those whom it trusts; none where the system's do."""
+    """Return the trusted CA certificates. Empty if the kubeconfig uses the system's trust store."""
     return base64.b64decode(cluster(yaml.safe_load(kubeconfig)).get("certificate-authority-data") or "")
 
 
 def through(kubeconfig: str, port: int) -> str:
-    """The same cluster at a port of this machine that is forwarded to it; its certificate is checked as before."""
+    """Return a kubeconfig that connects through a forwarded local port and still verifies the original server name."""
     document = yaml.safe_load(kubeconfig)
-    found = cluster(document)
-    found["tls-server-name"] = found.get("tls-server-name") or endpoint(kubeconfig)[0]
-    found["server"] = f"https://127.0.0.1:{port}"
+    entry = cluster(document)
+    entry["tls-server-name"] = entry.get("tls-server-name") or endpoint(kubeconfig)[0]
+    entry["server"] = f"https://127.0.0.1:{port}"
     return yaml.safe_dump(document, sort_keys=False)
 
 
 def answers(kubeconfig: str) -> bool:
-    """Whether the cluster's own API answers this machine; somebody else at its address is none."""
-    found = cluster(yaml.safe_load(kubeconfig))
+    """Return whether a TLS handshake with the API server succeeds. Another server at the same address does not count."""
+    entry = cluster(yaml.safe_load(kubeconfig))
     host, port = endpoint(kubeconfig)
-    own = authorities(kubeconfig).decode() or None
+    ca_bundle = authorities(kubeconfig).decode() or None
     try:
         with (
-            socket.create_connection((host, port), PATIENCE_SECONDS) as plain,
-            cluster_tls.trusting(own).wrap_socket(plain, server_hostname=found.get("tls-server-name", host)),
+            socket.create_connection((host, port), PATIENCE_SECONDS) as tcp_socket,
+            cluster_tls.trusting(ca_bundle).wrap_socket(tcp_socket, server_hostname=entry.get("tls-server-name", host)),
         ):
             return True
     except OSError:
@@ -72,7 +69,7 @@ def answers(kubeconfig: str) -> bool:
 
 
 def missing(kubeconfig: str) -> str:
-    """kubectl's credential plugin and how to get it, if this machine lacks it; else nothing."""
+    """Return installation advice if kubectl's credential plugin is missing, otherwise ""."""
     command = yaml.safe_load(kubeconfig)["users"][0]["user"].get("exec")
     if command is None or shutil.which(command["command"]):
         return ""
@@ -80,9 +77,8 @@ def missing(kubeconfig: str) -> str:
 
 
 def cluster(document: Any) -> dict[str, Any]:
-    """Its only one."""
-    found: dict[str, Any] = document["clusters"][0]["cluster"]
-    return found
+    entry: dict[str, Any] = document["clusters"][0]["cluster"]
+    return entry
 
 
 def kubeconfig_path(stack: str, cluster: str = "") -> Path:
@@ -96,9 +92,9 @@ def kubeconfig_path(stack: str, cluster: str = "") -> Path:
 
 
 def write_private(path: Path, text: str) -> None:
-    """Write a file that only its owner may read, at no moment otherwise."""
-    fresh = path.with_name(f".{path.name}.new")
-    fresh.unlink(missing_ok=True)
-    with os.fdopen(os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
+    """Write a file atomically. The file is never readable by other users, even temporarily."""
+    temporary = path.with_name(f".{path.name}.new")
+    temporary.unlink(missing_ok=True)
+    with os.fdopen(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
         file.write(text)
-    fresh.replace(path)
+    temporary.replace(path)

@@ -1,4 +1,4 @@
-"""kubectl with a stack's administrator's kubeconfig."""
+"""Runs kubectl and other Kubernetes tools."""
 
 import json
 import subprocess
@@ -18,28 +18,25 @@ from kube_ha.toolchain.substitutes import Substitutes
 
 @dataclass(frozen=True)
 class Kubectl:
-    """kubectl for the cluster of `kubeconfig`, a file."""
+    """Runs kubectl with the kubeconfig file at the given path. Methods raise `RefusedError` if kubectl fails."""
 
     kubeconfig: str
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
-        """Its output. Raises `RefusedError`."""
         return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, typed=typed)
 
     def get(self, *what: str) -> dict[str, Any]:
-        """An object or a list of objects. Raises `RefusedError`."""
-        answer: dict[str, Any] = json.loads(self.run("get", *what, "--output=json"))
-        return answer
+        result: dict[str, Any] = json.loads(self.run("get", *what, "--output=json"))
+        return result
 
     def create(self, manifest: dict[str, Any]) -> None:
-        """Make an object. Raises `RefusedError`."""
         self.run("create", "--filename=-", typed=json.dumps(manifest))
 
 
 @contextmanager
 def with_text(kubeconfig: str) -> Iterator[Kubectl]:
-    """For as long as the block lasts, with this text as its kubeconfig."""
-    # Only its owner reads a temporary file.
+    """Yield a `Kubectl` that uses a temporary file with this kubeconfig content."""
+    # A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile("w", prefix="kubeconfig-") as file:
         file.write(kubeconfig)
         file.flush()
@@ -47,16 +44,16 @@ def with_text(kubeconfig: str) -> Iterator[Kubectl]:
 
 
 def run(name: str, *arguments: str, typed: str | None = None) -> str:
-    """The output of one of Kubernetes' own commands; `typed` is its input. Raises `RefusedError` with its complaint."""
+    """Run a tool such as kubectl or kubeadm and return its output. Raise `RefusedError` with its stderr on failure."""
     command = [str(binary(name)), *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, input=typed)
-    if done.returncode != 0:
-        raise RefusedError(f"{name}: {done.stderr.strip()}")
-    return done.stdout
+    process = subprocess.run(command, capture_output=True, text=True, check=False, input=typed)
+    if process.returncode != 0:
+        raise RefusedError(f"{name}: {process.stderr.strip()}")
+    return process.stdout
 
 
 def install_kubectl(*, substitutes: bool = False, waiting: Callable[[str], None] = say) -> None:
-    """Install kubectl for a user who never ran `make`. Raises `WayError`."""
+    """Install kubectl if it is missing. Raise `WayError` if the download fails."""
     with suppress(MissingToolError):
         if binary("kubectl"):
             return

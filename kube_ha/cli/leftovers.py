@@ -1,4 +1,4 @@
-"""A deleted cluster's leftovers in a cloud, unknown to any stack's state."""
+"""Cloud resources that a deleted cluster left behind and that no stack's state tracks."""
 
 from kube_ha.cli import cloud_commands, configuration
 from kube_ha.cli.engine import Engine
@@ -6,13 +6,16 @@ from kube_ha.components.registry import Management
 
 
 def sweep(engine: Engine) -> list[str]:
-    """Remove what no cluster of the same name can be made beside; what stays, a line each, with what removes it."""
+    """Delete leftovers that would block a new cluster with the same name.
+
+    Return a line for each remaining resource, with the command that deletes it.
+    """
     settings = configuration.settings(engine)
     return cloud_commands.of(settings.cloud).sweep(engine) if settings.control_plane is Management.MANAGED else []
 
 
 def volumes(engine: Engine) -> list[str]:
-    """Those of a self-managed cluster's pods, once all else of the stack is gone: a line each, with what removes it."""
+    """Return a line, with the delete command, for each pod volume of a destroyed self-managed cluster."""
     settings = configuration.settings(engine)
     if settings.control_plane is Management.MANAGED or engine.resources():
         return []

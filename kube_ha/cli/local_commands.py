@@ -1,4 +1,4 @@
-"""The local cloud's part of the commands."""
+"""Command behavior that is specific to the local cloud."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""The machines of a stack on this host, beside what Pulumi's state says of them: that may be more, or older."""
+"""Compares a local stack's actual machines with Pulumi's state, which can be out of date."""
 
 import time
 from typing import Final
@@ -17,61 +17,66 @@ GROUP: Final = "local:index:MachineGroup"
 READINESS: Final = "local:index:Readiness"
 POLL_SECONDS: Final = 0.5
 LOST_SECONDS: Final = 90.0
-"""After so long members that have lost their disks do not wait for others that only boot."""
+"""Time without etcd quorum after which lost disks are a more likely cause than members that are still booting."""
 
 
 def refuse_lost(engine: Engine) -> None:
-    """That this host has what the state says: another one, or one that was cleaned up, has none of it.
+    """Check that the machine groups in the state exist on this host. They are missing on another host or after a
+    cleanup.
 
     Raises:
-        RefusedError: it lacks a group of machines; an `up` would find nothing to change, and wait for none of them.
+        RefusedError: A group is missing. An update would see no changes and would not create the machines.
     """
-    said = {resource["id"]: resource for resource in engine.resources() if resource["type"] == GROUP}
-    gone = said.keys() - state.load(root() / "state.json").resources.keys() if said else ()
-    if gone:
-        names = ", ".join(sorted(name(said[one]) for one in gone))
+    groups = {resource["id"]: resource for resource in engine.resources() if resource["type"] == GROUP}
+    missing_ids = groups.keys() - state.load(root() / "state.json").resources.keys() if groups else ()
+    if missing_ids:
+        names = ", ".join(sorted(name(groups[group_id]) for group_id in missing_ids))
         raise RefusedError(
-            f"stack {engine.stack} was up, and this host has no {names} any more, nor the data. Remove what is left of"
-            f" it: make down STACK={engine.stack}; then make up STACK={engine.stack}"
+            f"stack {engine.stack} is deployed according to its state, but these machine groups and their"
+            f" data no longer exist on this host: {names}. Run `kube-ha down --stack {engine.stack}`, then"
+            f" `kube-ha up --stack {engine.stack}`"
         )
 
 
 def await_ready(engine: Engine, client: Client | None = None) -> None:
-    """Wait for machines that Pulumi did not: after an `up` that was interrupted it finds them unchanged.
+    """Wait until all machines are ready. After an interrupted update, Pulumi sees no changes and does not wait.
 
     Raises:
-        EngineError: they are not ready in time.
+        EngineError: The machines did not become ready in time.
     """
     waits = [resource["inputs"] for resource in engine.resources() if resource["type"] == READINESS]
     if not waits:
         return
-    wanted = parse(Kind.READINESS, {key: value for key, value in waits[0].items() if not key.startswith("__")})
-    assert isinstance(wanted, Readiness)  # noqa: S101 - for the type checker
+    readiness = parse(Kind.READINESS, {key: value for key, value in waits[0].items() if not key.startswith("__")})
+    assert isinstance(readiness, Readiness)  # noqa: S101 - for the type checker
     client = client or Client()
-    if not (missing := lacking(client, wanted)):
+    if not (missing := lacking(client, readiness)):
         return
-    begun = asked = time.monotonic()
-    with step("machines that are not ready yet"):
-        while missing := lacking(client, wanted):
-            summary = progress.summary("ready", len(wanted.machines), missing)
-            if time.monotonic() > begun + extended(wanted.timeout_seconds):
-                raise EngineError(f"stack {engine.stack}: {summary}; more: make machines STACK={engine.stack}")
-            if not any(NO_QUORUM in why for why in missing.values()):
-                asked = time.monotonic()
-            elif time.monotonic() - asked > LOST_SECONDS:
+    started = no_quorum_since = time.monotonic()
+    with step("waiting for the machines to become ready"):
+        while missing := lacking(client, readiness):
+            summary = progress.summary("ready", len(readiness.machines), missing)
+            if time.monotonic() > started + extended(readiness.timeout_seconds):
                 raise EngineError(
-                    f"stack {engine.stack}: {summary}. If the disks of most members are gone, `make restore"
-                    f" STACK={engine.stack}` brings back a snapshot"
+                    f"timed out waiting for stack {engine.stack}: {summary}. For details, run `kube-ha status"
+                    f" --stack {engine.stack}`"
+                )
+            if not any(NO_QUORUM in reason for reason in missing.values()):
+                no_quorum_since = time.monotonic()
+            elif time.monotonic() - no_quorum_since > LOST_SECONDS:
+                raise EngineError(
+                    f"stack {engine.stack}: {summary}. If most etcd members have lost their disks, restore a"
+                    f" snapshot with `kube-ha restore --stack {engine.stack}`"
                 )
             far(summary)
             time.sleep(POLL_SECONDS)
 
 
 def lacking(client: Client, wanted: Readiness) -> dict[str, str]:
-    """Machine → what keeps it from being ready as it is meant to be."""
+    """Return the reason why each unready machine is not ready, by machine name."""
     views = {view.machine: view for view in client.machines(network=wanted.network)}
-    found = {
-        name: progress.lacking(views[name], wanted.templates) if name in views else "there is no such machine"
+    reasons = {
+        name: progress.lacking(views[name], wanted.templates) if name in views else "machine not found"
         for name in wanted.machines
     }
-    return {name: why for name, why in sorted(found.items()) if why}
+    return {name: reason for name, reason in sorted(reasons.items()) if reason}

@@ -1,6 +1,6 @@
-"""Finds a cloud stack where plain `pulumi` finds it: in the backend of `pulumi login`.
+"""Selects the same backend for a cloud stack as plain `pulumi` does: the backend of `pulumi login`.
 
-Otherwise `make up` after `pulumi up` would make a second cluster, and `make down` would find none.
+Otherwise `kube-ha up` after `pulumi up` would create a second cluster, and `kube-ha down` would find none.
 """
 
 import json
@@ -13,17 +13,19 @@ from kube_ha.toolchain import desk, environment
 
 BACKEND: Final = "PULUMI_BACKEND_URL"
 CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
-"""Pulumi's folder with the login and its token; without it, PULUMI_HOME, which these commands have their own of."""
+"""Variable that points Pulumi to its login credentials. The default is PULUMI_HOME, which kube-ha overrides."""
 
 
 def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[str, str]:
-    """The environment of a stack's commands."""
-    found = {} if desk.is_local(stack) else variables(stack, repository, os.environ)
-    return {**os.environ, **environment.variables(mocks=desk.allows_substitutes(stack)), **found}
+    """Return the environment for running Pulumi on a stack."""
+    backend = {} if desk.is_local(stack) else variables(stack, repository, os.environ)
+    return {**os.environ, **environment.variables(mocks=desk.allows_substitutes(stack)), **backend}
 
 
 def variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
-    """The variables for that backend. Empty without a login, or for a stack in the clone's own state."""
+    """Return the variables that select the user's backend. Empty without a login, or if the project's own state has the
+    stack.
+    """
     folder = Path(environ.get(CREDENTIALS) or environ.get("PULUMI_HOME") or Path.home() / ".pulumi")
     if url := environ.get(BACKEND):
         return {CREDENTIALS: str(folder)} if url.startswith("http") else {}

@@ -1,7 +1,7 @@
-"""`make monitor`: dashboards and alerts of a local stack on live data, in a browser, until Ctrl-C.
+"""`kube-ha monitor`: serves live dashboards and alerts for a local stack until Ctrl-C.
 
-VictoriaMetrics scrapes, stores and shows, vmalert judges the rules: what `make monitoring` writes for a team's own
-Prometheus is what runs here.
+VictoriaMetrics scrapes, stores and displays the metrics, and vmalert evaluates the rules. Both use the same
+configuration that `kube-ha monitoring` writes for a user's own Prometheus.
 """
 
 import base64
@@ -49,80 +49,82 @@ START_SECONDS: Final = 30.0
 
 
 def monitor(engine: Engine) -> int:
-    """Run until Ctrl-C; the exit status.
+    """Run the monitoring servers until Ctrl-C.
 
     Raises:
-        RefusedError: the stack is in a cloud, a port is taken, or something does not start.
+        RefusedError: The stack is not local, a port is in use, or a server fails.
     """
     settings = configuration.settings(engine)
     if settings.cloud is not Cloud.LOCAL:
         raise RefusedError(
-            f"stack {engine.stack} is not on this machine: `make monitoring` writes what Prometheus reads"
+            f"stack {engine.stack} is not a local stack. To write the configuration for your own Prometheus,"
+            f" run `kube-ha monitoring --stack {engine.stack}`"
         )
-    get = [sys.executable, "-m", "kube_ha.toolchain", "tools", "--quiet", "victoria-metrics"]
-    if subprocess.run(get, check=False).returncode != 0:
+    install_command = [sys.executable, "-m", "kube_ha.toolchain", "tools", "--quiet", "victoria-metrics"]
+    if subprocess.run(install_command, check=False).returncode != 0:
         return 1
     folder = environment.state() / f"monitor-{engine.stack}"
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with administrator(engine) as kubectl:
         identity = identify(kubectl, kubeconfig.of(engine), folder)
     write(settings, identity, folder)
-    # Its programs end with it on other signals than Ctrl-C too.
+    # Handle SIGTERM like Ctrl-C, so that the child processes are stopped too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with running(folder, engine.stack) as programs:
         say(
-            f"dashboards: http://127.0.0.1:{PORT}/vmui/#/dashboards\n"
-            f"alerts:     http://127.0.0.1:{PORT}/vmui/#/rules\n"
-            f"Prometheus' API, for a Grafana of yours: http://127.0.0.1:{PORT}\n"
-            f"Data of {KEPT} stay in {folder}. Ctrl-C ends it."
+            f"dashboards: http://127.0.0.1:{PORT}/vmui/#/dashboards\nalerts:    "
+            f" http://127.0.0.1:{PORT}/vmui/#/rules\nPrometheus API for your own Grafana:"
+            f" http://127.0.0.1:{PORT}\nMetrics are kept for {KEPT} in {folder}. Press Ctrl-C to stop."
         )
         try:
-            while all(one.poll() is None for one in programs):
+            while all(program.poll() is None for program in programs):
                 time.sleep(1)
         except KeyboardInterrupt:
             console.print("\nclosed")
             return 0
-    raise RefusedError(f"it ended by itself; the logs in {folder} say why")
+    raise RefusedError(f"a monitoring server exited unexpectedly. See the logs in {folder}")
 
 
 def identify(kubectl: Kubectl, administrators: str, folder: Path) -> Identity:
-    """Make the account that may read metrics, and have its token as files that only their owner reads."""
+    """Create the service account that reads metrics, and write its credentials to private files."""
     manifests = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects.identity()})
     kubectl.run("apply", "--server-side", "--force-conflicts", "--filename=-", typed=manifests)
-    end = time.monotonic() + TOKEN_SECONDS
+    deadline = time.monotonic() + TOKEN_SECONDS
     while not (data := kubectl.get("secret", objects.READER, f"--namespace={NAMESPACE}").get("data")):
-        if time.monotonic() > end:
-            raise RefusedError("Kubernetes makes no token for the monitoring account: no controller manager leads")
+        if time.monotonic() > deadline:
+            raise RefusedError(
+                "Kubernetes did not create a token for the monitoring service account. Check that a"
+                " kube-controller-manager holds the leader lease"
+            )
         time.sleep(0.5)
-    token, authority = (base64.b64decode(data[key]).decode() for key in ("token", "ca.crt"))
-    known = yaml.safe_load(administrators)
-    known["users"][0]["user"] = {"token": token}
-    files = {"kubeconfig": yaml.safe_dump(known), "token": token, "ca.crt": authority}
+    token, ca_certificate = (base64.b64decode(data[key]).decode() for key in ("token", "ca.crt"))
+    config = yaml.safe_load(administrators)
+    config["users"][0]["user"] = {"token": token}
+    files = {"kubeconfig": yaml.safe_dump(config), "token": token, "ca.crt": ca_certificate}
     for name, content in files.items():
         kubeconfig.write_private(folder / name, content)
     return Identity(*(str(folder / name) for name in files))
 
 
 def write(settings: Settings, identity: Identity, folder: Path) -> None:
-    """Write the configuration of the two programs."""
     topology = settings.topology
     kind = settings.load_balancer.kind
     port = haproxy.METRICS_PORT if kind is Proxy.HAPROXY else AGENT_PORT
     balancers = addresses.plan(settings.network.cidr, topology).balancers
-    scraped = scraping.configuration(topology, identity)
-    scraped["scrape_configs"].append(
+    scrape_config = scraping.configuration(topology, identity)
+    scrape_config["scrape_configs"].append(
         {
             "job_name": "kube-ha-balancer",
             "static_configs": [
                 {
-                    "targets": [f"{one.address}:{port}"],
-                    "labels": {"machine": one.name, "zone": one.zone},
+                    "targets": [f"{balancer.address}:{port}"],
+                    "labels": {"machine": balancer.name, "zone": balancer.zone},
                 }
-                for one in balancers
+                for balancer in balancers
             ],
         }
     )
-    (folder / "prometheus.yaml").write_text(documents([scraped]))
+    (folder / "prometheus.yaml").write_text(documents([scrape_config]))
     (folder / "rules.yaml").write_text(documents([alerts.rules(topology)]))
     pages = folder / "dashboards"
     pages.mkdir(exist_ok=True)
@@ -131,11 +133,12 @@ def write(settings: Settings, identity: Identity, folder: Path) -> None:
 
 
 def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
-    """The two programs, reachable from this machine alone.
+    """Return the arguments of both servers, which listen on loopback only.
 
-    By default both look at what is half a minute old, in case that data come late. Here they do not, and alerts would.
+    By default both ignore the last 30 s of data, in case samples arrive late. Local samples are never late, so the
+    offset is reduced to avoid delaying alerts.
     """
-    database, judge = f"127.0.0.1:{PORT}", f"127.0.0.1:{ALERTS_PORT}"
+    database, alerter = f"127.0.0.1:{PORT}", f"127.0.0.1:{ALERTS_PORT}"
     return {
         "victoria-metrics": (
             f"-httpListenAddr={database}",
@@ -144,18 +147,18 @@ def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
             f"-memory.allowedBytes={MEMORY}",
             f"-promscrape.config={folder / 'prometheus.yaml'}",
             f"-vmui.customDashboardsPath={folder / 'dashboards'}",
-            f"-vmalert.proxyURL=http://{judge}",
+            f"-vmalert.proxyURL=http://{alerter}",
             "-search.latencyOffset=1s",
         ),
         "vmalert": (
-            f"-httpListenAddr={judge}",
+            f"-httpListenAddr={alerter}",
             f"-rule={folder / 'rules.yaml'}",
             f"-datasource.url=http://{database}",
             f"-remoteWrite.url=http://{database}",
             f"-remoteRead.url=http://{database}",
             "-notifier.blackhole",
             "-rule.evalDelay=1s",
-            # By which a drill knows the alerts of its own stack.
+            # Drills use this label to find the alerts of their own stack.
             f"-external.label=stack={stack}",
         ),
     }
@@ -163,45 +166,45 @@ def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
 
 @contextmanager
 def running(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[bytes]"]]:
-    """Both, for as long as the block lasts. Raises `RefusedError` with the end of what one said that did not start."""
+    """Run both servers for the duration of the block. Raise `RefusedError` if a port is in use or a server does not
+    start.
+    """
     for port in (PORT, ALERTS_PORT):
         with socket.socket() as probe:
             if probe.connect_ex(("127.0.0.1", port)) == 0:
-                raise RefusedError(f"port {port} of this machine is taken: another `make monitor`?")
+                raise RefusedError(f"port {port} is already in use. Check whether another `kube-ha monitor` is running")
     programs = []
     with ExitStack() as exits:
         for (name, arguments), port in zip(commands(folder, stack).items(), (PORT, ALERTS_PORT), strict=True):
             log = folder / f"{name}.log"
-            started = exits.enter_context(process([str(binary(name)), *arguments], log))
-            await_answer(started, port, name, log)
-            programs.append(started)
+            server = exits.enter_context(process([str(binary(name)), *arguments], log))
+            await_answer(server, port, name, log)
+            programs.append(server)
         yield programs
 
 
 @contextmanager
 def process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen[bytes]"]:
-    """Ends with the block, and writes its data before."""
-    with log.open("wb") as said, subprocess.Popen(command, stdout=said, stderr=said) as started:
+    """Run a process for the duration of the block. Stop it with SIGTERM so that it can flush its data."""
+    with log.open("wb") as log_file, subprocess.Popen(command, stdout=log_file, stderr=log_file) as server:
         try:
-            yield started
+            yield server
         finally:
-            started.terminate()
+            server.terminate()
 
 
 def await_answer(started: "subprocess.Popen[bytes]", port: int, name: str, log: Path) -> None:
-    """Until it serves."""
-    end = time.monotonic() + START_SECONDS
+    deadline = time.monotonic() + START_SECONDS
     while not answers(port):
-        if started.poll() is not None or time.monotonic() > end:
+        if started.poll() is not None or time.monotonic() > deadline:
             last = log.read_text(errors="replace").splitlines()[-3:]
-            raise RefusedError(f"{name} does not start; {log} ends with:\n" + "\n".join(last))
+            raise RefusedError(f"{name} failed to start. Last lines of {log}:\n" + "\n".join(last))
         time.sleep(0.1)
 
 
 def answers(port: int) -> bool:
-    """Whether a program says that it is well."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/health", timeout=1) as answer:
-            return bool(answer.status == 200)
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/health", timeout=1) as response:
+            return bool(response.status == 200)
     except (OSError, urllib.error.URLError):
         return False

@@ -1,4 +1,4 @@
-"""`make monitoring`: dashboards, alert rules and scrape configuration, as files for the monitoring that a team has."""
+"""`kube-ha monitoring`: writes dashboards, alert rules and scrape configuration for a user's own monitoring system."""
 
 import json
 from pathlib import Path
@@ -16,11 +16,11 @@ from kube_ha.toolchain.progress import say
 
 
 def write(engine: Engine, folder: Path) -> int:
-    """Write them; the exit status. Of a stack's file alone: nothing has to be up.
+    """Write the files to `folder`. The stack does not have to be deployed.
 
     Raises:
-        EngineError: the stack's settings cannot be.
-        RefusedError: the folder cannot be written to.
+        EngineError: The stack's settings are invalid.
+        RefusedError: The folder is not writable.
     """
     settings = configuration.settings(engine)
     topology = settings.topology
@@ -37,17 +37,18 @@ def write(engine: Engine, folder: Path) -> int:
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content)
     except OSError as error:
-        raise RefusedError(f"FOLDER={folder}: {error.strerror}") from None
+        raise RefusedError(f"--folder {folder}: {error.strerror}") from None
     say(
-        f"wrote {', '.join(files)} to {folder}\n"
-        f"with kube-prometheus-stack: kubectl apply --server-side --filename {folder}/operator.yaml\n"
-        "without: docs/monitoring.md"
+        f"wrote {', '.join(files)} to {folder}\nWith kube-prometheus-stack, run: kubectl apply --server-side"
+        f" --filename {folder}/operator.yaml\nFor other setups, see docs/monitoring.md"
     )
     return 0
 
 
 def in_its_cloud(cloud: Cloud) -> dict[str, dict[str, Any]]:
-    """The dashboard for a cloud's own Prometheus, by its file's name. On AWS the stack makes one in CloudWatch."""
+    """Return the dashboard for the cloud's managed Prometheus, by file name. On AWS the stack creates one in
+    CloudWatch.
+    """
     if cloud is Cloud.AZURE:
         return {"azure-monitor.json": grafana.dashboard(of_cloud(objectives.AKS_JOB))}
     if cloud is Cloud.GCP:
@@ -57,13 +58,11 @@ def in_its_cloud(cloud: Cloud) -> dict[str, dict[str, Any]]:
 
 
 class Plain(yaml.SafeDumper):
-    """Writes what is there twice twice, as people do."""
+    """YAML dumper that repeats values instead of using anchors and aliases."""
 
     def ignore_aliases(self, data: object) -> bool:
-        """Always."""
         return True
 
 
 def documents(of: list[dict[str, object]]) -> str:
-    """A YAML stream."""
     return yaml.dump_all(of, Dumper=Plain, sort_keys=False, width=120)

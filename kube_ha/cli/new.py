@@ -1,4 +1,4 @@
-"""`kube-ha new STACK`: a folder for Pulumi with that stack, where there is none yet."""
+"""`kube-ha new STACK`: creates a Pulumi project that contains one of the example stacks."""
 
 import json
 import sys
@@ -42,30 +42,30 @@ LOGINS: Final = {
           workload_identity_provider: ${{ vars.GOOGLE_WORKLOAD_IDENTITY_PROVIDER }}
 """,
 }
-"""The workflow's step that logs in to each cloud, by OpenID Connect."""
+"""GitHub workflow step that logs in with OpenID Connect, by cloud."""
 SALT: Final = "encryptionsalt:"
-"""Of another state."""
+"""Prefix of the line that is not copied, because the salt belongs to another state."""
 
 
 def main(arguments: Sequence[str], folder: Path) -> int:
-    """Write what is missing; the exit status."""
+    """Write the project files that do not exist yet. Return the exit status."""
     stacks, pack = shipped("stacks"), PACKAGE / "policy"
-    known = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
-    if len(arguments) != 1 or arguments[0] not in known:
-        complain(f"kube-ha new {' '.join(arguments)}: accepted: one of {', '.join(known)}")
+    available = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
+    if len(arguments) != 1 or arguments[0] not in available:
+        complain(f"kube-ha new {' '.join(arguments)}: expected one of {', '.join(available)}")
         return 2
     (stack,) = arguments
     file = f"Pulumi.{stack}.yaml"
-    said = [line for line in (stacks / file).read_text().splitlines() if not line.startswith(SALT)]
+    lines = [line for line in (stacks / file).read_text().splitlines() if not line.startswith(SALT)]
     python = environment(folder)
     contents = {
         FILE: yaml.safe_dump(project(python), sort_keys=False),
         "__main__.py": PROGRAM,
         "requirements.txt": f"{requirement(stack)}\n",
         ".gitignore": IGNORED,
-        f"stacks/{file}": "\n".join([*said, ""]),
+        f"stacks/{file}": "\n".join([*lines, ""]),
         "tests/test_stacks.py": (TEMPLATES / "test_stacks.py.txt").read_text(),
-        ".github/workflows/pull-request.yml": workflow(stack, yaml.safe_load("\n".join(said))["config"]),
+        ".github/workflows/pull-request.yml": workflow(stack, yaml.safe_load("\n".join(lines))["config"]),
         "policy/__main__.py": (pack / "__main__.py").read_text(),
         "policy/PulumiPolicy.yaml": (pack / "PulumiPolicy.yaml").read_text().replace("../.venv", str(".." / python)),
     }
@@ -73,8 +73,8 @@ def main(arguments: Sequence[str], folder: Path) -> int:
         if not (folder / name).exists():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content)
-            console.print(f"made {name}")
-    say(f"Next: read stacks/{file}, then kube-ha check {stack} and kube-ha up {stack}")
+            console.print(f"created {name}")
+    say(f"Next: review stacks/{file}, then run `kube-ha check --stack {stack}` and `kube-ha up --stack {stack}`")
     return 0
 
 
@@ -85,13 +85,13 @@ def workflow(stack: str, config: Mapping[str, Any]) -> str:
 
 
 def environment(folder: Path) -> Path:
-    """That of the Python that runs now, as files in the folder name it."""
-    found = Path(sys.prefix)
-    return found.relative_to(folder) if found.is_relative_to(folder) else found
+    """Return the path of the current Python environment, relative to `folder` if it is inside that folder."""
+    prefix = Path(sys.prefix)
+    return prefix.relative_to(folder) if prefix.is_relative_to(folder) else prefix
 
 
 def project(python: Path) -> dict[str, Any]:
-    """Pulumi.yaml."""
+    """Return the content of Pulumi.yaml."""
     return {
         "name": "kube-ha",
         "description": "Kubernetes control planes that stay available",
@@ -101,18 +101,20 @@ def project(python: Path) -> dict[str, Any]:
 
 
 def requirement(stack: str) -> str:
-    """This very package, as pip asks for it: where it was installed from, else its version."""
-    found = distribution("kube-ha")
+    """Return the pip requirement for this package: its original URL if it was installed from one, otherwise its
+    version.
+    """
+    package = distribution("kube-ha")
     extra = yaml.safe_load((shipped("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
     name = "kube-ha" if extra == "local" else f"kube-ha[{extra}]"
-    origin = json.loads(found.read_text("direct_url.json") or "{}")
+    origin = json.loads(package.read_text("direct_url.json") or "{}")
     if not origin:
-        return f"{name}=={found.version}"
+        return f"{name}=={package.version}"
     version = origin.get("vcs_info")
     return f"{name} @ " + (f"{version['vcs']}+{origin['url']}@{version['commit_id']}" if version else origin["url"])
 
 
 if __name__ == "__main__":
     if not installed():
-        sys.exit("kube-ha new: this is a clone, which has all stacks: make help")
+        sys.exit("kube-ha new is not needed in a clone, which already has all stacks. Run `kube-ha --help`")
     sys.exit(main(sys.argv[1:], Path.cwd()))

@@ -1,4 +1,4 @@
-"""A stack's object store and the cluster that it is the memory of, as whoever owns the stack reaches them."""
+"""Access to a cluster's object store with the credentials of the stack's owner."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -22,11 +22,11 @@ OF_THE_CLOUD: Final = {
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
 }
-"""A managed control plane's substitutes for snapshots, and of changes."""
+"""For managed control planes: the cloud's replacement for snapshots, and its replacement for the change history."""
 
 
 class Store(Protocol):
-    """The part of the agent's `Cloud` that is its object store, and what only an owner may. Raises `CloudError`."""
+    """The object store methods of the agent's `Cloud`, plus `unwrap` for the stack's owner. Methods raise `CloudError`."""
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 
@@ -44,17 +44,17 @@ class Store(Protocol):
     def upload(self, key: str, path: str) -> None: ...
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Unwrap data that a machine had its cloud wrap."""
+        """Decrypt data that a machine encrypted with the cloud's key service."""
 
 
 class LocalStore:
-    """`Store` by the local cloud's control API."""
+    """A `Store` that uses the local cloud's control API."""
 
     def __init__(self, bucket: BucketClient) -> None:
         self._bucket = bucket
 
     def get(self, key: str) -> tuple[bytes, str]:
-        """Content and etag."""
+        """Return the object's content and ETag."""
         with _as_cloud_errors():
             return self._bucket.get(key)
 
@@ -62,7 +62,7 @@ class LocalStore:
         self, key: str, content: bytes, *, if_absent: bool = False, if_match: str | None = None,
         retain_until: float | None = None,
     ) -> str:  # fmt: skip
-        """Write an object, conditionally if asked, locked until a Unix time if asked; its etag."""
+        """Write an object and return its ETag. `retain_until` locks the object until that Unix time."""
         headers = (
             {} if retain_until is None else {"X-Retain-Until": datetime.fromtimestamp(retain_until, UTC).isoformat()}
         )
@@ -74,58 +74,58 @@ class LocalStore:
             return self._bucket.put(key, content, headers)
 
     def delete(self, key: str) -> None:
-        """Delete an object; one that is gone is fine."""
+        """Delete an object. A missing object is not an error."""
         with _as_cloud_errors():
             self._bucket.delete(key)
 
     def list(self, prefix: str) -> list[StoredObject]:
-        """Objects whose key starts with `prefix`, sorted by key."""
+        """Return the objects whose keys start with `prefix`, sorted by key."""
         with _as_cloud_errors():
             return [StoredObject(**entry) for entry in self._bucket.list(prefix)]
 
     def download(self, key: str, path: str) -> None:
-        """Write an object to a file."""
         with _as_cloud_errors():
             self._bucket.download(key, Path(path))
 
     def upload(self, key: str, path: str) -> None:
-        """Write a file to an object."""
         with _as_cloud_errors():
             self._bucket.upload(key, Path(path))
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Unwrap data that a machine had its cloud wrap."""
         with _as_cloud_errors():
             return self._bucket.unwrap(wrapped)
 
 
 @dataclass(frozen=True)
 class Memory:
-    """A cluster's object store, which outlives its machines."""
+    """A cluster's ID and its object store, which outlives the machines."""
 
     uid: str
     store: Store
 
 
 def memory(engine: Engine) -> Memory:
-    """Of a stack that is up.
+    """Return the storage of a deployed, self-managed stack.
 
     Raises:
-        EngineError: it is not, or its store is in a cloud that this command line does not reach yet.
+        EngineError: The stack is not deployed, is managed, or uses an unsupported object store.
     """
     resources = engine.resources()
     uids = [resource["outputs"]["uid"] for resource in resources if resource["type"] == "kube-ha:index:Pki"]
-    if (plane := declared(resources)) and plane.get("controlPlane") == Management.MANAGED:
-        backups, log = OF_THE_CLOUD[plane["cloud"]]
+    if (declaration := declared(resources)) and declaration.get("controlPlane") == Management.MANAGED:
+        backups, log = OF_THE_CLOUD[declaration["cloud"]]
         raise EngineError(
-            f"stack {engine.stack}: its cloud keeps etcd to itself. Objects and volumes come back from {backups}, where"
-            f" the scenario has backups: pulumi stack output backups --stack {engine.stack}. Changes are in {log}"
+            f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. If the"
+            f" scenario includes backups (`pulumi stack output backups --stack {engine.stack}`), restore"
+            f" objects and volumes with {backups}. For the history of changes, see {log}"
         )
     if not uids:
-        raise EngineError(f"stack {engine.stack} is not up: make up STACK={engine.stack}")
-    if plane and (store := cloud_commands.of(plane["cloud"]).store(engine)):
+        raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
+    if declaration and (store := cloud_commands.of(declaration["cloud"]).store(engine)):
         return Memory(uids[0], store)
-    raise EngineError(f"stack {engine.stack}: its snapshots are in a cloud that this command line does not reach")
+    raise EngineError(
+        f"cannot access the snapshots of stack {engine.stack}: its state has no bucket that kube-ha supports"
+    )
 
 
 @contextmanager

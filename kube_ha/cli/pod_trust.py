@@ -1,9 +1,9 @@
-"""Which certificate authorities pods and workers trust.
+"""Checks which CAs pods and workers trust during a CA rotation.
 
-Most programs read what is published in their namespace once, when they begin, and a kubelet keeps what it joined with.
-Whoever began before a new authority was published turns away every API server that shows it, for as long as it lives:
-CoreDNS did on a master that was replaced too soon, and no check of its own ended it. A step replaces every master, and
-all that runs there begins anew; workers are their owner's to replace.
+Most programs read their namespace's CA bundle only at startup, and a kubelet keeps the bundle that it joined with. A
+process that started before a new CA was published rejects API server certificates from that CA until it restarts.
+CoreDNS, for example, does not detect this and never restarts by itself. Each rotation step replaces all control plane
+nodes, which restarts their pods. Users must replace workers themselves.
 """
 
 import time
@@ -23,28 +23,27 @@ from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.toolchain.progress import step
 
 CONFIG_MAP: Final = "kube-root-ca.crt"
-"""Kubernetes' own: the controller manager that leads writes it into every namespace."""
+"""The ConfigMap that the leading controller manager publishes in every namespace."""
 PUBLISHER: Final = "kube-controller-manager"
 SECONDS: Final = 300.0
-"""How long it may take to be published: a controller manager whose machine was replaced leaves 15 s of its lease to run
-out; on a single master it took 8 to 17 s (n = 5, `tests/long/keys/test_rotation.py`)."""
+"""Maximum wait for the CA bundle to be published. After a controller manager's machine is replaced, its lease takes up
+to 15 s to expire.
+"""
 POLL_SECONDS: Final = 2.0
 
 
 def settle(engine: Engine) -> None:
-    """Wait until pods are told to trust what the stack trusts.
-
-    Raises:
-        EngineError: it is not published in time.
-    """
-    # An administrator trusts the same CAs as the stack.
+    """Wait until every namespace has the stack's current CA bundle. Raise `EngineError` on timeout."""
+    # The administrator's kubeconfig has the same CAs as the stack.
     trusted = fingerprints(kubeconfig.authorities(kubeconfig.of(engine)))
-    with administrator(engine) as kubectl, step("what pods trust"):
+    with administrator(engine) as kubectl, step("waiting for the CA bundle to reach all namespaces"):
         await_published(kubectl, trusted)
 
 
 def workers_of_before(engine: Engine) -> list[str]:
-    """Workers that joined before what the stack trusts was published: a kubelet keeps what it joined with."""
+    """Return the workers that joined before the current CA bundle was published. Their kubelets still use the old
+    bundle.
+    """
     with administrator(engine) as kubectl:
         published = min(map(published_at, listed(kubectl)))
         workers = kubectl.get("nodes", f"--selector=!{CONTROL_PLANE}")["items"]
@@ -52,42 +51,43 @@ def workers_of_before(engine: Engine) -> list[str]:
 
 
 def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
-    """Until every namespace has these authorities.
-
-    Raises:
-        EngineError: one has not after `SECONDS`.
-    """
-    end = time.monotonic() + SECONDS
+    """Wait until every namespace has exactly these CA fingerprints. Raise `EngineError` on timeout."""
+    deadline = time.monotonic() + SECONDS
     while True:
         try:
-            found = {one["metadata"]["namespace"]: one["data"]["ca.crt"].encode() for one in listed(kubectl)}
-            without = sorted(namespace for namespace, told in found.items() if fingerprints(told) != wanted)
+            bundles = {
+                config_map["metadata"]["namespace"]: config_map["data"]["ca.crt"].encode()
+                for config_map in listed(kubectl)
+            }
+            outdated = sorted(namespace for namespace, bundle in bundles.items() if fingerprints(bundle) != wanted)
         except RefusedError as error:
-            # An API server of a master that is replaced at this moment.
-            found, without = {}, [str(error)]
-        if found and not without:
+            # The API server's node may be in the middle of a replacement.
+            bundles, outdated = {}, [str(error)]
+        if bundles and not outdated:
             return
-        if time.monotonic() > end:
+        if time.monotonic() > deadline:
             raise EngineError(
-                f"{CONFIG_MAP} is not what the stack trusts after {SECONDS:.0f} s: {', '.join(without)}; it is written"
-                " by the controller manager that leads: kubectl get lease -n kube-system kube-controller-manager"
+                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {SECONDS:.0f} s:"
+                f" {', '.join(outdated)}. The leading controller manager writes this ConfigMap. Check that"
+                " there is a leader: `kubectl get lease -n kube-system kube-controller-manager`"
             )
         time.sleep(POLL_SECONDS)
 
 
 def listed(kubectl: Kubectl) -> list[Object]:
-    """The published certificates, of every namespace."""
-    only = f"--field-selector=metadata.name={CONFIG_MAP}"
-    found: list[Object] = kubectl.get("configmaps", "--all-namespaces", only, "--show-managed-fields")["items"]
-    return found
+    selector = f"--field-selector=metadata.name={CONFIG_MAP}"
+    items: list[Object] = kubectl.get("configmaps", "--all-namespaces", selector, "--show-managed-fields")["items"]
+    return items
 
 
 def fingerprints(certificates: bytes) -> frozenset[bytes]:
-    return frozenset(one.fingerprint(SHA256()) for one in x509.load_pem_x509_certificates(certificates))
+    return frozenset(certificate.fingerprint(SHA256()) for certificate in x509.load_pem_x509_certificates(certificates))
 
 
 def published_at(config_map: Object) -> datetime:
-    """When it was written last, to a second; now if that is not known, so that everybody joined before."""
+    """Return when the ConfigMap was last written. If unknown, return the current time so that all workers count as
+    older.
+    """
     writes = [
         datetime.fromisoformat(field["time"])
         for field in config_map["metadata"].get("managedFields", [])
