@@ -1,4 +1,4 @@
-"""The policy pack as the engine starts it: `pulumi up --policy-pack policy`."""
+"""Entry point of the policy pack: `pulumi up --policy-pack policy`."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The declarations of a resource's ancestors: the scenario that it is held to, and values that a preview lacks."""
+"""Look up the declarations of a resource's ancestors, for the scenario and for values that a preview lacks."""
 
 from typing import Final
 
@@ -11,7 +11,7 @@ COMPONENTS: Final = "kube-ha:*"
 
 
 class Ancestry:
-    """Remembers parents and declarations of what was seen: the engine shows a component before its children."""
+    """Parents and declarations of the resources seen so far. Pulumi passes a component before its children."""
 
     def __init__(self) -> None:
         self._parents: dict[str, str] = {}
@@ -19,7 +19,6 @@ class Ancestry:
         self._components: dict[str, Properties] = {}
 
     def see(self, resource: Resource) -> None:
-        """Remember a resource as the program registers it."""
         self._parents[resource.urn] = resource.parent
         if resource.is_a(COMPONENTS):
             self._components[resource.urn] = resource.properties
@@ -27,18 +26,14 @@ class Ancestry:
             self._scenarios[resource.urn] = scenario
 
     def has_seen(self, urn: str) -> bool:
-        """Whether a resource was seen."""
         return urn in self._parents
 
     def scenario(self, urn: str) -> Scenario:
-        """The scenario of the nearest control plane above a resource, or its own.
-
-        A resource that no control plane made is held to the production scenario.
-        """
+        """Return the scenario of the resource or of its nearest control plane ancestor. The default is production."""
         return self._scenarios.get(self._nearest(urn, self._scenarios), declared.UNDECLARED)
 
     def component(self, urn: str) -> Properties:
-        """The declaration of this project's nearest component above a resource; empty if there is none."""
+        """Return the inputs of the nearest kube-ha component above a resource, or empty properties if there is none."""
         return self._components.get(self._nearest(urn, self._components), Properties({}))
 
     def _nearest(self, urn: str, among: dict[str, Scenario] | dict[str, Properties]) -> str:

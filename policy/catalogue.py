@@ -1,4 +1,4 @@
-"""All rules of the pack, grouped by what they protect."""
+"""All rules of the policy pack, grouped by topic."""
 
 from collections.abc import Mapping
 from types import ModuleType
@@ -37,9 +37,8 @@ GROUPS: Final[Mapping[str, ModuleType]] = {
 
 
 def rules_of(module: ModuleType) -> tuple[Rule, ...]:
-    """The rules that a module defines, in its order."""
+    """Return the rules that a module defines, in source order."""
     return tuple(value for value in vars(module).values() if isinstance(value, Rule))
 
 
 RULES: Final[Mapping[str, Rule]] = {rule.name: rule for module in GROUPS.values() for rule in rules_of(module)}
-"""Name → rule."""

@@ -1,4 +1,4 @@
-"""Type tokens of the clouds' own Kubernetes control planes."""
+"""Pulumi type tokens of managed Kubernetes clusters."""
 
 from typing import Final
 

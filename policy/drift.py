@@ -1,7 +1,8 @@
-"""Configuration drift: `python -m kube_ha.policy.drift STACK`, which is `make drift`.
+"""Detect configuration drift: `kube-ha drift`, or `python -m kube_ha.policy.drift STACK`.
 
-Reads what is really there, says what was changed behind the program's back, and judges that by the policy pack. It
-changes nothing: not the stack, not its state. Exit status: 0 without drift and violations, 1 with, 2 if it cannot tell.
+The command reads the real resources, lists the changes made outside Pulumi, and runs the policy pack on the result. It
+changes neither the resources nor the state. The exit status is 0 if there is no drift and no violation, 1 if there is
+either, and 2 if the resources cannot be read.
 """
 
 import json
@@ -20,44 +21,44 @@ REPOSITORY = project()
 
 
 def main(stack: str, folder: Path = REPOSITORY) -> int:
-    """Report; the exit status."""
-    print(f"stack {stack}: looking at what is really there …", file=sys.stderr, flush=True)
+    """Print the drift report and return the exit status."""
+    print(f"stack {stack}: reading the real resources …", file=sys.stderr, flush=True)
     try:
         events = told(folder, "refresh", "--preview-only", "--json", "--stack", stack)
         exported = told(folder, "stack", "export", "--stack", stack)
     except subprocess.CalledProcessError as error:
-        print(f"stack {stack}: cannot tell what is there:\n{error.stdout}{error.stderr}", file=sys.stderr)
+        print(f"stack {stack}: cannot read the resources:\n{error.stdout}{error.stderr}", file=sys.stderr)
         return 2
     except FileNotFoundError:
-        print('pulumi is not on PATH: make drift, or eval "$(make -s env)" first', file=sys.stderr)
+        print('pulumi is not on PATH. Use `kube-ha drift`, or run eval "$(make -s env)" first', file=sys.stderr)
         return 2
-    reality = steps(json.loads(line) for line in events.splitlines() if line.startswith("{"))
-    found = differences(reality)
-    print(f"stack {stack}: {len(found) or 'no'} change{'s' * (len(found) != 1)} behind the program's back", flush=True)
-    for difference in found:
+    changed_steps = steps(json.loads(line) for line in events.splitlines() if line.startswith("{"))
+    changes = differences(changed_steps)
+    print(f"stack {stack}: {len(changes) or 'no'} change{'s' * (len(changes) != 1)} made outside Pulumi", flush=True)
+    for difference in changes:
         print(f"  {difference}", flush=True)
-    if found:
-        print(f"`pulumi up --refresh --stack {stack}` puts everything back.", flush=True)
-    lawful = judged(folder, real_state(json.loads(exported), reality))
-    return int(bool(found) or not lawful)
+    if changes:
+        print(f"To revert the changes, run `pulumi up --refresh --stack {stack}`.", flush=True)
+    compliant = judged(folder, real_state(json.loads(exported), changed_steps))
+    return int(bool(changes) or not compliant)
 
 
 def told(folder: Path, *arguments: str) -> str:
-    """The output of a pulumi command; of a preview every event on a line of its own, with what a refresh found."""
+    """Run a pulumi command and return its output. A preview prints one JSON event per line."""
     environment = {**os.environ, "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
     command = ["pulumi", "--non-interactive", *arguments]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=True).stdout
 
 
 def judged(folder: Path, state: dict[str, Any]) -> bool:
-    """Show what the pack says of a state; whether no mandatory rule is broken."""
+    """Run the policy pack on a state and print the result. Return whether all mandatory rules pass."""
     with tempfile.TemporaryDirectory() as scratch:
         path = Path(scratch) / "state.json"
         path.touch(mode=0o600)
         path.write_text(json.dumps(state))
         command = ["pulumi", "--non-interactive", "policy", "analyze", "--policy-pack", str(REPOSITORY / "policy")]
-        done = subprocess.run([*command, "--file", str(path)], cwd=folder, check=False)
-    return done.returncode == 0
+        result = subprocess.run([*command, "--file", str(path)], cwd=folder, check=False)
+    return result.returncode == 0
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The ingress rules of the clouds' firewalls, in one form. Pure."""
+"""Convert each cloud's firewall ingress rules to a common form."""
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -25,29 +25,30 @@ FIREWALLS: Final = (
 
 EVERY_PORT: Final = (0, 65535)
 EVERYBODY: Final = ("*", "any", "internet")
-"""Azure's words for it."""
+"""Azure's keywords for any source address."""
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
-"""No one owner has a larger network; two halves of the internet are as open as the whole."""
+"""Shortest prefix that counts as restricted, by IP version. No single owner has a larger network, and two /1 ranges are
+as open as /0.
+"""
 
 
 @dataclass(frozen=True)
 class Opening:
-    """Ports, and who may reach them. Sources are read only when asked: in a preview they may be unknown."""
+    """A port range and its allowed sources. Sources are read lazily, because they may be unknown in a preview."""
 
     ports: tuple[int, int]
     sources: Callable[[], Sequence[str]]
 
     def has(self, port: int) -> bool:
-        """Whether a port is among them."""
         return self.ports[0] <= port <= self.ports[1]
 
     def world(self) -> str:
-        """A source that is practically everybody, else an empty string."""
+        """Return the first source that covers most of the internet, or an empty string."""
         return next((source for source in self.sources() if is_world(source)), "")
 
 
 def is_world(source: str) -> bool:
-    """Whether a CIDR or a word means practically everybody."""
+    """Return whether a CIDR range or keyword covers most of the internet."""
     if source.lower() in EVERYBODY:
         return True
     try:
@@ -58,31 +59,31 @@ def is_world(source: str) -> bool:
 
 
 def openings(resource: Resource) -> Iterator[Opening]:
-    """The TCP ingress of a firewall resource."""
-    given = resource.properties
+    """Yield the TCP ingress rules of a firewall resource."""
+    properties = resource.properties
     if resource.is_a(SECURITY_GROUP):
-        for rule in given.groups("ingress"):
+        for rule in properties.groups("ingress"):
             yield from aws(rule, "protocol", ("cidrBlocks", "ipv6CidrBlocks"))
     elif resource.is_a(SECURITY_GROUP_RULE):
-        if given.text("type") == "ingress":
-            yield from aws(given, "protocol", ("cidrBlocks", "ipv6CidrBlocks"))
+        if properties.text("type") == "ingress":
+            yield from aws(properties, "protocol", ("cidrBlocks", "ipv6CidrBlocks"))
     elif resource.is_a(INGRESS_RULE):
-        yield from aws(given, "ipProtocol", ("cidrIpv4", "cidrIpv6"))
+        yield from aws(properties, "ipProtocol", ("cidrIpv4", "cidrIpv6"))
     elif resource.is_a(NETWORK_SECURITY_GROUP):
-        for rule in given.groups("securityRules"):
+        for rule in properties.groups("securityRules"):
             yield from azure(rule)
     elif resource.is_a(SECURITY_RULE):
-        yield from azure(given)
+        yield from azure(properties)
     elif resource.is_a(GCP_FIREWALL):
-        yield from gcp(given)
+        yield from gcp(properties)
 
 
 def aws(rule: Properties, protocol: str, sources: Sequence[str]) -> Iterator[Opening]:
-    named = rule.text(protocol).lower()
+    protocol_name = rule.text(protocol).lower()
     first, last = rule.number("fromPort"), rule.number("toPort")
-    if named in ("-1", "all") or rule.number(protocol) == -1:
+    if protocol_name in ("-1", "all") or rule.number(protocol) == -1:
         yield Opening(EVERY_PORT, lambda: rule.one_or_many(*sources))
-    elif named in ("tcp", "6") and first is not None and last is not None:
+    elif protocol_name in ("tcp", "6") and first is not None and last is not None:
         yield Opening((int(first), int(last)), lambda: rule.one_or_many(*sources))
 
 
@@ -104,6 +105,6 @@ def gcp(firewall: Properties) -> Iterator[Opening]:
 
 
 def port_range(text: str) -> tuple[int, int]:
-    """`22`, `2379-2380` or `*`; what is none of them is every port, to be on the safe side."""
+    """Parse `22`, `2379-2380` or `*`. To be safe, treat any other text as all ports."""
     first, _, last = text.partition("-")
     return (int(first), int(last or first)) if first.isdigit() and (last or first).isdigit() else EVERY_PORT

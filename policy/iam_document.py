@@ -1,4 +1,4 @@
-"""Reading AWS policy documents. Pure."""
+"""Read AWS IAM policy documents."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -9,10 +9,10 @@ from kube_ha.policy.resources import Resource
 
 
 def document(resource: Resource) -> Any:
-    """The `policy` of a resource; where a preview does not know it, what its component declares under that name.
+    """Return a resource's `policy`. If it is unknown in a preview, return the `policy` that its component declares.
 
-    A document with an ARN in it is not known before the thing is made; what it allows is. When the resource is made the
-    real document is judged.
+    A document that contains an ARN is unknown until that resource exists, but the allowed actions are known earlier.
+    The real document is checked when the resource is created.
     """
     try:
         return resource.properties.any("policy")
@@ -24,7 +24,7 @@ def document(resource: Resource) -> Any:
 
 
 def statements(document: Any) -> Iterator[Properties]:
-    """The statements of a policy: of its JSON text or the document itself; none of what is neither."""
+    """Yield the statements of a policy, given as JSON text or as a mapping. Yield nothing for other input."""
     if isinstance(document, str):
         try:
             document = json.loads(document)
@@ -32,8 +32,8 @@ def statements(document: Any) -> Iterator[Properties]:
             return
     if not isinstance(document, Mapping):
         return
-    found = Properties(document, "policy")
-    if found.has("Statement.Effect"):  # a single one may stand without a list
-        yield found.group("Statement")
+    policy = Properties(document, "policy")
+    if policy.has("Statement.Effect"):  # A single statement does not need to be in a list.
+        yield policy.group("Statement")
     else:
-        yield from found.groups("Statement")
+        yield from policy.groups("Statement")

@@ -1,4 +1,4 @@
-"""From a rule and what it found to what is reported. Pure."""
+"""Sort a rule's findings into violations and advice."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -10,28 +10,28 @@ from kube_ha.policy.rule import Level, Rule
 
 @dataclass
 class Judgement:
-    """A rule's verdict on a resource."""
+    """The result of applying a rule to a resource."""
 
     violations: list[str] = field(default_factory=list)
-    """Reported at the level that the rule is configured with."""
+    """Findings that are reported at the rule's configured enforcement level."""
     advice: list[str] = field(default_factory=list)
-    """Reported as advisory, whatever the rule's level."""
+    """Findings that are always reported as advisory."""
 
 
 def judge(rule: Rule, findings: Iterator[str], scenario: Scenario, *, strict: bool) -> Judgement:
     """Sort findings by the rule's level in this scenario.
 
     Args:
-        strict: whether a mandatory rule that cannot decide is a violation: where nobody reads the advice.
+        strict: Report a violation if a mandatory rule needs a value that is not known yet.
     """
     judgement = Judgement()
     mandatory = rule.levels[scenario] is Level.MANDATORY
-    serious = judgement.violations if mandatory else judgement.advice
+    reported = judgement.violations if mandatory else judgement.advice
     try:
-        # One by one: what was found before an unknown value stays found.
+        # Append one at a time, to keep the findings from before an unknown value stops the rule.
         for finding in findings:
-            serious.append(finding)
+            reported.append(finding)
     except UndecidedError as unknown:
-        undecided = f"cannot be decided yet: {unknown} is not known here."
-        (serious if strict else judgement.advice).append(undecided)
+        undecided = f"cannot be checked yet: the value of {unknown} is unknown."
+        (reported if strict else judgement.advice).append(undecided)
     return judgement

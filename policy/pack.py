@@ -1,4 +1,4 @@
-"""From the rules to the policies of Pulumi's SDK."""
+"""Convert the rules to policies of the Pulumi policy SDK."""
 
 import os
 from collections import defaultdict
@@ -29,25 +29,27 @@ from kube_ha.policy.rule import ResourceRule, Rule, StackRule
 
 ADVICE: Final = "advice"
 STACK_ADVICE: Final = "stack-advice"
-ADVICE_TEXT: Final = "Not refused: what this scenario leaves to you, and what is not known yet."
+ADVICE_TEXT: Final = (
+    "Non-blocking findings: rules that are advisory in this scenario, and values that are not known yet."
+)
 
 
 class Pack:
-    """The policies of one run of the engine, and what they must remember between resources."""
+    """The policies for one Pulumi run, and the state that they share between resources."""
 
     def __init__(self, rules: Sequence[Rule], *, strict: bool) -> None:
-        """`strict`: a mandatory rule that cannot decide fails."""
+        """If `strict` is true, a mandatory rule fails when it needs a value that is not known yet."""
         self.rules = rules
         self.strict = strict
         self.ancestry = Ancestry()
         self.advice: defaultdict[str, list[str]] = defaultdict(list)
-        """URN → lines that wait for the advice policies, which the SDK runs after all others."""
+        """Pending advice by URN. The advice policies report it, and the SDK runs them after all other policies."""
 
     @property
     def policies(self) -> list[Policy]:
-        """One policy for each rule, and two that pass on advice.
+        """One policy for each rule, and two policies that report advice.
 
-        A policy has one level, a rule has one for each scenario.
+        The advice policies are needed because a policy has one enforcement level, but a rule has one per scenario.
         """
         return [
             *(self.policy(rule) for rule in self.rules),
@@ -56,8 +58,7 @@ class Pack:
         ]
 
     def policy(self, rule: Rule) -> Policy:
-        """The SDK's form of a rule."""
-        facts: dict[str, Any] = {
+        arguments: dict[str, Any] = {
             "name": rule.name,
             "description": rule.why,
             "enforcement_level": EnforcementLevel.MANDATORY,
@@ -68,13 +69,13 @@ class Pack:
         }
         if isinstance(rule, ResourceRule):
             return ResourceValidationPolicy(
-                validate=lambda args, report: self.check_resource(rule, args, report), **facts
+                validate=lambda args, report: self.check_resource(rule, args, report), **arguments
             )
         assert isinstance(rule, StackRule)  # noqa: S101 - for the type checker
-        return StackValidationPolicy(validate=lambda args, report: self.check_stack(rule, args, report), **facts)
+        return StackValidationPolicy(validate=lambda args, report: self.check_stack(rule, args, report), **arguments)
 
     def check_resource(self, rule: ResourceRule, args: ResourceValidationArgs, report: ReportViolation) -> None:
-        # Every policy is shown every resource; reading one takes longer than most rules.
+        # Pulumi passes every resource to every policy. Convert it only once, since that is slower than most rules.
         if not self.ancestry.has_seen(args.urn):
             self.ancestry.see(of_resource(args))
         if matches(args.resource_type, rule.types):
@@ -82,7 +83,12 @@ class Pack:
             self.tell(rule, resource, rule.check(resource, rule.configured(args.get_config())), report)
 
     def check_stack(self, rule: StackRule, args: StackValidationArgs, report: ReportViolation) -> None:
-        stack = Stack([replace(of_stack(seen), component=self.ancestry.component(seen.urn)) for seen in args.resources])
+        stack = Stack(
+            [
+                replace(of_stack(resource), component=self.ancestry.component(resource.urn))
+                for resource in args.resources
+            ]
+        )
         for subject in stack.of(*rule.types):
             self.tell(rule, subject, rule.check(subject, stack, rule.configured(args.get_config())), report)
 
@@ -104,12 +110,12 @@ class Pack:
 
 
 def strict_here(environ: Mapping[str, str] = os.environ) -> bool:
-    """In CI nobody reads advice, so what cannot be decided fails there."""
+    """Return whether unknown values fail mandatory rules. They do in CI, where advice usually goes unread."""
     return environ.get("CI", "").lower() == "true"
 
 
 def framework(rule: Rule) -> PolicyComplianceFramework | None:
-    """The rule's names in compliance frameworks; the SDK has room for one framework, so it gets them joined."""
+    """Return the rule's compliance identifiers. The SDK accepts only one framework, so the names are joined."""
     if not rule.identifiers:
         return None
     return PolicyComplianceFramework(
@@ -119,7 +125,7 @@ def framework(rule: Rule) -> PolicyComplianceFramework | None:
 
 
 def of_resource(args: ResourceValidationArgs) -> Resource:
-    """A resource before it is created: its inputs."""
+    """Convert a resource before its creation. The properties are its inputs."""
     return Resource(
         type=args.resource_type,
         name=args.name,
@@ -131,7 +137,7 @@ def of_resource(args: ResourceValidationArgs) -> Resource:
 
 
 def of_stack(resource: PolicyResource) -> Resource:
-    """A resource when the program has run: its outputs."""
+    """Convert a resource after the program has run. The properties are its outputs."""
     return Resource(
         type=resource.resource_type,
         name=resource.name,
@@ -146,7 +152,7 @@ def of_stack(resource: PolicyResource) -> Resource:
 
 
 def known(value: Any) -> Any:
-    """The SDK's view of properties raises where one is not known; ours says so in its place."""
+    """Copy the SDK's properties, replacing unknown values with UNKNOWN. The SDK raises an error when it reads them."""
     if isinstance(value, Mapping):
         return {key: at(value, key) for key in value}
     if isinstance(value, Sequence) and not isinstance(value, str):

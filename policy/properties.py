@@ -1,4 +1,4 @@
-"""Reading a resource's properties: missing and odd ones never crash a rule, unknown ones stop it by name. Pure."""
+"""Read a resource's properties. Missing or mistyped values never crash a rule. Unknown values raise UndecidedError."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ from typing import Any, Final
 
 
 class Unknown(Enum):
-    """A preview's placeholder for a value that is not known yet."""
+    """Placeholder for a value that is not known during a preview."""
 
     UNKNOWN = "unknown"
 
@@ -17,36 +17,36 @@ UNKNOWN: Final = Unknown.UNKNOWN
 
 
 class UndecidedError(Exception):
-    """A rule needs a value that a preview does not know; the message is the value's path."""
+    """A rule needs a value that is not known during a preview. The message is the value's path."""
 
 
 @dataclass(frozen=True)
 class Properties:
-    """Properties of a resource, or a group of them within it.
+    """The properties of a resource, or a nested group of them.
 
-    Paths have dots: `vpcConfig.subnetIds`. Every reader answers what is there in the type that was asked for, or
-    nothing where the property is missing or of another type, as cloud providers do not always keep to their schemas.
+    Paths are dotted, such as `vpcConfig.subnetIds`. Each getter returns an empty value if the property is missing or
+    has another type, because providers do not always follow their schemas.
 
     Raises:
-        UndecidedError: by every reader but `has`, where the value or a group on the way to it is not known yet.
+        UndecidedError: The value or one of its parents is not known yet. Every getter except `has` raises it.
     """
 
     values: Mapping[str, Any]
     path: str = ""
 
     def named(self, path: str) -> str:
-        """The whole path of a property, for messages."""
+        """Return the full path of a property, for messages."""
         return f"{self.path}.{path}" if self.path else path
 
     def has(self, path: str) -> bool:
-        """Whether something will be there, known or not."""
+        """Return whether the property is set. An unknown value counts as set."""
         try:
             return self.any(path) not in (None, "", [], {})
         except UndecidedError:
             return True
 
     def any(self, path: str) -> Any:
-        """The value of any type, else None."""
+        """Return the value, of any type, or None."""
         current: Any = self.values
         for part in path.split("."):
             if not isinstance(current, Mapping):
@@ -57,19 +57,19 @@ class Properties:
         return current
 
     def text(self, path: str) -> str:
-        """A string, else an empty one."""
+        """Return the string, or an empty string."""
         value = self.any(path)
         return value if isinstance(value, str) else ""
 
     def flag(self, path: str) -> bool | None:
-        """A truth value (some providers hand it over as a string), else None."""
+        """Return the boolean, or None. Some providers pass booleans as strings."""
         value = self.any(path)
         if isinstance(value, str):
             return {"true": True, "false": False}.get(value.lower())
         return value if isinstance(value, bool) else None
 
     def number(self, path: str) -> float | None:
-        """A number (some providers hand it over as a string), else None."""
+        """Return the number, or None. Some providers pass numbers as strings."""
         value = self.any(path)
         if isinstance(value, bool):
             return None
@@ -80,12 +80,12 @@ class Properties:
         return number if isfinite(number) else None
 
     def group(self, path: str) -> "Properties":
-        """A group of properties, else an empty one."""
+        """Return the nested properties, which are empty if the path is missing."""
         value = self.any(path)
         return Properties(value if isinstance(value, Mapping) else {}, self.named(path))
 
     def items(self, path: str) -> Sequence[Any]:
-        """A list with every element known, else an empty one."""
+        """Return the list, or an empty sequence. All items must be known."""
         value = self.any(path)
         if isinstance(value, str) or not isinstance(value, Sequence):
             return ()
@@ -94,15 +94,15 @@ class Properties:
         return value
 
     def texts(self, path: str) -> Sequence[str]:
-        """The strings of a list."""
+        """Return the strings in a list."""
         return [item for item in self.items(path) if isinstance(item, str)]
 
     def one_or_many(self, *paths: str) -> list[str]:
-        """The strings under these paths, each of which holds one string or a list."""
+        """Return the strings at these paths. Each path may hold one string or a list."""
         return [text for path in paths for text in ([self.text(path)] if self.text(path) else self.texts(path))]
 
     def groups(self, path: str) -> Iterator["Properties"]:
-        """The groups of a list."""
+        """Yield the objects in a list as nested properties."""
         for index, item in enumerate(self.items(path)):
             if isinstance(item, Mapping):
                 yield Properties(item, self.named(f"{path}[{index}]"))

@@ -1,4 +1,4 @@
-"""A resource and a stack of them, as rules see them: no Pulumi, so that a rule can be run on what was written down."""
+"""Resources and stacks as rules see them. They do not depend on Pulumi, so rules can also run on recorded data."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,20 +9,20 @@ from typing import Final
 from kube_ha.policy.properties import Properties, UndecidedError
 
 CONTROL_PLANE: Final = "kube-ha:*:ControlPlane"
-"""Every control plane component of this project, whatever its cloud."""
+"""Type pattern that matches kube-ha's control plane component on every cloud."""
 WRAPPER: Final = "kube-ha:index:ControlPlane"
-"""The public component around a control plane. Rules judge the control plane itself, as they do for a stack file."""
+"""The public component that wraps a control plane. Rules check the inner component, as they do for a stack file."""
 
 VERSIONED: Final = re.compile(r"^(azure-native:[a-z]+)/v\d+[a-z0-9]*:")
 
 
 def plain_type(token: str) -> str:
-    """A type without the API version that Azure's carry: rules hold for all of them."""
+    """Remove the API version from an Azure type token, so that rules apply to all versions."""
     return VERSIONED.sub(r"\1:", token)
 
 
 def matches(token: str, patterns: Sequence[str]) -> bool:
-    """Whether a type is one of these; `*` matches any part of it."""
+    """Return whether a type token matches any pattern. `*` is a wildcard."""
     if token == WRAPPER:
         return False
     plain = plain_type(token)
@@ -31,7 +31,7 @@ def matches(token: str, patterns: Sequence[str]) -> bool:
 
 @dataclass(frozen=True, kw_only=True)
 class Resource:
-    """A resource as the engine hands it to a policy."""
+    """A resource as Pulumi passes it to a policy."""
 
     type: str
     name: str
@@ -39,29 +39,30 @@ class Resource:
     properties: Properties
     protect: bool = False
     parent: str = ""
-    """URN; empty at the root."""
+    """URN of the parent, or empty for a root resource."""
     component: Properties = field(default_factory=lambda: Properties({}))
-    """The declaration of this project's component that made it: known even if the resource's own values are not."""
+    """Inputs of the kube-ha component that created the resource. They are known even if the resource's values are not.
+    """
     dependencies: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """Property → URNs of the resources that its value came from. Only stack rules know it."""
+    """Map from property to the URNs of the resources that its value came from. It is only set for stack rules."""
 
     def is_a(self, *patterns: str) -> bool:
-        """Whether the type is one of these; `*` matches any part of it."""
+        """Return whether the resource's type matches any pattern. `*` is a wildcard."""
         return matches(self.type, patterns)
 
     @property
     def in_control_plane(self) -> bool:
-        """Whether a control plane component of this project made it."""
+        """Whether a kube-ha control plane component created the resource."""
         return self.within(CONTROL_PLANE)
 
     def within(self, component: str) -> bool:
-        """Whether a component of this type made it, at any depth: the URN names the types of all parents."""
+        """Return whether any ancestor has this component type. The URN lists the types of all ancestors."""
         chain = self.urn.split("::")[2:3]
         return any(fnmatchcase(ancestor, component) for types in chain for ancestor in types.split("$"))
 
     @property
     def label(self) -> str:
-        """Everything that people wrote on it, in lower case: what a resource is for, as far as it says."""
+        """The resource's names, tags and labels in lower case. Rules search this text to infer the resource's purpose."""
         words = [self.name]
         for path in ("name", "bucket", "tags", "labels"):
             try:
@@ -74,16 +75,13 @@ class Resource:
 
 @dataclass(frozen=True)
 class Stack:
-    """All resources of a stack."""
-
     resources: Sequence[Resource]
 
     def of(self, *patterns: str) -> Iterator[Resource]:
-        """Resources of these types."""
         return (resource for resource in self.resources if resource.is_a(*patterns))
 
     def inside(self, component: Resource, *patterns: str) -> Iterator[Resource]:
-        """Resources of these types that a component made, at any depth."""
+        """Yield the resources of these types that are descendants of a component."""
         parents = {resource.urn: resource.parent for resource in self.resources}
         for resource in self.of(*patterns):
             ancestor = resource.parent
@@ -93,21 +91,21 @@ class Stack:
                 yield resource
 
     def sources(self, resource: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Resources of these types from which a property got its value, known or not."""
+        """Return the resources of these types that a property's value came from, even if the value is unknown."""
         urns = {
             urn
-            for name, found in resource.dependencies.items()
+            for name, source_urns in resource.dependencies.items()
             if name == path.split(".", maxsplit=1)[0]
-            for urn in found
+            for urn in source_urns
         }
         return (source for source in self.of(*patterns) if source.urn in urns)
 
     def about(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Resources of these types whose property names the subject: by what it came from, else by its name or id."""
+        """Yield the resources of these types whose property refers to `subject`, by dependency or else by name or ID."""
         for resource in self.of(*patterns):
             if subject.urn in resource.dependencies.get(path, ()):
                 yield resource
             elif not resource.dependencies.get(path):
-                named = resource.properties.text(path)
-                if named and named in [subject.properties.values.get(key) for key in ("id", "name", "bucket")]:
+                reference = resource.properties.text(path)
+                if reference and reference in [subject.properties.values.get(key) for key in ("id", "name", "bucket")]:
                     yield resource

@@ -1,4 +1,4 @@
-"""A rule of the pack. Pure: rules know neither Pulumi nor its policy SDK."""
+"""Base classes for policy rules. Rules depend on neither Pulumi nor its policy SDK."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,12 +13,10 @@ Config = Mapping[str, Any]
 
 ResourceCheck = Callable[[Resource, Config], Iterator[str]]
 StackCheck = Callable[[Resource, Stack, Config], Iterator[str]]
-"""Both yield one line for each thing that is wrong: what it got, and what to set instead."""
+"""Both kinds of check yield one line per problem, with the actual value and the value to set instead."""
 
 
 class Severity(StrEnum):
-    """How bad a violation is."""
-
     LOW = "low"
     MEDIUM = "medium"
     HIGH = "high"
@@ -26,7 +24,7 @@ class Severity(StrEnum):
 
 
 class Level(StrEnum):
-    """A violation's effect: an advisory one is reported, a mandatory one stops the stack."""
+    """Enforcement level. An advisory violation is reported, and a mandatory violation stops the update."""
 
     ADVISORY = "advisory"
     MANDATORY = "mandatory"
@@ -35,16 +33,16 @@ class Level(StrEnum):
 Levels = Mapping[Scenario, Level]
 
 ALWAYS: Final[Levels] = dict.fromkeys(Scenario, Level.MANDATORY)
-"""For privacy and for data, which a development stack has as well."""
+"""Levels for rules that protect privacy or data, which also matter in development."""
 
 NOT_IN_DEVELOPMENT: Final[Levels] = {**ALWAYS, Scenario.DEVELOPMENT: Level.ADVISORY}
-"""For availability and what it costs: in development cost is the point."""
+"""Levels for rules that trade cost for availability. In development, low cost has priority."""
 
 CRITICAL_ONLY: Final[Levels] = {**dict.fromkeys(Scenario, Level.ADVISORY), Scenario.CRITICAL: Level.MANDATORY}
 
 
 class Framework(StrEnum):
-    """A compliance framework in which the same rule has an identifier."""
+    """A compliance framework that has an equivalent rule."""
 
     CHECKOV = "Checkov"
     CIS_EKS = "CIS Amazon EKS Benchmark 1.5.0"
@@ -54,76 +52,76 @@ class Framework(StrEnum):
 
 @dataclass(frozen=True)
 class Identifier:
-    """A rule's name in a framework."""
-
     framework: Framework
     reference: str
 
 
 def checkov(*references: str) -> tuple[Identifier, ...]:
-    """Identifiers of Checkov's checks, as its release 3.3.30 has them."""
+    """Return identifiers of Checkov checks, as of Checkov 3.3.30."""
     return tuple(Identifier(Framework.CHECKOV, reference) for reference in references)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Rule:
-    """One promise, and how to see that a program breaks it."""
+    """A requirement, and the metadata of its check."""
 
     name: str
     why: str
-    """One sentence: what is lost without it."""
+    """Explanation of the risk that the rule prevents."""
     types: Sequence[str]
-    """Resource types that it judges; `*` matches any part."""
+    """Resource types that the rule checks. `*` is a wildcard."""
     severity: Severity
     satisfy: str
-    """One sentence: what to write."""
+    """Short instruction for complying with the rule."""
     levels: Levels = field(default_factory=lambda: NOT_IN_DEVELOPMENT)
     schema: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    """Setting → JSON schema, with its default."""
+    """JSON schema of each setting, including its default."""
     identifiers: Sequence[Identifier] = ()
 
     @property
     def defaults(self) -> dict[str, Any]:
-        """The settings of somebody who configures nothing."""
         return {name: schema["default"] for name, schema in self.schema.items()}
 
     def configured(self, given: Config) -> dict[str, Any]:
-        """The settings with defaults filled in.
+        """Return the settings with defaults filled in.
 
         Raises:
-            ValueError: a setting that the rule does not have.
+            ValueError: A setting is unknown.
         """
-        strange = sorted(set(given) - set(self.schema))
-        if strange:
+        unknown = sorted(set(given) - set(self.schema))
+        if unknown:
             accepted = ", ".join(sorted(self.schema)) or "none"
-            raise ValueError(f"policy {self.name} has no setting {', '.join(strange)}; accepted: {accepted}")
+            raise ValueError(f"policy {self.name} has no setting {', '.join(unknown)}; accepted: {accepted}")
         return {**self.defaults, **given}
 
 
 @dataclass(frozen=True, kw_only=True)
 class ResourceRule(Rule):
-    """Judges a resource by itself, before it is created."""
+    """A rule that checks a single resource before it is created."""
 
     check: ResourceCheck
 
 
 @dataclass(frozen=True, kw_only=True)
 class StackRule(Rule):
-    """Judges a resource by what is around it, when the whole program is known."""
+    """A rule that checks a resource together with related resources, after the whole program has run."""
 
     check: StackCheck
 
 
 def resource_rule(**facts: Any) -> Callable[[ResourceCheck], ResourceRule]:
-    """Makes a rule of a function: its name is the function's, its reason the docstring. `facts` as in `Rule`."""
+    """Turn a function into a rule. The function's name is the rule's name, and its docstring is the description.
+
+    The keyword arguments are fields of `Rule`.
+    """
     return lambda check: ResourceRule(**identity(check), **facts, check=check)
 
 
 def stack_rule(**facts: Any) -> Callable[[StackCheck], StackRule]:
-    """As `resource_rule`, for a function that looks around."""
+    """Turn a function that also takes the stack into a rule, as `resource_rule` does."""
     return lambda check: StackRule(**identity(check), **facts, check=check)
 
 
 def identity(check: Callable[..., Iterator[str]]) -> dict[str, Any]:
-    """A rule's name and reason, out of its function's."""
+    """Return a rule's name and description from its function's name and docstring."""
     return {"name": check.__name__.replace("_", "-"), "why": " ".join((check.__doc__ or "").split())}

@@ -1,4 +1,4 @@
-"""A stack's monthly cost, in the same words for every cloud. Pure."""
+"""A stack's estimated monthly cost, in the same format for every cloud."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,31 +7,31 @@ from typing import Self
 
 @dataclass(frozen=True)
 class Item:
-    """A resource that costs by the hour, whether it is used or not."""
+    """A resource that is billed by the hour, whether or not it is used."""
 
     what: str
     dollars: float | None
-    """A month; None where no price is known."""
+    """US dollars per month, or None if the price is unknown."""
 
     @classmethod
     def of_machines(cls, kind: str, count: int, dollars: float | None, *, spot: bool) -> Self:
-        """So many of one type; spot machines at the price of others."""
-        return cls(f"{kind}: {count}{' at most, since they are spot machines' if spot else ''}", dollars)
+        """Return an item for machines of one type. Spot machines use the on-demand price as an upper limit."""
+        return cls(f"{kind}: {count}{' (spot machines, so the price is an upper limit)' if spot else ''}", dollars)
 
 
 @dataclass(frozen=True)
 class Bill:
-    """All of them, and whose prices they are."""
+    """All cost items, and the source of their prices."""
 
     items: Sequence[Item]
     source: str
 
     @classmethod
     def of(cls, items: Sequence[Item], source: str) -> Self:
-        """Dearest first."""
+        """Return a bill with the most expensive item first."""
         return cls(sorted(items, key=lambda item: -(item.dollars or 0)), source)
 
     @property
     def dollars(self) -> float:
-        """The sum of what is known."""
+        """Sum of the known prices."""
         return sum(item.dollars or 0 for item in self.items)

@@ -1,7 +1,7 @@
-"""A control plane's declaration before anything exists: the inputs of its component resource. Pure.
+"""Build a control plane's declaration: the inputs of its component resource.
 
-Everything here is known in a preview, when most properties of machines and networks are not. The policy pack reads it,
-so a stack whose declaration would break availability is refused before its first resource is made.
+All values are known during a preview, unlike most properties of machines and networks. The policy pack reads the
+declaration, so it can reject a stack with poor availability before any resource is created.
 """
 
 from collections.abc import Sequence
@@ -19,10 +19,7 @@ from kube_ha.settings.stack import Settings
 
 
 def declaration(settings: Settings, topology: Topology, workers_version: str = "") -> dict[str, Any]:
-    """The inputs of a control plane's component resource.
-
-    Keys are camelCase as all properties that the engine sees; every value is a plain one, never an output.
-    """
+    """Return the inputs of a control plane's component resource. Keys are camelCase, and no value is an Output."""
     common = {
         "cloud": str(settings.cloud),
         "controlPlane": str(settings.control_plane),
@@ -33,16 +30,15 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
         "members": placed(topology.members),
         "survives": list(topology.survives),
     }
-    own = managed(settings) if settings.control_plane is Management.MANAGED else self_managed(settings, topology)
+    specific = managed(settings) if settings.control_plane is Management.MANAGED else self_managed(settings, topology)
     if settings.workers and workers_version not in ("", settings.kubernetes_version):
-        own[WORKERS] = workers_version
+        specific[WORKERS] = workers_version
     if settings.allow_end_of_life:
-        own[ALLOWED] = True
-    return {**common, **own}
+        specific[ALLOWED] = True
+    return {**common, **specific}
 
 
 def managed(settings: Settings) -> dict[str, Any]:
-    """The declaration of a managed control plane; how it is made is the cloud's affair."""
     plane = PLANES[settings.cloud][settings.scenario]
     return {
         "kubernetesVersion": settings.managed_version or "the cloud's default",
@@ -54,7 +50,6 @@ def managed(settings: Settings) -> dict[str, Any]:
 
 
 def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
-    """How machines, etcd and the load balancer are set."""
     return {
         "kubernetesVersion": settings.kubernetes_version,
         "networkPlugin": str(settings.network_plugin),
@@ -74,18 +69,16 @@ def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def placed(machines: Sequence[Master | Member]) -> list[dict[str, str]]:
-    """Machines with their zones."""
     return [{"name": machine.name, "zone": machine.zone} for machine in machines]
 
 
 def load_balancer(settings: Settings) -> dict[str, Any]:
-    """The load balancer's clients, and its health check."""
     check = LOAD_BALANCER[settings.cloud]
-    by_agents = settings.load_balancer.probe is not None and settings.cloud is not Cloud.LOCAL
+    checked_by_agents = settings.load_balancer.probe is not None and settings.cloud is not Cloud.LOCAL
     return {
         **reach(settings),
         "healthCheck": {
-            **({"protocol": "HTTP", "port": AGENT_PORT} if by_agents else {"protocol": "HTTPS"}),
+            **({"protocol": "HTTP", "port": AGENT_PORT} if checked_by_agents else {"protocol": "HTTPS"}),
             "path": READINESS_PATH,
             "intervalSeconds": check.interval_seconds,
             "threshold": check.threshold,
@@ -94,19 +87,18 @@ def load_balancer(settings: Settings) -> dict[str, Any]:
 
 
 def of_the_team(settings: Settings) -> dict[str, Any] | None:
-    """The address of a load balancer that the stack does not make, if there is one."""
+    """Return the endpoint of the user's own load balancer, or None if there is none."""
     endpoint = settings.load_balancer.endpoint
     return None if endpoint is None else {"endpoint": endpoint}
 
 
 def reach(settings: Settings) -> dict[str, Any]:
-    """From where the API can be reached."""
     cidrs = [str(cidr) for cidr in settings.load_balancer.cidrs]
     return {"public": settings.load_balancer.public, "cidrs": cidrs}
 
 
 def snapshots(plan: SnapshotPlan) -> dict[str, Any]:
-    """When etcd is snapshotted, and for how long snapshots are kept, in seconds."""
+    """Return the snapshot interval and the longest retention, in seconds."""
 
     def seconds(time: timedelta) -> int:
         return int(time.total_seconds())

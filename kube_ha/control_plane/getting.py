@@ -1,4 +1,4 @@
-"""Obtains the machines' files while the engine runs, and keeps substitutes away from real clouds."""
+"""Download the machines' files during a Pulumi run, and prevent the use of substitutes in real clouds."""
 
 import os
 from collections.abc import Iterator
@@ -19,10 +19,10 @@ from kube_ha.toolchain.way_error import WayError
 
 @contextmanager
 def shown() -> Iterator[None]:
-    """The engine's display tells how far it is.
+    """Show download and build progress in Pulumi's output.
 
     Raises:
-        RunError: something can be had in no way; says what was tried, or which command makes it.
+        RunError: A file or tool is unavailable. The message lists the attempts, or the command that builds the file.
     """
     try:
         with progress.shown_by(lambda message: pulumi.log.info(message, ephemeral=True), pulumi.warn):
@@ -36,12 +36,12 @@ def is_mocked() -> bool:
 
 
 def needs_files() -> bool:
-    """Return whether this run creates machines. A preview and a unit test download nothing."""
+    """Return whether this run creates machines. Previews and unit tests download nothing."""
     return not pulumi.runtime.is_dry_run() and not is_mocked()
 
 
 def substitutes_allowed(settings: Settings) -> bool:
-    """Return whether a stack may use source builds, home-made images and mock providers."""
+    """Return whether a stack may use source builds, locally built images and mock providers."""
     emulated = is_mocked() or plugins.is_mock(pulumi_home(), CLOUDS[settings.cloud].provider)
     return settings.cloud is Cloud.LOCAL or settings.allow_substitutes or emulated
 
@@ -51,9 +51,9 @@ def refuse_mock_providers(settings: Settings) -> None:
     mocks = [name for name in plugins.NAMES if plugins.is_mock(pulumi_home(), name)]
     if mocks and not substitutes_allowed(settings):
         raise SettingsError(
-            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate the keys of"
-            " a cloud stack. Use `make up`, or a shell in which you have not run `make env`. To accept them, set"
-            f" `{NAMESPACE}:{substitutes.SETTING}: true`"
+            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
+            " the keys of a cloud stack. Use `kube-ha up`, or a shell in which you have not run `make env`."
+            f" To accept them, set `{NAMESPACE}:{substitutes.SETTING}: true`"
         )
 
 

@@ -1,6 +1,7 @@
-"""The documents that the issuer of service accounts' tokens publishes, so that others can check them. Pure.
+"""OIDC discovery documents that let other services verify service account tokens.
 
-The same as the API server's own (`serviceaccount/openidmetadata.go` of Kubernetes): its tokens name their key.
+They must match the API server's documents (`serviceaccount/openidmetadata.go` in Kubernetes), because each token
+contains the ID of its key.
 """
 
 import hashlib
@@ -18,7 +19,7 @@ END: Final = "-----END PUBLIC KEY-----"
 
 
 def discovery(url: str) -> str:
-    """The discovery document, with the URL of the keys; how tokens are signed is in the keys themselves."""
+    """Return the discovery document. It lists both signing algorithms, and each key specifies its own."""
     document = {
         "issuer": url,
         "jwks_uri": f"{url}/{KEYS}",
@@ -30,16 +31,16 @@ def discovery(url: str) -> str:
 
 
 def keys(published: str) -> str:
-    """The key set of public keys in PEM, one after the other."""
-    found = [f"{text}{END}".strip() for text in published.split(END) if text.strip()]
-    return json.dumps({"keys": [web_key(pem.encode()) for pem in found]})
+    """Return the JSON Web Key Set for concatenated PEM public keys."""
+    pems = [f"{text}{END}".strip() for text in published.split(END) if text.strip()]
+    return json.dumps({"keys": [web_key(pem.encode()) for pem in pems]})
 
 
 def web_key(pem: bytes) -> dict[str, str]:
-    """A key as tokens name it. Those of a cluster that kubeadm made are RSA.
+    """Convert a PEM public key to a JSON Web Key. Clusters created by kubeadm use RSA keys.
 
     Raises:
-        ValueError: it signs no tokens of Kubernetes.
+        ValueError: The key is neither P-256 nor RSA.
     """
     key = load_pem_public_key(pem)
     numbers: dict[str, Any]
@@ -50,13 +51,13 @@ def web_key(pem: bytes) -> dict[str, str]:
         pair = key.public_numbers()
         numbers = {"kty": "RSA", "alg": "RS256", "n": number(pair.n), "e": number(pair.e)}
     else:
-        raise ValueError("service accounts' tokens are signed with P-256 or RSA keys")
+        raise ValueError("unsupported service account key: expected a P-256 or RSA key")
     digest = hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
     return {"use": "sig", "kid": encoded(digest), **numbers}
 
 
 def number(value: int, size: int = 0) -> str:
-    """As RFC 7518 writes numbers; coordinates have the length of their curve."""
+    """Encode an integer as RFC 7518 specifies. Curve coordinates are padded to `size` bytes."""
     return encoded(value.to_bytes(size or (value.bit_length() + 7) // 8))
 
 

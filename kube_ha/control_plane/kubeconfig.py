@@ -1,4 +1,4 @@
-"""A kubeconfig of one cluster: how kubectl reaches it, whoever its user is. Pure."""
+"""Generate a kubeconfig for one cluster and any kind of user."""
 
 import json
 from collections.abc import Mapping
@@ -6,19 +6,19 @@ from typing import Any
 
 
 def render(name: str, server: str, authority: str | None, user: Mapping[str, Any]) -> str:
-    """The text; JSON, which is YAML.
+    """Return the kubeconfig as JSON, which is also valid YAML.
 
     Args:
-        name: of cluster, user and context in it.
+        name: Name of the cluster, user and context.
         server: URL of the API.
-        authority: certificates that the API's is checked by, in base64; else by those that everybody trusts.
-        user: credentials, or the command that gets them.
+        ca_data: Base64 CA certificates that verify the API server, or None to use the system's CAs.
+        user: Credentials, or the command that gets them.
     """
-    checked_by = {"certificate-authority-data": authority} if authority else {}
+    ca_fields = {"certificate-authority-data": authority} if authority else {}
     document = {
         "apiVersion": "v1",
         "kind": "Config",
-        "clusters": [{"name": name, "cluster": {"server": server, **checked_by}}],
+        "clusters": [{"name": name, "cluster": {"server": server, **ca_fields}}],
         "users": [{"name": name, "user": user}],
         "contexts": [{"name": name, "context": {"cluster": name, "user": name}}],
         "current-context": name,

@@ -1,4 +1,4 @@
-"""From settings and topology to the machine documents that every cloud's user data carries. Pure."""
+"""Build machine documents from the settings and the topology. Every cloud passes them to machines as user data."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -31,22 +31,24 @@ class Cluster:
     """The part of the document that all machines of a control plane share."""
 
     name: str
-    """Of the stack."""
+    """Name of the stack."""
     uid: str
     bucket: str
     endpoint: str
     """host:port of the API."""
     certificate_names: tuple[str, ...]
-    """Names and addresses under which clients reach the API server, beside each master's own."""
+    """DNS names and IP addresses that clients use for the API server, in addition to each node's own."""
     member_addresses: Mapping[str, str]
-    """Member name → the address reserved for it."""
+    """Map from etcd member name to its reserved address."""
     settings: Settings
     topology: Topology
 
 
 @dataclass(frozen=True, kw_only=True)
 class Identity:
-    """A machine's identity. A machine of a group of many leaves `name`, `zone` and `address` to its cloud: empty."""
+    """A machine's identity. In a group of several machines, `name`, `zone` and `address` are empty: the cloud sets
+    them.
+    """
 
     role: Role
     name: str = ""
@@ -57,7 +59,7 @@ class Identity:
 def document(
     cluster: Cluster, identity: Identity, artifacts: Iterable[Artifact], balancing: Balancing | None = None
 ) -> Machine:
-    """The document of one machine, or of all machines of a group."""
+    """Return the document for one machine, or for all machines of a group."""
     settings, topology = cluster.settings, cluster.topology
     return Machine(
         cloud=settings.cloud,
@@ -102,17 +104,17 @@ def document(
 
 
 def artifact(file: artifacts.Artifact) -> Artifact:
-    """A file of the toolchain's as machines that fetch it know it."""
+    """Convert a toolchain artifact to its entry in a machine document."""
     return Artifact(name=file.name, key=file.key, sha256=file.sha256, path=file.path, executable=file.executable)
 
 
 def version(settings: Settings, identity: Identity) -> str:
-    """Of Kubernetes, of which a balancer has nothing: an upgrade leaves it alone."""
+    """Return a machine's Kubernetes version. Load balancers ignore the setting, so an upgrade does not replace them."""
     return NEWEST.kubernetes if identity.role is Role.BALANCER else settings.kubernetes_version
 
 
 def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -> Size:
-    """The stack's size, for its machines; `addresses` are those reserved for members, by name."""
+    """Return the cluster size that machines read. `addresses` maps member names to reserved addresses."""
     return Size(
         masters=len(topology.masters),
         members={member.name: addresses[member.name] for member in topology.members},
@@ -121,25 +123,23 @@ def size(settings: Settings, topology: Topology, addresses: Mapping[str, str]) -
 
 
 def authorities(settings: Settings, identity: Identity) -> Authorities:
-    """Those of the settings. A balancer holds no certificate, so a rotation leaves it alone."""
-    given = AuthoritySettings() if identity.role is Role.BALANCER else settings.authorities
-    return Authorities(signing=given.signing, trusted=given.trusted)
+    """Return the CA generations. Load balancers have no certificates, so a rotation does not replace them."""
+    generations = AuthoritySettings() if identity.role is Role.BALANCER else settings.authorities
+    return Authorities(signing=generations.signing, trusted=generations.trusted)
 
 
 def keys(settings: Settings, identity: Identity) -> Authorities:
-    """Those of the settings. Only masters hold such keys, so a rotation leaves all other machines alone."""
-    given = settings.keys if identity.role is Role.MASTER else AuthoritySettings()
-    return Authorities(signing=given.signing, trusted=given.trusted)
+    """Return the key generations. Only control plane nodes hold these keys, so a rotation replaces only them."""
+    generations = settings.keys if identity.role is Role.MASTER else AuthoritySettings()
+    return Authorities(signing=generations.signing, trusted=generations.trusted)
 
 
 def oidc(settings: Settings) -> Oidc | None:
-    """The users' identity provider, as the agent reads it."""
-    given = settings.authentication.oidc
-    return None if given is None else Oidc.model_validate(given.model_dump())
+    provider = settings.authentication.oidc
+    return None if provider is None else Oidc.model_validate(provider.model_dump())
 
 
 def snapshots(plan: SnapshotPlan, *, changes: bool) -> Snapshots:
-    """The scenario's snapshot plan, in seconds."""
     return Snapshots(
         interval_seconds=int(plan.interval.total_seconds()),
         keep=tuple(

@@ -1,4 +1,4 @@
-"""Which groups the machines of a self-managed control plane are in, in every cloud. Pure."""
+"""Assign the machines of a self-managed control plane to groups, in the same way on every cloud."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -10,17 +10,18 @@ from kube_ha.node.boot.machine import Role
 
 @dataclass(frozen=True, kw_only=True)
 class Group:
-    """Machines that are made and replaced from one template."""
+    """Machines that are created and replaced from one template."""
 
     name: str
     role: Role
     machines: Sequence[Master | Member]
     durable: bool
-    """Whether an etcd member lives there: a group of exactly one, whose address and volume outlive its machine, since a
-    member's identity does."""
+    """Whether the group runs an etcd member. Such a group has exactly one machine. Its address and volume survive a
+    replacement, because the member keeps its identity.
+    """
 
     def identity(self, addresses: Mapping[str, str]) -> Identity:
-        """The identity that its machines share; `addresses` are those reserved for machines, by name."""
+        """Return the identity that the group's machines share. `addresses` maps machine names to reserved addresses."""
         if not self.durable:
             return Identity(role=self.role)
         (machine,) = self.machines
@@ -28,7 +29,7 @@ class Group:
 
 
 def groups(topology: Topology) -> Sequence[Group]:
-    """Members, or masters that carry one, a group each; masters without data are one group over all zones."""
+    """Return one group per machine that runs etcd. With external etcd, all control plane nodes share one more group."""
     if not topology.external_etcd:
         return [alone(Role.MASTER, master) for master in topology.masters]
     masters = Group(name="masters", role=Role.MASTER, machines=topology.masters, durable=False)
@@ -36,5 +37,4 @@ def groups(topology: Topology) -> Sequence[Group]:
 
 
 def alone(role: Role, machine: Master | Member) -> Group:
-    """A group of one."""
     return Group(name=machine.name, role=role, machines=[machine], durable=True)

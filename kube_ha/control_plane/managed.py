@@ -1,6 +1,7 @@
-"""A managed control plane in each scenario: the clouds' own tiers, and their SLAs. Pure.
+"""The tier and SLA of each cloud's managed control plane, by scenario.
 
-docs/levers.md is made of it and of the settings of each cloud (`components/<cloud>/managed/levers.py`).
+docs/levers.md is generated from this module and from each cloud's availability settings
+(`components/<cloud>/managed/levers.py`).
 """
 
 import re
@@ -15,39 +16,39 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class Agreement:
-    """A cloud's own SLA for the uptime of its control plane."""
+    """A cloud's SLA for the uptime of its control plane."""
 
     figure: str
-    """Per month."""
+    """Monthly uptime, such as "99.95 %"."""
     source: str
 
     @property
     def share(self) -> float | None:
-        """The figure as a number: 0.9995 of 99.95 %; None where nothing is promised."""
+        """The uptime as a fraction, such as 0.9995, or None if there is no SLA."""
         return None if self.figure == NO_AGREEMENT else round(float(self.figure.removesuffix(" %")) / 100, 6)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Lever:
-    """Something that a cloud offers for availability, and that a scenario pulls or leaves."""
+    """Description of a cloud's availability setting, which each scenario enables or disables."""
 
     worth: str
-    """The loss without it."""
+    """The failure or loss that the setting prevents."""
     cost: str
-    """In the cloud's own terms: prices change, and differ by region."""
+    """The cloud's billing unit. No price is given, because prices change and differ by region."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Plane:
-    """A managed control plane of a scenario."""
+    """Properties of a managed control plane in one scenario."""
 
     tier: str
-    """In the cloud's own words."""
+    """The cloud's name for the tier."""
     agreement: Agreement
     zones: int
-    """Of the nodes, at least; the first of the region unless the stack names others."""
+    """Minimum number of zones for nodes. The region's first zones are used unless the stack sets others."""
     survives: tuple[str, ...]
-    """The failures that the API survives, in words."""
+    """Descriptions of the failures that the API survives."""
 
 
 NO_AGREEMENT: Final = "none"
@@ -67,7 +68,7 @@ ONE_ZONE: Final = ("any one zone",)
 
 PLANES: Final[Mapping[Cloud, Mapping[Scenario, Plane]]] = {
     Cloud.AWS: {
-        # EKS knows no control plane in one zone: it asks for subnets in two at least.
+        # EKS has no single-zone control plane. It requires subnets in at least two zones.
         Scenario.DEVELOPMENT: Plane(tier="standard", agreement=EKS_STANDARD, zones=2, survives=ONE_ZONE),
         Scenario.PRODUCTION: Plane(tier="standard", agreement=EKS_STANDARD, zones=3, survives=ONE_ZONE),
         Scenario.CRITICAL: Plane(tier="tier-xl", agreement=EKS_PROVISIONED, zones=3, survives=ONE_ZONE),
@@ -83,61 +84,63 @@ PLANES: Final[Mapping[Cloud, Mapping[Scenario, Plane]]] = {
         Scenario.CRITICAL: Plane(tier="regional", agreement=GKE_REGIONAL, zones=3, survives=ONE_ZONE),
     },
 }
-"""The managed half of the scenario matrix."""
 
 OLDEST_MINORS: Final[Mapping[Cloud, int]] = {Cloud.AWS: 32, Cloud.AZURE: 35, Cloud.GCP: 32}
-"""Kubernetes 1.x below which no cloud makes a new cluster from December 2026 on: the end of extended support of 1.31 on
-EKS (26 November 2026), of AKS' community support of 1.34 (its long-term support is a plan of its own) and of GKE's
-extended channel, by the clouds' own release calendars.
-Which of the newer ones it offers cannot be known without asking it."""
+"""Oldest Kubernetes minor version (1.x) that each cloud accepts for a new cluster from December 2026.
+
+The values come from the clouds' release calendars: EKS extended support (1.31 ends on 26 November 2026), AKS community
+support (long-term support is a separate plan), and GKE's extended channel. Only the cloud's API can tell which newer
+versions are available.
+"""
 
 NEWEST_MINOR: Final = 37
-"""Kubernetes 1.x that was released last, as in `settings.KUBERNETES_VERSIONS`; clouds follow weeks later."""
+"""Newest Kubernetes minor version (1.x), as in `settings.KUBERNETES_VERSIONS`. Clouds offer it weeks after release."""
 
 NODE_TYPES: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
     cloud: spec.machine_type for cloud, spec in CLOUDS.items() if spec.machine_type
 }
-"""How each cloud names types of machines, and one of them."""
+"""Pattern and example of a machine type on each cloud."""
 
 RESERVED_RANGES: Final[Mapping[Cloud, tuple[IPv4Network, ...]]] = {
-    # "IP address planning for your Azure Kubernetes Service (AKS) clusters"; of a virtual network also its own DNS.
+    # See "IP address planning for your Azure Kubernetes Service (AKS) clusters". The last address is Azure's DNS.
     Cloud.AZURE: (
         IPv4Network("172.30.0.0/16"),
         IPv4Network("172.31.0.0/16"),
         IPv4Network("192.0.2.0/24"),
         IPv4Network("168.63.129.16/32"),
     ),
-    # "Subnets", prohibited IPv4 ranges: how a private network reaches Google's APIs.
+    # These ranges give private networks access to Google's APIs. See the prohibited IPv4 ranges in "Subnets".
     Cloud.GCP: (IPv4Network("199.36.153.4/30"), IPv4Network("199.36.153.8/30")),
 }
-"""Ranges closed to the network, pods and Services of a managed cluster, beside those closed to all. Other public
-ranges the clouds take, as addresses that are then private."""
+"""Cloud-specific ranges that a managed cluster's network, pods and Services cannot use. The clouds accept other public
+ranges and treat them as private.
+"""
 
 CLIENT_RANGES: Final[Mapping[Cloud, int]] = {
-    Cloud.AWS: 40,  # "Amazon EKS service quotas": of a public endpoint, not adjustable
+    Cloud.AWS: 40,  # "Amazon EKS service quotas": for a public endpoint, not adjustable
     Cloud.AZURE: 200,  # "Secure access to the API server using authorized IP address ranges in AKS"
     Cloud.GCP: 99,  # "Add authorized networks for control plane access": 100, of which the stack's own network is one
 }
-"""How many ranges of clients a managed control plane's endpoint takes."""
+"""Maximum number of client ranges for a managed control plane's endpoint."""
 
 SECURITY_GROUP_RANGES: Final = 50
-"""How many a security group of AWS takes ("Amazon VPC quotas": 60 rules in each direction, some of which are ours)."""
+"""Maximum number of client ranges in an AWS security group. The quota is 60 rules, and kube-ha uses some of them."""
 
 PRIVATE_RANGES: Final = (IPv4Network("10.0.0.0/8"), IPv4Network("172.16.0.0/12"), IPv4Network("192.168.0.0/16"))
-"""RFC 1918: what EKS takes for Services (`KubernetesNetworkConfigRequest`)."""
+"""RFC 1918 ranges. EKS requires one of them for Services (`KubernetesNetworkConfigRequest`)."""
 
 
 def check_minor(version: str, cloud: Cloud | None) -> str:
-    """A version as clouds take it for a cluster.
+    """Validate and return the Kubernetes minor version of a managed cluster.
 
     Raises:
-        ValueError: it is none, or one that is known to be gone, or not there yet.
+        ValueError: The value is not a minor version, or the version is too old or too new.
     """
     oldest = OLDEST_MINORS[cloud] if cloud else 0
     if not re.fullmatch(r"1\.\d{1,2}", version):
-        raise ValueError(f"a managed control plane takes a minor version, such as 1.{oldest + 4}")
+        raise ValueError(f"expected a minor version for a managed control plane, such as 1.{oldest + 4}")
     if int(version.removeprefix("1.")) < oldest:
-        raise ValueError(f"cloud {cloud} makes no cluster of it any more; the oldest is 1.{oldest}")
+        raise ValueError(f"{cloud} no longer creates clusters of this version; the oldest is 1.{oldest}")
     if int(version.removeprefix("1.")) > NEWEST_MINOR:
-        raise ValueError(f"no such version is known; the newest is 1.{NEWEST_MINOR}")
+        raise ValueError(f"unknown version; the newest is 1.{NEWEST_MINOR}")
     return version

@@ -1,4 +1,4 @@
-"""Clouds say that a right or an API is there before all of their servers know it: who needs a new one waits."""
+"""Wait for new permissions and APIs to propagate. Clouds report them as ready before all their servers have them."""
 
 import asyncio
 from datetime import UTC, datetime
@@ -7,8 +7,8 @@ import pulumi
 
 
 async def old_enough(since: datetime, seconds: int, what: str) -> None:
-    """Wait until something has been there for so long: not at all, except in the `up` that made it."""
-    left = seconds - (datetime.now(UTC) - since).total_seconds()
-    if left > 0:
-        pulumi.log.info(f"waiting {left:.0f} s until {what}", ephemeral=True)
-        await asyncio.sleep(left)
+    """Wait until `seconds` have passed after `since`. In practice, only the update that created the resource waits."""
+    remaining = seconds - (datetime.now(UTC) - since).total_seconds()
+    if remaining > 0:
+        pulumi.log.info(f"waiting {remaining:.0f} s until {what}", ephemeral=True)
+        await asyncio.sleep(remaining)

@@ -1,4 +1,4 @@
-"""Groups of workers where a cloud runs the control plane: each is a pool of nodes. Pure."""
+"""Convert worker groups to the node pools of a managed cluster."""
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,84 +11,78 @@ from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import TAINT
 
 LONGEST: Final = 12
-"""Of a pool's name: the clouds' narrowest rule, that of AKS."""
+"""Maximum length of a node pool name. AKS has the lowest limit."""
 MARK: Final = 4
-"""How much of it tells a pool from the one that it replaces."""
+"""Length of the hash suffix that distinguishes a pool from the pool that it replaces."""
 
 
 @dataclass(frozen=True)
 class Taint:
-    """As Kubernetes has it; clouds spell its effect in ways of their own."""
-
     key: str
     value: str
     effect: str
 
     @classmethod
     def read(cls, text: str) -> Self:
-        """As kubectl takes it, which the settings have checked."""
-        found = TAINT.fullmatch(text)
-        if found is None:
-            raise ValueError(f"{text!r} is no taint")
-        return cls(found["key"], found["value"] or "", found["effect"])
+        """Parse a taint in kubectl's format."""
+        match = TAINT.fullmatch(text)
+        if match is None:
+            raise ValueError(f"{text!r} is not a valid taint")
+        return cls(match["key"], match["value"] or "", match["effect"])
 
     def __str__(self) -> str:
         return f"{self.key}={self.value}:{self.effect}" if self.value else f"{self.key}:{self.effect}"
 
     @property
     def shouted(self) -> str:
-        """The effect as EKS and GKE spell it: `NO_SCHEDULE`."""
+        """The effect in the format of EKS and GKE, such as `NO_SCHEDULE`."""
         return "".join(f"_{letter}" if letter.isupper() else letter for letter in self.effect)[1:].upper()
 
 
 @dataclass(frozen=True, kw_only=True)
 class NodePool:
-    """A group with every default filled in."""
+    """A worker group with all defaults filled in."""
 
     group: str
     setting: str
-    """The group's key in a stack file: `workers[0]`."""
+    """The group's key in a stack file, such as `workers[0]`."""
     types: Sequence[str]
-    """The preferred one first. None where the group names none, and only the region can say which it has."""
+    """Machine types in order of preference. Empty if the group sets none and the choice depends on the region."""
     zones: Sequence[str]
     fewest: int
     most: int
     scaled: bool
-    """Whether an autoscaler chooses between them."""
+    """Whether an autoscaler chooses the size between the minimum and the maximum."""
     spot: bool
     labels: Mapping[str, str]
     taints: Sequence[Taint]
 
     @property
     def expected(self) -> int:
-        """How many nodes there are when all is well: the cloud may take spot machines back."""
+        """Number of nodes that a healthy pool must have. It is 0 for spot machines, which the cloud may reclaim."""
         return 0 if self.spot else self.fewest
 
     @property
     def name(self) -> str:
-        """In the cloud. No cloud gives a pool machines of another kind: one with another name is there first, and then
-        the old one goes.
+        """The pool's name in the cloud. It includes a hash of the properties that no cloud can change in place, so a
+        replacement pool is created before the old pool is deleted.
         """
-        kind = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
-        return self.group[: LONGEST - MARK] + sha256(kind.encode()).hexdigest()[:MARK]
+        properties = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
+        return self.group[: LONGEST - MARK] + sha256(properties.encode()).hexdigest()[:MARK]
 
 
 def node_pools(settings: Settings, *default: str) -> Iterator[NodePool]:
-    """One for each group of a stack.
-
-    Args:
-        default: the type of a group that names none.
-    """
+    """Yield a node pool for each worker group. `default` is the machine type for groups that set none."""
     for index, group in enumerate(settings.workers):
         zones = group.zones or settings.used_zones
-        fewest, most = group.sizes(len(zones))
+        min_size, max_size = group.sizes(len(zones))
         yield NodePool(
             group=group.name,
             setting=f"workers[{index}]",
             types=group.types or default,
             zones=zones,
-            fewest=fewest,
-            most=most,
+            fewest=min_size,
+            most=max_size,
             scaled=group.min is not None,
             spot=group.spot,
             labels={GROUP_LABEL: group.name, **group.labels},

@@ -1,4 +1,4 @@
-"""Addresses of machines that keep theirs: each the next one of its zone's range. Pure."""
+"""Assign fixed addresses to machines, in order within each zone's range."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -8,10 +8,10 @@ from kube_ha.control_plane.topology import Master, Member
 
 
 def in_order(machines: Iterable[Master | Member], ranges: Mapping[str, IPv4Network], first: int = 0) -> dict[str, str]:
-    """Machine → address, in each zone from number `first` of its range on."""
-    taken: Counter[str] = Counter()
+    """Return a map from machine name to address. In each zone, addresses start at index `first` of the zone's range."""
+    assigned: Counter[str] = Counter()
     addresses = {}
     for machine in machines:
-        addresses[machine.name] = str(ranges[machine.zone][first + taken[machine.zone]])
-        taken[machine.zone] += 1
+        addresses[machine.name] = str(ranges[machine.zone][first + assigned[machine.zone]])
+        assigned[machine.zone] += 1
     return addresses

@@ -1,4 +1,4 @@
-"""The user's script that has a say in whether load balancers lead to a control plane node."""
+"""Load the user's probe script, which must succeed before a control plane node receives traffic."""
 
 import hashlib
 from collections.abc import Sequence
@@ -11,15 +11,15 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 
 PATH: Final = "/opt/kube-ha/probe"
-"""On the machine."""
+"""Path of the script on the machine."""
 LIMIT_KIB: Final = 64
 
 
 def artifacts(named: str | None) -> Sequence[Artifact]:
-    """It as a file that control plane nodes fetch; none where the stack names none.
+    """Return the script as an artifact for control plane nodes, or nothing if no script is set.
 
     Raises:
-        SettingsError: there is no such script, or no machine could run it.
+        SettingsError: The script does not exist or cannot run on a machine.
     """
     if named is None:
         return ()
@@ -42,22 +42,22 @@ def artifacts(named: str | None) -> Sequence[Artifact]:
 
 
 def read(file: Path) -> bytes:
-    """A script as Linux runs it, whatever editor saved it. Raises `SettingsError`."""
+    """Return the script with Unix line endings and no byte order mark. Raise `SettingsError` if it is invalid."""
     try:
         if file.stat().st_size > LIMIT_KIB * 1024:
-            raise refused(file, f"it is larger than {LIMIT_KIB} KiB")
+            raise refused(file, f"the file is larger than {LIMIT_KIB} KiB")
         text = file.read_bytes().decode("utf-8-sig").replace("\r\n", "\n")
     except OSError as error:
-        raise refused(file, f"{error.strerror}; paths begin at {Path.cwd()}") from None
+        raise refused(file, f"{error.strerror}; relative paths start at {Path.cwd()}") from None
     except UnicodeDecodeError:
-        raise refused(file, "it is no text in UTF-8") from None
+        raise refused(file, "the file is not UTF-8 text") from None
     if "\n" not in text:
         text = text.replace("\r", "\n")
     for number, line in enumerate(text.split("\n"), start=1):
         if "\N{NO-BREAK SPACE}" in line and not line.lstrip().startswith("# "):
-            raise refused(file, f"line {number} has a no-break space, which is no space to a shell; type it again")
+            raise refused(file, f"line {number} has a no-break space; replace it with a normal space")
     if not text.startswith("#!"):
-        raise refused(file, "it has to begin with the program that runs it, such as #!/bin/sh")
+        raise refused(file, "the script must start with an interpreter line, such as #!/bin/sh")
     return text.encode()
 
 

@@ -1,6 +1,7 @@
-"""The keys of another cluster, for a stack that goes on from its snapshot: what `make recovery-keys` wrote. Pure.
+"""Parse another cluster's recovery keys, which a stack needs to restore that cluster's snapshot.
 
-They are the stack's secret `recovery:keys` from before its first `up` on, and as long as it lives: `make adopt-keys`.
+`kube-ha recovery-keys` exports the keys. `kube-ha adopt-keys` stores them in the stack's secret `recovery:keys`. The
+secret must be set before the first update and kept for the life of the stack.
 """
 
 import json
@@ -20,36 +21,40 @@ FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "kubernetes-ca": ("certificate", "key"),
     "service-account": ("public", "key"),
 }
-"""Name in the secret store → fields of its JSON. Not etcd's authorities: they sign nothing that outlives members."""
+"""JSON fields of each secret, by name. The etcd CAs are omitted: nothing that they sign outlives the members."""
 
 
 class RecoveryKeysError(ValueError):
-    """It is not what `make recovery-keys` writes. The message does not hold a key."""
+    """The input is not valid output of `kube-ha recovery-keys`. The message never contains a key."""
 
 
 def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
-    """The keys by secret and field; none where there is no text."""
+    """Return the keys by secret name and field, or an empty dict if `text` is None."""
     if text is None:
         return {}
     try:
-        found: Any = json.loads(text)
+        document: Any = json.loads(text)
     except ValueError:
-        raise RecoveryKeysError("recovery keys: this is not JSON; make recovery-keys writes what is needed") from None
+        raise RecoveryKeysError("recovery keys: invalid JSON. Export the keys with `kube-ha recovery-keys`") from None
     missing = [
         f"{name}.{field}"
         for name, fields in FIELDS.items()
         for field in fields
-        if not (isinstance(found, dict) and isinstance(found.get(name), dict) and str(found[name].get(field) or ""))
+        if not (
+            isinstance(document, dict) and isinstance(document.get(name), dict) and str(document[name].get(field) or "")
+        )
     ]
     if missing:
-        raise RecoveryKeysError(f"recovery keys: {', '.join(missing)} missing; make recovery-keys writes all of them")
-    kept = {name: {field: str(found[name][field]) for field in fields} for name, fields in FIELDS.items()}
-    kept[ENCRYPTION] |= encryption.earlier(found[ENCRYPTION])
-    if kept[ENCRYPTION]["key"] not in encryption.named(kept[ENCRYPTION]).values():
-        raise RecoveryKeysError(f"recovery keys: {ENCRYPTION}.key is none of the generations beside it")
-    return kept
+        raise RecoveryKeysError(
+            f"recovery keys: {', '.join(missing)} missing. Export the keys again with `kube-ha recovery-keys`"
+        )
+    keys = {name: {field: str(document[name][field]) for field in fields} for name, fields in FIELDS.items()}
+    keys[ENCRYPTION] |= encryption.earlier(document[ENCRYPTION])
+    if keys[ENCRYPTION]["key"] not in encryption.named(keys[ENCRYPTION]).values():
+        raise RecoveryKeysError(f"recovery keys: {ENCRYPTION}.key does not match any of the listed key generations")
+    return keys
 
 
 def generation(keys: Mapping[str, Mapping[str, str]]) -> int:
-    """Which one of the keys of service accounts and of Secrets signed and encrypted in the cluster that they are of."""
+    """Return the generation of the keys that signed tokens and encrypted Secrets in the source cluster."""
     return encryption.generation(keys[ENCRYPTION])

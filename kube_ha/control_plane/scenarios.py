@@ -1,4 +1,4 @@
-"""The scenarios and their requirements: the scenario matrix of the README. Pure."""
+"""The scenarios and their requirements, as listed in the README's scenario matrix."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -7,7 +7,7 @@ from typing import Final
 
 
 class Scenario(StrEnum):
-    """The purpose of a control plane."""
+    """A control plane's level of availability."""
 
     DEVELOPMENT = "development"
     PRODUCTION = "production"
@@ -16,7 +16,7 @@ class Scenario(StrEnum):
 
 @dataclass(frozen=True)
 class Tier:
-    """Keep one snapshot per `every` for `keep`."""
+    """A retention tier: one snapshot per `every` is kept for the duration `keep`."""
 
     every: timedelta
     keep: timedelta
@@ -24,21 +24,21 @@ class Tier:
 
 @dataclass(frozen=True)
 class SnapshotPlan:
-    """When etcd is snapshotted: at the first tier's pace, then thinned by age."""
+    """The etcd snapshot schedule. Snapshots are taken at the first tier's interval and thinned out as they age."""
 
     tiers: tuple[Tier, ...]
     locked: bool
-    """Whether each snapshot is locked against deletion for its own life."""
+    """Whether each snapshot is locked against deletion until its retention ends."""
 
     @property
     def interval(self) -> timedelta:
-        """Time between two snapshots: the most that a restore can lose."""
+        """Time between two snapshots, which is the most that a snapshot restore can lose."""
         return self.tiers[0].every
 
 
 @dataclass(frozen=True)
 class Shape:
-    """A scenario's requirements before zones are known."""
+    """A scenario's requirements, independent of the actual zones."""
 
     masters: int
     members: int

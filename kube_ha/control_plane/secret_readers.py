@@ -1,4 +1,4 @@
-"""Which role may read which secret: the same rule in every cloud's secret store. Pure."""
+"""Define which machine roles may read each secret. The rules are the same in every cloud's secret store."""
 
 from collections.abc import Mapping
 
@@ -6,10 +6,10 @@ from kube_ha.node.boot.machine import Role
 
 
 def readers(*, external_etcd: bool) -> Mapping[str, frozenset[Role]]:
-    """Secret name → roles.
+    """Return the roles that may read each secret, by secret name.
 
-    A machine that runs etcd reads the peer authority, no other does: with external etcd a lost master cannot make
-    itself a member. Masters read the etcd *client* authority, to issue themselves the API server's client certificate.
+    Only machines that run etcd read the peer CA, so with external etcd a compromised control plane node cannot join as
+    a member. Control plane nodes read the etcd client CA to issue the API server's client certificate.
     """
     masters = frozenset({Role.MASTER})
     members = frozenset({Role.MEMBER}) if external_etcd else masters

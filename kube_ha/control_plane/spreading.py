@@ -1,7 +1,7 @@
-"""How the add-ons that a cluster cannot do without are spread over its zones: one place for every managed cloud. Pure.
+"""Spread the essential add-ons of a managed cluster across zones.
 
-Where a cloud lets the add-on's configuration say it, the program does. `manifests` has the rest, for
-`kubectl apply --server-side`: parts of Deployments that are there already, and disruption budgets.
+If a cloud's add-on configuration supports spreading, the Pulumi program sets it there. For the other add-ons,
+`manifests` returns partial Deployments and PodDisruptionBudgets for `kubectl apply --server-side`.
 """
 
 from collections.abc import Mapping
@@ -19,13 +19,14 @@ Object = dict[str, Any]
 
 @dataclass(frozen=True, kw_only=True)
 class AddOn:
-    """A Deployment of the cloud's own that more than one workload needs."""
+    """A Deployment that the cloud installs and that many workloads depend on."""
 
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)
-    """Of its pods, by which they are selected."""
+    """Labels that select the add-on's pods."""
     budget: bool = True
-    """Whether it lacks a disruption budget: with two for the same pod no eviction succeeds at all."""
+    """Whether to add a PodDisruptionBudget. False if one exists, because two budgets for one pod block all evictions.
+    """
 
 
 ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
@@ -37,13 +38,16 @@ ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
     ),
     Cloud.GCP: (AddOn(name="konnectivity-agent", labels={"k8s-app": "konnectivity-agent"}),),
 }
-"""CoreDNS of EKS is not here: its configuration says it (`components/aws/managed/add_ons.py`); nor is kube-dns of GKE:
-over several zones its clusters resolve by Cloud DNS (`components/gcp/managed/levers.py`). Names, labels and budgets are
-those that the clouds document; none publishes them in a form that can be checked offline."""
+"""Add-ons to spread on each cloud. Names, labels and budgets come from the clouds' documentation and cannot be verified
+offline.
+
+CoreDNS on EKS is spread by its add-on configuration (`components/aws/managed/add_ons.py`). kube-dns on GKE is omitted,
+because multi-zone clusters use Cloud DNS (`components/gcp/managed/levers.py`).
+"""
 
 
 def anti_affinity(labels: Mapping[str, str]) -> Object:
-    """Pods keep off zones, then nodes, that have one of them already. Preferred: with a zone lost they still run."""
+    """Return anti-affinity by zone, then by node. It is only preferred, so pods can still run after a zone fails."""
 
     def away_from(topology_key: str, weight: int) -> Object:
         selector = {"matchLabels": dict(labels)}
@@ -54,7 +58,6 @@ def anti_affinity(labels: Mapping[str, str]) -> Object:
 
 
 def spread_over_zones(labels: Mapping[str, str]) -> list[Object]:
-    """At most one pod more in a zone than in another."""
     return [
         {
             "maxSkew": 1,
@@ -66,7 +69,7 @@ def spread_over_zones(labels: Mapping[str, str]) -> list[Object]:
 
 
 def manifests(cloud: Cloud, zones: int) -> list[Object]:
-    """The manifests for a cluster whose nodes are in this many zones; nothing for one."""
+    """Return the manifests for a cluster with nodes in `zones` zones. A single-zone cluster needs none."""
     if zones < 2:
         return []
     objects = []
@@ -78,7 +81,7 @@ def manifests(cloud: Cloud, zones: int) -> list[Object]:
 
 
 def deployment(add_on: AddOn) -> Object:
-    """The part of the Deployment that is ours; how many replicas there are stays with the cloud's own scaler."""
+    """Return a partial Deployment with scheduling rules. The cloud's autoscaler still controls the replica count."""
     pod = {
         "affinity": anti_affinity(add_on.labels),
         "topologySpreadConstraints": spread_over_zones(add_on.labels),
@@ -92,7 +95,6 @@ def deployment(add_on: AddOn) -> Object:
 
 
 def budget(add_on: AddOn) -> Object:
-    """One pod at a time may be evicted."""
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",

@@ -1,6 +1,6 @@
-"""Which machines a control plane has, and in which zones they live.
+"""Plan a control plane's machines and their zones.
 
-Pure: no Pulumi, no cloud. A scenario's requirements are in `kube_ha.control_plane.scenarios`.
+This module does not use Pulumi or any cloud. `kube_ha.control_plane.scenarios` has each scenario's requirements.
 """
 
 from collections import Counter
@@ -13,22 +13,22 @@ from kube_ha.control_plane.scenarios import SHAPES, Scenario, Shape, SnapshotPla
 
 
 class TopologyError(ValueError):
-    """A topology that would break a promise; the message names the setting, what it got, and what to set instead."""
+    """The topology does not meet its scenario's requirements. The message names the setting, its value and the fix."""
 
 
 MEMBERS: Final = "kube-ha:etcd.members"
 MASTERS: Final = "kube-ha:masters"
 
 MAX_MEMBERS: Final = 7
-"""etcd's own advice (its FAQ, "What is maximum cluster size?"): more members cost writes and add no safety."""
+"""Limit recommended by the etcd FAQ ("What is maximum cluster size?"). More members slow down writes."""
 
 MASTERS_PER_ZONE: Final = 200
-"""A zone of the local cloud has addresses for 234 of them, from .21 on (components/local/self_managed/addresses.py)."""
+"""A local zone has 234 addresses for control plane nodes, from .21 (components/local/self_managed/addresses.py)."""
 
 
 @dataclass(frozen=True)
 class Member:
-    """An etcd member: an identity that outlives its machine."""
+    """An etcd member. It keeps its identity when its machine is replaced."""
 
     name: str
     zone: str
@@ -44,7 +44,7 @@ class Master:
 
 @dataclass(frozen=True)
 class Topology:
-    """The placement of machines in zones. Build it with `plan`, which keeps the rules."""
+    """The placement of machines in zones. Create it with `plan`, which validates it."""
 
     scenario: Scenario
     zones: tuple[str, ...]
@@ -52,40 +52,40 @@ class Topology:
     members: tuple[Member, ...]
     external_etcd: bool
     load_balancer: bool
-    """Whether the stack makes one."""
+    """Whether the stack creates a load balancer."""
     snapshots: SnapshotPlan
     promised: tuple[str, ...] = ()
-    """The failures that a managed control plane survives, by its cloud's word."""
+    """Failures that a managed control plane survives, according to the cloud."""
 
     @property
     def quorum(self) -> int:
-        """Members that must be there for a write to be acknowledged."""
+        """Number of members required to commit a write."""
         return len(self.members) // 2 + 1
 
     @property
     def machines(self) -> int:
-        """Control-plane machines, balancers not counted."""
+        """Number of control plane nodes and etcd machines, excluding load balancers."""
         return len(self.masters) + (len(self.members) if self.external_etcd else 0)
 
     def quorum_without(self, zones: Sequence[str] = (), members: Sequence[str] = ()) -> bool:
-        """Whether etcd still has its quorum when these zones and these members are lost."""
-        left = [m for m in self.members if m.zone not in zones and m.name not in members]
-        return len(left) >= self.quorum
+        """Return whether etcd keeps its quorum after losing the given zones and members."""
+        remaining = [m for m in self.members if m.zone not in zones and m.name not in members]
+        return len(remaining) >= self.quorum
 
     def serves_without(self, zone: str) -> bool:
-        """Whether the API still answers when this zone is lost."""
+        """Return whether the API stays available after losing the zone."""
         return self.quorum_without([zone]) and any(master.zone != zone for master in self.masters)
 
     @property
     def survives(self) -> tuple[str, ...]:
-        """The simultaneous failures that the API survives, in words."""
+        """Descriptions of the simultaneous failures that the API survives."""
         if not self.members:
             return self.promised
-        spare = len(self.members) - self.quorum
-        losses = [f"any {spare} etcd member{'s' if spare > 1 else ''}"] if spare else []
+        tolerated = len(self.members) - self.quorum
+        losses = [f"any {tolerated} etcd member{'s' if tolerated > 1 else ''}"] if tolerated else []
         if all(self.serves_without(zone) for zone in self.zones):
             losses.append("any one zone")
-        if spare and all(
+        if tolerated and all(
             self.quorum_without([zone], [member.name])
             for zone in self.zones
             for member in self.members
@@ -100,37 +100,37 @@ class Topology:
 
 
 def spread(count: int, zones: Sequence[str]) -> tuple[str, ...]:
-    """The zone of each of `count` machines, as even as can be, first zones first."""
+    """Return a zone for each of `count` machines, in round-robin order."""
     return tuple(zones[index % len(zones)] for index in range(count))
 
 
 def plan(
     scenario: Scenario, zones: Sequence[str], *, masters: int | None = None, members: int | None = None
 ) -> Topology:
-    """The topology of a scenario over zones, with the counts overridden where the stack says so.
+    """Return a scenario's topology in the given zones. `masters` and `members` override the default counts.
 
     Raises:
-        TopologyError: a rule of the README's scenario matrix would be broken.
+        TopologyError: The topology would not meet the scenario's requirements.
     """
     shape = SHAPES[scenario]
     check_zones(scenario, zones, shape.min_zones)
-    used = tuple(zones)
+    used_zones = tuple(zones)
     if shape.external_etcd:
         member_count = shape.members if members is None else members
-        master_count = max(shape.masters, len(used)) if masters is None else masters
+        master_count = max(shape.masters, len(used_zones)) if masters is None else masters
     else:
         member_count = master_count = stacked_count(shape, masters, members)
     check_members(scenario, member_count, MEMBERS if masters is None or shape.external_etcd else MASTERS)
-    check_masters(scenario, master_count, used)
+    check_masters(scenario, master_count, used_zones)
     if not shape.external_etcd:
-        used = used[:master_count]
+        used_zones = used_zones[:master_count]
     topology = Topology(
         scenario=scenario,
-        zones=used,
-        masters=tuple(Master(f"master-{n}", zone) for n, zone in enumerate(spread(master_count, used), 1)),
+        zones=used_zones,
+        masters=tuple(Master(f"master-{n}", zone) for n, zone in enumerate(spread(master_count, used_zones), 1)),
         members=tuple(
             Member(f"{'member' if shape.external_etcd else 'master'}-{n}", zone)
-            for n, zone in enumerate(spread(member_count, used), 1)
+            for n, zone in enumerate(spread(member_count, used_zones), 1)
         ),
         external_etcd=shape.external_etcd,
         load_balancer=shape.load_balancer,
@@ -141,15 +141,15 @@ def plan(
 
 
 def managed(scenario: Scenario, zones: Sequence[str], least: int, survives: tuple[str, ...]) -> Topology:
-    """The topology of a control plane whose machines are the cloud's own affair.
+    """Return the topology of a managed control plane, which has no machines in the stack.
 
     Args:
-        zones: where its nodes live.
-        least: how many of them the scenario needs there.
-        survives: what the cloud promises.
+        zones: Zones of the nodes.
+        min_zones: Number of zones that the scenario requires.
+        survives: Failures that the cloud promises to survive.
 
     Raises:
-        TopologyError: too few zones, or one twice.
+        TopologyError: There are too few zones, or a zone is listed twice.
     """
     check_zones(scenario, zones, least)
     return Topology(
@@ -165,76 +165,79 @@ def managed(scenario: Scenario, zones: Sequence[str], least: int, survives: tupl
 
 
 def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int:
-    """Masters of a stacked control plane: each carries one member, so the two counts are one."""
+    """Return the number of control plane nodes with stacked etcd, which must equal the number of members."""
     if masters is not None and members is not None and masters != members:
         raise TopologyError(
-            f"{MEMBERS}: {members} members do not fit {masters} control plane nodes ({MASTERS}): in this scenario each "
-            "node runs one. Set only one of the two, or use the critical scenario."
+            f"{MEMBERS}: {members} members do not match {masters} control plane nodes ({MASTERS}). In this"
+            " scenario each node runs one member. Set only one of the two settings, or use the critical"
+            " scenario."
         )
     return next((count for count in (masters, members) if count is not None), shape.masters)
 
 
 def check_zones(scenario: Scenario, zones: Sequence[str], needed: int) -> None:
-    """Enough zones, none twice."""
-    twice = [zone for zone, times in Counter(zones).items() if times > 1]
-    if twice:
-        raise TopologyError(f"kube-ha:zones: {', '.join(twice)} is named twice; name each zone once.")
+    """Raise TopologyError if there are too few zones or a zone is listed twice."""
+    duplicates = [zone for zone, times in Counter(zones).items() if times > 1]
+    if duplicates:
+        raise TopologyError(f"kube-ha:zones: {', '.join(duplicates)} is listed twice; list each zone once.")
     if len(zones) < needed:
-        instead = ", or set kube-ha:scenario to development" if scenario is not Scenario.DEVELOPMENT else ""
+        alternative = ", or set kube-ha:scenario to development" if scenario is not Scenario.DEVELOPMENT else ""
         raise TopologyError(
-            f"kube-ha:zones: {len(zones)} ({', '.join(zones) or 'none'}) for the {scenario} scenario, which needs "
-            f"{needed} so that the loss of one leaves a quorum. Name {needed} or more zones{instead}."
+            f"kube-ha:zones: got {len(zones)} ({', '.join(zones) or 'none'}), but the {scenario} scenario"
+            f" needs {needed} to keep a quorum when a zone fails. List {needed} or more zones{alternative}."
         )
 
 
 def check_members(scenario: Scenario, count: int, key: str) -> None:
-    """An odd number, within what etcd is good for, and what the scenario promises; `key` is where it was set."""
-    least = SHAPES[scenario].members
-    if scenario is Scenario.DEVELOPMENT and count != least:
+    """Require an odd member count within the limits of etcd and the scenario. `key` names the setting in errors."""
+    minimum = SHAPES[scenario].members
+    if scenario is Scenario.DEVELOPMENT and count != minimum:
         raise TopologyError(
-            f"{key}: {count} for the development scenario, which is one machine; leave it out, or set kube-ha:scenario "
-            "to production."
+            f"{key}: got {count}, but the development scenario has one machine; remove the setting, or set"
+            " kube-ha:scenario to production."
         )
-    if not least <= count <= MAX_MEMBERS:
+    if not minimum <= count <= MAX_MEMBERS:
         raise TopologyError(
-            f"{key}: {count} for the {scenario} scenario; set an odd number from {least} to {MAX_MEMBERS}."
+            f"{key}: {count} for the {scenario} scenario; set an odd number from {minimum} to {MAX_MEMBERS}."
         )
     if count % 2 == 0:
         raise TopologyError(
-            f"{key}: {count} is even. A quorum of {count} survives no more losses than one of {count - 1}; set "
-            f"{count - 1} or {count + 1}."
+            f"{key}: {count} is even. {count} members tolerate no more failures than {count - 1}; set"
+            f" {count - 1} or {count + 1}."
         )
 
 
 def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
-    """At least the scenario's number, with external etcd one per zone, and no more than have addresses."""
-    shape, most = SHAPES[scenario], MASTERS_PER_ZONE * len(zones)
-    least = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
-    if not least <= count <= most:
+    """Require the scenario's minimum, one node per zone with external etcd, and no more nodes than addresses."""
+    shape, maximum = SHAPES[scenario], MASTERS_PER_ZONE * len(zones)
+    minimum = max(shape.masters, len(zones)) if shape.external_etcd else shape.masters
+    if not minimum <= count <= maximum:
         raise TopologyError(
-            f"{MASTERS}: {count} for the {scenario} scenario over {len(zones)} zone(s); set {least} to {most}."
+            f"{MASTERS}: {count} for the {scenario} scenario over {len(zones)} zone(s); set {minimum} to {maximum}."
         )
 
 
 def check_promises(topology: Topology) -> None:
-    """The invariants under any override; the last line of defence behind the checks of the counts."""
+    """Check the availability invariants, as a safeguard in case the checks of the counts miss a case."""
     per_zone = Counter(member.zone for member in topology.members)
     if len(topology.zones) >= 3:
         for zone, count in per_zone.items():
             if count >= topology.quorum:
                 raise TopologyError(
-                    f"kube-ha:zones: {zone} would hold {count} of {len(topology.members)} etcd members, a majority: "
-                    "its loss would stop the API. Name more zones."
+                    f"kube-ha:zones: {zone} would hold {count} of {len(topology.members)} etcd members, a"
+                    " majority, so its failure would stop the API. Add more zones."
                 )
-    lonely = set(per_zone) - {master.zone for master in topology.masters}
-    if lonely:
+    zones_without_node = set(per_zone) - {master.zone for master in topology.masters}
+    if zones_without_node:
         raise TopologyError(
-            f"{MASTERS}: zones {', '.join(sorted(lonely))} would have an etcd member and no control plane node; "
+            f"{MASTERS}: zones {', '.join(sorted(zones_without_node))} would have an etcd member and no control plane node; "
             f"set {len(topology.zones)} or more."
         )
     if topology.scenario is Scenario.CRITICAL:
         if topology.machines < 5:
-            raise TopologyError(f"{MASTERS}: {topology.machines} machines; critical means five or more.")
+            raise TopologyError(
+                f"{MASTERS}: got {topology.machines} machines; the critical scenario needs five or more."
+            )
         lost = [zone for zone in topology.zones if not topology.serves_without(zone)]
         if lost:
-            raise TopologyError(f"kube-ha:zones: the loss of {', '.join(lost)} would stop the API; name more zones.")
+            raise TopologyError(f"kube-ha:zones: a failure of {', '.join(lost)} would stop the API; add more zones.")

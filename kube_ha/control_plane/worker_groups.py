@@ -1,4 +1,4 @@
-"""The description that a group's workers boot from: the same in every cloud that runs them as machines. Pure."""
+"""Build the boot configuration of a self-managed worker group. It is the same on every cloud."""
 
 from collections.abc import Sequence
 
@@ -24,16 +24,16 @@ def described(
     lifecycle_hook: str = "",
     drain_program: str = "",
 ) -> Worker:
-    """A worker of the group, whichever zone its machine begins in.
+    """Return the boot configuration for the group's workers in any zone.
 
     Args:
         endpoint: host:port of the API.
-        authority: certificate of the Kubernetes CA, as PEM.
-        host: what kind of machine the cloud starts.
-        secret: name of the secret with the bootstrap token.
-        bucket: where the `files` are that a stock image lacks.
-        lifecycle_hook: of the Auto Scaling group.
-        drain_program: unless it is among the files.
+        ca_certificate: Kubernetes CA certificate, as PEM.
+        host: Properties of the machines that the cloud starts.
+        secret: Name of the secret with the bootstrap token.
+        bucket: Bucket with the `files` that a stock image lacks.
+        lifecycle_hook: Name of the Auto Scaling group's lifecycle hook.
+        drain_program: The drain program, if it is not one of the `files`.
     """
     return Worker(
         endpoint=endpoint,

@@ -1,4 +1,4 @@
-"""Citrix NetScaler, by its REST API NITRO."""
+"""Generate a Citrix NetScaler configuration for its NITRO REST API."""
 
 import json
 from typing import Final
@@ -8,13 +8,13 @@ from kube_ha.node.health import API_PORT
 
 INTERVAL_SECONDS: Final = 3
 TIMEOUT_SECONDS: Final = 2
-"""Of an answer, which `/readyz` gives within one; NITRO takes only less than the interval."""
+"""Health check timeout. `/readyz` responds within one second. NITRO requires a value below the interval."""
 PROBES: Final = 2
-"""So many in a row that fail take a node out."""
+"""Number of consecutive failed checks that mark a node down."""
 
 
 def render(front: Front) -> str:
-    """What is posted to /nitro/v1/config/macroapi?idempotent=yes, in the order in which things need each other."""
+    """Return the body to post to /nitro/v1/config/macroapi?idempotent=yes, with objects in dependency order."""
     name = f"kube-ha-{front.stack}"
     group = {"servicegroupname": name}
     content = {

@@ -1,4 +1,4 @@
-"""Envoy, by a static configuration."""
+"""Generate a static Envoy configuration."""
 
 from typing import Any, Final
 
@@ -9,19 +9,19 @@ from kube_ha.node.balancers import envoy
 from kube_ha.node.balancers.envoy import TYPES, seconds
 
 CHECKS: Final = {"for": "checks"}
-"""Marks the transport that only checks take: clients' TLS is passed on as it is."""
+"""Selects the TLS transport for health checks only. Clients' TLS is passed through unchanged."""
 
 
 def render(front: Front) -> str:
-    """A whole configuration, for `envoy --config-path`."""
+    """Return a complete configuration for `envoy --config-path`."""
     listener = envoy.listener(front.port, idle_seconds=IDLE_SECONDS)
     document = {"static_resources": {"listeners": [listener], "clusters": [cluster(front)]}}
     return f"# {front.note}\n{yaml.safe_dump(document, sort_keys=False)}"
 
 
 def cluster(front: Front) -> dict[str, Any]:
-    """The nodes, and how they are asked."""
-    # With nothing to verify by it takes any certificate: it asks whether a node is ready, not who it is.
+    """Return the Envoy cluster with the control plane nodes and their health check."""
+    # Without a validation context Envoy accepts any certificate. The check tests readiness, not identity.
     tls = {"@type": f"{TYPES}.transport_sockets.tls.v3.UpstreamTlsContext"}
     transport = {"name": "envoy.transport_sockets.tls", "typed_config": tls}
     return {
@@ -31,30 +31,30 @@ def cluster(front: Front) -> dict[str, Any]:
         "transport_socket_matches": [{"name": "checks", "match": CHECKS, "transport_socket": transport}],
         "health_checks": [check()],
         "close_connections_on_host_health_failure": True,
-        # Envoy's own is 50: with two nodes of three down it would send clients to all of them. Where none is well, all
-        # are tried.
+        # With Envoy's default of 50, two failed nodes out of three would send traffic to all three. With 1, Envoy tries
+        # all nodes only when no node is healthy.
         "common_lb_config": {"healthy_panic_threshold": {"value": 1}},
     }
 
 
 def check() -> dict[str, Any]:
-    """With the timings of the stack's own balancers."""
-    often, soon = seconds(TIMINGS.inter), seconds(TIMINGS.fastinter)
+    """Return a health check with the same timings as kube-ha's own load balancers."""
+    interval, fast_interval = seconds(TIMINGS.inter), seconds(TIMINGS.fastinter)
     return {
         "timeout": seconds(TIMINGS.timeout_check),
-        "interval": often,
-        "unhealthy_interval": often,
-        "unhealthy_edge_interval": soon,
-        "healthy_edge_interval": soon,
-        # Envoy's own is a minute.
-        "no_traffic_interval": often,
+        "interval": interval,
+        "unhealthy_interval": interval,
+        "unhealthy_edge_interval": fast_interval,
+        "healthy_edge_interval": fast_interval,
+        # Envoy's default is one minute.
+        "no_traffic_interval": interval,
         "unhealthy_threshold": TIMINGS.fall,
         "healthy_threshold": TIMINGS.rise,
         "transport_socket_match_criteria": CHECKS,
         "http_health_check": {
             "host": "kubernetes",
             "path": "/readyz?exclude=etcd",
-            # Any status that is not named here takes a node out at once, as each election would.
+            # A status that is not listed here marks a node down at once, which would happen at every etcd election.
             "retriable_statuses": [{"start": 500, "end": 600}],
         },
     }

@@ -1,4 +1,4 @@
-"""F5 BIG-IP, by a declaration for its Application Services 3 Extension (AS3)."""
+"""Generate an F5 BIG-IP declaration for the Application Services 3 Extension (AS3)."""
 
 import json
 from typing import Any, Final
@@ -7,15 +7,15 @@ from kube_ha.load_balancers.front import IDLE_SECONDS, READINESS, Front
 from kube_ha.node.health import API_PORT
 
 OLDEST: Final = "3.0.0"
-"""Of AS3: a device refuses the schema version of a newer one than it has."""
+"""AS3 schema version. A device rejects a schema that is newer than its own AS3."""
 
 INTERVAL_SECONDS: Final = 1
 TIMEOUT_SECONDS: Final = 3 * INTERVAL_SECONDS + 1
-"""As F5 advises. A node that answers nothing good for so long is down."""
+"""Time without a successful check after which a node is down. The formula is F5's recommendation."""
 
 
 def render(front: Front) -> str:
-    """The declaration, to be posted to /mgmt/shared/appsvcs/declare. Applied again, it also removes nodes."""
+    """Return the declaration to post to /mgmt/shared/appsvcs/declare. Posting it again also removes old nodes."""
     declaration = {
         "class": "ADC",
         "schemaVersion": OLDEST,
@@ -29,7 +29,7 @@ def render(front: Front) -> str:
 
 
 def application(front: Front) -> dict[str, Any]:
-    """TCP as it comes: clients' TLS ends at the API server."""
+    """Return a layer 4 service. Clients' TLS is terminated by the API server."""
     return {
         "api": {
             "class": "Service_L4",
@@ -52,7 +52,7 @@ def application(front: Front) -> dict[str, Any]:
             "monitorType": "https",
             "interval": INTERVAL_SECONDS,
             "timeout": TIMEOUT_SECONDS,
-            # BIG-IP itself reads the backslashes.
+            # BIG-IP interprets the backslash escapes itself.
             "send": rf"GET {READINESS} HTTP/1.1\r\nHost: kubernetes\r\nConnection: close\r\n\r\n",
             "receive": "200 OK",
         },

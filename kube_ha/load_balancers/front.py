@@ -1,4 +1,4 @@
-"""A stack's API as a team's own load balancer sees it, for any product. Pure."""
+"""Product-independent description of the API backends, for a load balancer that the user runs."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -8,29 +8,32 @@ from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import FRONT
 
 IDLE_SECONDS: Final = 3600
-"""How long a connection may be silent. kubectl's `exec` and `logs --follow` are, and a watch for about a minute."""
+"""Idle timeout of a connection. `kubectl exec` and `kubectl logs --follow` can be idle for a long time, and a watch for
+about a minute.
+"""
 
 TIMINGS: Final = replace(FRONT, timeout_connect=500)
-"""As on the stack's own balancers. Those have 100 ms for a connection, which to HAProxy includes the TLS handshake of a
-check: too little where the way is long, or a node is busy."""
+"""Timings of kube-ha's own load balancers, with a longer connect timeout. HAProxy counts a check's TLS handshake as
+part of connecting, so the usual 100 ms is too short for a distant or busy node.
+"""
 
 READINESS: Final = "/readyz"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Front:
-    """The backends, and the address in front of them."""
+    """A load balancer's address and backends."""
 
     stack: str
     address: str | None
-    """The load balancer's own; None where only its name is known."""
+    """The load balancer's IP address, or None if only its DNS name is known."""
     port: int
     nodes: Sequence[Peer] = ()
-    """Control plane nodes. One that is replaced keeps its address."""
+    """Control plane nodes. A replaced node keeps its address."""
     asks_agents: bool = True
-    """Whether it may ask the nodes' agents of etcd's leader, which a cloud's firewall keeps from it."""
+    """Whether the load balancer can ask the agents about etcd's leader. A cloud's firewall blocks that port."""
 
     @property
     def note(self) -> str:
-        """Of whom a file is."""
+        """Header comment for the generated file."""
         return f"The Kubernetes API of {self.stack}, as `make balancer STACK={self.stack}` wrote it."

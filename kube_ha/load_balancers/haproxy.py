@@ -1,4 +1,7 @@
-"""HAProxy of a team's own: as on the stack's balancer machines, less what takes an agent beside it."""
+"""Generate a configuration for the user's own HAProxy.
+
+It matches kube-ha's load balancer machines, without the features that need a local agent.
+"""
 
 from typing import Final
 
@@ -13,7 +16,7 @@ AGENTS: Final = f"""\
 
 
 def render(front: Front) -> str:
-    """A whole haproxy.cfg."""
+    """Return a complete haproxy.cfg."""
     return f"""\
 # {front.note}
 {haproxy.defaults(TIMINGS)}

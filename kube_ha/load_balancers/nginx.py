@@ -1,11 +1,11 @@
-"""Nginx, the open-source one, by its stream module."""
+"""Generate a configuration for the stream module of open-source Nginx."""
 
 from kube_ha.load_balancers.front import TIMINGS, Front
 from kube_ha.node.balancers import nginx
 
 
 def render(front: Front) -> str:
-    """A whole nginx.conf."""
+    """Return a complete nginx.conf."""
     return f"""\
 # {front.note}
 # Nginx without a subscription asks no node whether it is ready. A node that takes no connection is avoided. One that

@@ -1,6 +1,6 @@
-"""Alerts: each says what is wrong and where the on-call page goes on. Pure.
+"""Prometheus alerts. Each alert describes the problem and links to a section of the on-call page.
 
-What repairs itself wakes nobody until it should have: machines are replaced within minutes.
+Unhealthy machines are replaced within minutes, so alerts for them fire only after that repair is overdue.
 """
 
 from collections.abc import Iterable, Sequence
@@ -15,37 +15,34 @@ from kube_ha.node.agent.cloud import OUTAGES
 
 PAGE: Final = "docs/on-call.md"
 MONITOR_PORT: Final = 8428
-"""The port of `make monitor` on this machine, the same as Prometheus'."""
+"""Port that `kube-ha monitor` listens on, on the workstation."""
 CRITICAL: Final = "critical"
-"""Clients notice, or the next fault will be an outage that does not end by itself."""
+"""Clients are affected, or the next failure will cause an outage that needs manual repair."""
 WARNING: Final = "warning"
-"""Today, in working hours."""
+"""Needs attention today, during working hours."""
 INFO: Final = "info"
-"""For whoever looks, or has just changed something: it wakes nobody."""
+"""Useful during an investigation or after a change. Does not page anyone."""
 LEADER_CHANGES: Final = "etcd_server_leader_changes_seen_total"
 DEGRADED: Final = ("aggregated-apis", "many-crds", "many-events", "many-namespaces")
-"""Subjects of concerns that the cluster's users cause, and that no agent repairs."""
+"""Subjects of warnings that the cluster's users cause and that the agents cannot repair."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Alert:
-    """One that Prometheus raises."""
-
     name: str
     when: str
-    """PromQL."""
+    """PromQL expression."""
     lasting: str
-    """How long it has to be so."""
+    """Time for which the expression must be true before the alert fires."""
     severity: str
     says: str
-    """With labels as Prometheus' templates name them."""
+    """Summary text. It can use Prometheus templates, such as `{{ $labels.machine }}`."""
     place: str
-    """Heading of the on-call page, as its link."""
+    """Anchor of a heading on the on-call page."""
     window: str = ""
-    """Tells alerts of one name apart."""
+    """Label that distinguishes alerts with the same name."""
 
     def rule(self) -> dict[str, Any]:
-        """As Prometheus reads it."""
         return {
             "alert": self.name,
             "expr": self.when,
@@ -56,7 +53,7 @@ class Alert:
 
 
 def concerned(subjects: Iterable[str]) -> str:
-    """PromQL: those of the subjects about which any agent has a concern."""
+    """Return a PromQL expression that selects the subjects for which any agent reports a warning."""
     return f'max by (subject) (kube_ha_concern{{subject=~"{"|".join(sorted(subjects))}"}}) == 1'
 
 
@@ -65,7 +62,7 @@ UNAVAILABLE: Final = Alert(
     when='(sum(up{job="apiserver"}) or vector(0)) == 0',
     lasting="20s",
     severity=CRITICAL,
-    says="no API server answers: nothing can be changed; pods keep running",
+    says="No API server is responding. The cluster cannot be changed, but pods keep running",
     place="first-look",
 )
 
@@ -74,11 +71,12 @@ NOTICE: Final = Alert(
     when=concerned({*OUTAGES, *DEGRADED}),
     lasting="0s",
     severity=INFO,
-    says="{{ $labels.subject }}: new, inside the cluster; `make machines` or an agent's /status names the cause",
+    says="{{ $labels.subject }}: new problem inside the cluster. Run `kube-ha status` or read an agent's /status",
     place="kubernetes",
 )
-"""At once, what `ControllersDnsOrServicesDown` and `ClusterDegraded` say when it has lasted. It also speaks of an
-add-on that moves while a machine is replaced."""
+"""Immediate notice of the problems that `ControllersDnsOrServicesDown` and `ClusterDegraded` report after a delay. It
+also fires when an add-on is rescheduled during a machine replacement.
+"""
 
 SELF_MANAGED: Final = (
     Alert(
@@ -86,7 +84,7 @@ SELF_MANAGED: Final = (
         when="(sum(etcd_server_has_leader) or vector(0)) == 0",
         lasting="20s",
         severity=CRITICAL,
-        says="etcd has no leader: the API reads and writes nothing",
+        says="etcd has no leader. The API cannot read or write",
         place="when-etcd-has-lost-its-quorum",
     ),
     Alert(
@@ -94,16 +92,17 @@ SELF_MANAGED: Final = (
         when=concerned(OUTAGES),
         lasting="30s",
         severity=CRITICAL,
-        says="{{ $labels.subject }}: machines are well, and controllers, DNS or Services are not",
+        says="{{ $labels.subject }}: the machines are healthy, but controllers, DNS or Services are down",
         place="kubernetes",
     ),
     Alert(
         name="ClusterDegraded",
         when=concerned(DEGRADED),
-        # Twice what metrics-server gets to start: an aggregated API may move with each machine of a roll.
+        # This is twice the startup time allowed for metrics-server. A rolling update may reschedule an aggregated API
+        # once for each machine.
         lasting="2m",
         severity=WARNING,
-        says="{{ $labels.subject }}: the cause is inside the cluster; `make machines` or an agent's /status names it",
+        says="{{ $labels.subject }}: problem inside the cluster. Run `kube-ha status` or read an agent's /status",
         place="kubernetes",
     ),
     Alert(
@@ -111,7 +110,7 @@ SELF_MANAGED: Final = (
         when="kube_ha_ready == 0",
         lasting="10m",
         severity=WARNING,
-        says="{{ $labels.machine }} does not get ready: /status of its agent names the step",
+        says="{{ $labels.machine }} is not ready. Its agent's /status shows the step that has not finished",
         place="machines",
     ),
     Alert(
@@ -119,7 +118,7 @@ SELF_MANAGED: Final = (
         when=f'kube_ha_concern{{subject!~"{"|".join(sorted({*OUTAGES, *DEGRADED}))}"}} == 1',
         lasting="30m",
         severity=WARNING,
-        says="{{ $labels.machine }}: {{ $labels.subject }}; `make machines` or its /status has the message",
+        says="{{ $labels.machine }} reports a warning: {{ $labels.subject }}. Run `kube-ha status` or read its /status",
         place="messages",
     ),
     Alert(
@@ -127,16 +126,18 @@ SELF_MANAGED: Final = (
         when="etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.8",
         lasting="10m",
         severity=WARNING,
-        says="etcd's data takes {{ $value | humanizePercentage }} of its quota; at the quota it takes no writes",
+        says="etcd uses {{ $value | humanizePercentage }} of its storage quota. It rejects writes when the quota"
+        " is full",
         place="etcd",
     ),
     Alert(
         name="EtcdChangesItsLeaderOften",
-        # VictoriaMetrics' `increase` counts what was there before it first looked: changes of days ago.
+        # Avoid `increase`: in VictoriaMetrics it includes the counter's value from before the first scrape.
         when=f"max({LEADER_CHANGES} - min_over_time({LEADER_CHANGES}[15m])) > 4",
         lasting="1m",
         severity=WARNING,
-        says="each change holds up writes for about half a second: a disk, a link or the processors are too slow",
+        says="The etcd leader changes often, and each change blocks writes for about 0.5 s. Check disks, network"
+        " and CPU",
         place="etcd",
     ),
     Alert(
@@ -144,41 +145,42 @@ SELF_MANAGED: Final = (
         when="kube_ha_certificate_end_timestamp_seconds - time() < 30 * 24 * 3600",
         lasting="10m",
         severity=WARNING,
-        says="{{ $labels.machine }}: {{ $labels.file }} ends in {{ $value | humanizeDuration }} and was not renewed",
+        says="{{ $labels.machine }}: {{ $labels.file }} expires in {{ $value | humanizeDuration }} and was not renewed",
         place="machines",
     ),
 )
 
 
 def redundancy_lost(topology: Topology) -> Alert:
-    """A target is down, or is none any more: the Node of a machine that has ended is deleted."""
-    fewer = f'count by (job) (up{{job="apiserver"}}) < {len(topology.masters)}'
+    """Return the alert for a target that is down, or that disappeared because its Node was deleted."""
+    too_few_servers = f'count by (job) (up{{job="apiserver"}}) < {len(topology.masters)}'
     return Alert(
         name="RedundancyLost",
         when='up{job=~"apiserver|etcd|kube-ha|kube-ha-balancer"} == 0'
-        f' or label_replace({fewer}, "machine", "a deleted Node", "job", ".*")',
+        f' or label_replace({too_few_servers}, "machine", "a deleted Node", "job", ".*")',
         lasting="10m",
         severity=WARNING,
-        says="{{ $labels.job }} on {{ $labels.machine }} is down and was not replaced: one more may be an outage",
+        says="{{ $labels.job }} on {{ $labels.machine }} is down and was not replaced. Another failure may cause"
+        " an outage",
         place="first-look",
     )
 
 
 def snapshot_is_old(topology: Topology) -> Alert:
-    """No snapshot in twice the time in which one should be taken."""
-    twice = 2 * int(topology.snapshots.interval.total_seconds())
+    """Return the alert that fires when the newest snapshot is older than two snapshot intervals."""
+    max_age_seconds = 2 * int(topology.snapshots.interval.total_seconds())
     return Alert(
         name="SnapshotIsOld",
-        when=f"time() - max(kube_ha_snapshot_timestamp_seconds) > {twice}",
+        when=f"time() - max(kube_ha_snapshot_timestamp_seconds) > {max_age_seconds}",
         lasting="5m",
         severity=WARNING,
-        says="the newest snapshot is {{ $value | humanizeDuration }} old: a restore loses more than it should",
+        says="The newest snapshot is {{ $value | humanizeDuration }} old. A restore would lose more data than planned",
         place="first-look",
     )
 
 
 def burning(topology: Topology) -> Sequence[Alert]:
-    """The SLO's: they have one name, and the worst of them is the one that is sent."""
+    """Return the SLO burn rate alerts. They share one name, and only the most severe alert is sent."""
     objective = objectives.OBJECTIVES[topology.scenario]
     return [
         Alert(
@@ -195,24 +197,26 @@ def burning(topology: Topology) -> Sequence[Alert]:
 
 
 def alerts(topology: Topology) -> Sequence[Alert]:
-    """Those of a control plane. A cloud that hides etcd watches it itself."""
-    own = (NOTICE, *SELF_MANAGED, redundancy_lost(topology), snapshot_is_old(topology)) if topology.members else ()
-    return (UNAVAILABLE, *own, *burning(topology))
+    """Return a control plane's alerts. A managed control plane has no etcd alerts, because the cloud monitors etcd."""
+    self_managed_alerts = (
+        (NOTICE, *SELF_MANAGED, redundancy_lost(topology), snapshot_is_old(topology)) if topology.members else ()
+    )
+    return (UNAVAILABLE, *self_managed_alerts, *burning(topology))
 
 
 def rules(topology: Topology) -> dict[str, Any]:
-    """A file of rules, as Prometheus reads it."""
+    """Return the content of a Prometheus rule file."""
     ids = 'label_replace(etcd_server_id, "To", "$1", "server_id", "(.+)")'
-    theirs = f'label_replace({ids}, "to_zone", "$1", "zone", "(.+)")'
-    sent = f"rate(etcd_network_peer_sent_bytes_total[5m]) * on (To) group_left (to_zone) {theirs}"
+    peer_zones = f'label_replace({ids}, "to_zone", "$1", "zone", "(.+)")'
+    sent = f"rate(etcd_network_peer_sent_bytes_total[5m]) * on (To) group_left (to_zone) {peer_zones}"
     traffic = {"record": BETWEEN_ZONES, "expr": f"sum by (zone, to_zone) ({sent})"}
     recorded = [*objectives.recorded(), *([traffic] if topology.members else [])]
-    lasting = [alert.rule() for alert in alerts(topology) if alert is not NOTICE]
+    alert_rules = [alert.rule() for alert in alerts(topology) if alert is not NOTICE]
     notices = {"name": "kube-ha-notices", "interval": PROMPT, "rules": [NOTICE.rule()]}
     return {
         "groups": [
             {"name": "kube-ha-records", "interval": "30s", "rules": recorded},
-            {"name": "kube-ha-alerts", "interval": "10s", "rules": lasting},
+            {"name": "kube-ha-alerts", "interval": "10s", "rules": alert_rules},
             *([notices] if topology.members else []),
         ]
     }

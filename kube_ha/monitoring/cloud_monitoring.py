@@ -1,4 +1,4 @@
-"""A dashboard as Google's Cloud Monitoring reads it. Pure."""
+"""Convert a dashboard to the format of Google Cloud Monitoring."""
 
 from typing import Any, Final
 
@@ -6,13 +6,13 @@ from kube_ha.monitoring.dashboards import Dashboard, Panel
 
 VARIABLE: Final = "cluster"
 CHOSEN: Final = "${cluster}"
-"""In a query: the matcher for the cluster that the viewer chooses at the top of the page."""
+"""Query matcher for the cluster that the viewer selects at the top of the page."""
 UNITS: Final = {"percentunit": "10^2.%", "reqps": "1/s", "s": "s", "short": "1"}
-"""Grafana's → those of a MetricDescriptor."""
+"""Map from Grafana units to MetricDescriptor units."""
 
 
 def dashboard(of: Dashboard) -> dict[str, Any]:
-    """For `gcloud monitoring dashboards create`."""
+    """Return the input for `gcloud monitoring dashboards create`."""
     return {
         "displayName": f"kube-ha / {of.title}",
         "dashboardFilters": [{"filterType": "RESOURCE_LABEL", "labelKey": VARIABLE, "templateVariable": VARIABLE}],
@@ -21,7 +21,7 @@ def dashboard(of: Dashboard) -> dict[str, Any]:
 
 
 def widget(panel: Panel) -> dict[str, Any]:
-    """Lines over time. Without a template, a legend names the labels of each line."""
+    """Return a line chart. A legend without a template shows the labels of each line."""
     lines = [
         {
             "plotType": "LINE",

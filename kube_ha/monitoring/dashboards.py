@@ -1,6 +1,6 @@
-"""The dashboards: one definition for Grafana, and for `make monitor`. Pure.
+"""Dashboard definitions, shared by Grafana and `kube-ha monitor`.
 
-Jobs and labels are those of `scraping`; names of jobs are also those of the Kubernetes and etcd mixins.
+Jobs and labels are defined in `scraping`. Job names match the Kubernetes and etcd mixins.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,60 +12,52 @@ from kube_ha.monitoring import objectives
 from kube_ha.node.boot.machine import Proxy
 
 NONE: Final = " or vector(0)"
-"""A counter without samples is a line at zero, and no empty graph."""
+"""Query suffix that draws a line at zero, instead of an empty graph, for a counter without samples."""
 
 
 @dataclass(frozen=True)
 class Panel:
-    """One graph."""
-
     title: str
     unit: str
-    """As Grafana calls it."""
+    """Grafana unit ID."""
     queries: Mapping[str, str]
-    """Legend → PromQL. A legend names labels in double braces."""
+    """Map from legend to PromQL query. A legend refers to labels in double braces."""
     says: str = ""
-    """A description, if the title is not enough."""
 
 
 @dataclass(frozen=True)
 class Dashboard:
-    """One page."""
-
     name: str
     title: str
     rows: Mapping[str, Sequence[Panel]]
 
     @property
     def panels(self) -> list[Panel]:
-        """Those of all rows."""
         return [panel for row in self.rows.values() for panel in row]
 
 
 def rate(metric: str, labels: str = "") -> str:
-    """Per second, over two minutes: four scrapes of every half minute."""
+    """Return a query for the per-second rate over two minutes, which covers four scrapes at a 30 s interval."""
     return f"rate({metric}{f'{{{labels}}}' if labels else ''}[2m])"
 
 
 def total(metric: str, labels: str = "", by: str = "") -> str:
-    """Of all machines, per second."""
+    """Return a query for the per-second rate, summed over all machines."""
     return f"sum{f' by ({by})' if by else ''} ({rate(metric, labels)})"
 
 
 def quantile(share: float, histogram: str, by: str = "", labels: str = "") -> str:
-    """Of a histogram."""
     groups = f"le, {by}" if by else "le"
     return f"histogram_quantile({share}, sum by ({groups}) ({rate(f'{histogram}_bucket', labels)}))"
 
 
 def per_machine(text: str) -> Mapping[str, str]:
-    """A line for each machine."""
     return {"{{machine}}": text}
 
 
 def errors(*labels: str) -> Panel:
-    """Requests that API servers failed or turned away, among the samples with these labels."""
-    codes = {"server's": 'code=~"5.."', "too many requests": 'code="429"'}
+    """Return a panel of failed and throttled API requests, for samples with the given labels."""
+    codes = {"server errors": 'code=~"5.."', "too many requests": 'code="429"'}
     queries = {name: total("apiserver_request_total", ",".join((*labels, code))) + NONE for name, code in codes.items()}
     return Panel("Errors", "reqps", queries)
 
@@ -76,24 +68,24 @@ OVERVIEW: Final = Dashboard(
     {
         "Service level": [
             Panel(
-                "Bad requests",
+                "Failed or slow requests",
                 "percentunit",
                 {"5 minutes": objectives.bad("5m"), "1 hour": objectives.bad("1h")},
-                "Share of requests that failed on the server's side or took more than a second",
+                "Share of requests that returned a server error or took more than one second",
             ),
-            Panel("API servers that answer", "short", {"API servers": 'sum(up{job="apiserver"})'}),
+            Panel("Available API servers", "short", {"API servers": 'sum(up{job="apiserver"})'}),
         ],
         "Machines": [
-            Panel("Ready", "short", per_machine("kube_ha_ready"), "1 where the machine is ready by its own word"),
+            Panel("Ready", "short", per_machine("kube_ha_ready"), "1 if the machine reports that it is ready"),
             Panel(
-                "Concerns",
+                "Warnings",
                 "short",
-                {"messages": "sum(kube_ha_concern)" + NONE},
-                "Messages that machines have for people: `make machines`, or /status of each",
+                {"warnings": "sum(kube_ha_concern)" + NONE},
+                "Warnings that machines report. Run `kube-ha status` or read each agent's /status",
             ),
         ],
         "Resources": [
-            Panel("Processors", "short", {"{{machine}}": rate("node_cpu_usage_seconds_total")}, "Cores in use"),
+            Panel("CPU", "short", {"{{machine}}": rate("node_cpu_usage_seconds_total")}, "Cores in use"),
             Panel("Memory", "bytes", per_machine("node_memory_working_set_bytes")),
         ],
     },
@@ -103,7 +95,7 @@ BACKUPS: Final = Panel(
     "Age of the newest snapshot",
     "s",
     {"age": "time() - max(kube_ha_snapshot_timestamp_seconds)"},
-    "A restore loses what was written since",
+    "A restore loses the writes made after this snapshot",
 )
 
 API_SERVER: Final = Dashboard(
@@ -117,10 +109,10 @@ API_SERVER: Final = Dashboard(
                 "Latency, 99th percentile",
                 "s",
                 {"{{verb}}": quantile(0.99, objectives.LATENCY, "verb", objectives.ENDING)},
-                "Without the time that webhooks take, and waits for priority",
+                "Excludes time spent in webhooks and in API Priority and Fairness queues",
             ),
             Panel(
-                "Latency of webhooks, 99th percentile",
+                "Webhook latency, 99th percentile",
                 "s",
                 {"all": quantile(0.99, "apiserver_admission_webhook_admission_duration_seconds") + NONE},
             ),
@@ -136,12 +128,12 @@ API_SERVER: Final = Dashboard(
                 "Open files",
                 "short",
                 per_machine('process_open_fds{job="apiserver"}'),
-                "Nearly all of them are connections",
+                "Nearly all open files are connections",
             ),
         ],
-        "Behind it": [
+        "etcd and memory": [
             Panel(
-                "Latency of etcd, 99th percentile",
+                "etcd request latency, 99th percentile",
                 "s",
                 {"{{operation}}": quantile(0.99, "etcd_request_duration_seconds", "operation")},
             ),
@@ -157,7 +149,7 @@ ETCD: Final = Dashboard(
         "Quorum": [
             Panel("Members with a leader", "short", {"members": 'sum(etcd_server_has_leader{job="etcd"})'}),
             Panel(
-                "Changes of the leader in an hour",
+                "Leader changes per hour",
                 "short",
                 {"changes": "max(increase(etcd_server_leader_changes_seen_total[1h]))"},
             ),
@@ -165,18 +157,18 @@ ETCD: Final = Dashboard(
                 "Late heartbeats",
                 "short",
                 per_machine(rate("etcd_server_heartbeat_send_failures_total")),
-                "A leader whose disk or processor is too slow sends them late",
+                "The leader sends heartbeats late when its disk or CPU is too slow",
             ),
         ],
         "Writes": [
             Panel(
-                "Sync of the log, 99th percentile",
+                "WAL fsync latency, 99th percentile",
                 "s",
                 per_machine(quantile(0.99, "etcd_disk_wal_fsync_duration_seconds", "machine")),
-                "Each write waits for it on a majority of members",
+                "Each write waits for an fsync on a majority of members",
             ),
             Panel(
-                "Commit of the database, 99th percentile",
+                "Backend commit latency, 99th percentile",
                 "s",
                 per_machine(quantile(0.99, "etcd_disk_backend_commit_duration_seconds", "machine")),
             ),
@@ -197,10 +189,10 @@ ETCD: Final = Dashboard(
                     "{{machine}}: file": "etcd_mvcc_db_total_size_in_bytes",
                     "{{machine}}: in use": "etcd_mvcc_db_total_size_in_use_in_bytes",
                 },
-                "Members compact and defragment by themselves",
+                "Compaction and defragmentation are automatic",
             ),
             Panel(
-                "Share of the quota",
+                "Quota usage",
                 "percentunit",
                 per_machine("etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes"),
             ),
@@ -210,7 +202,7 @@ ETCD: Final = Dashboard(
 )
 
 BETWEEN_ZONES: Final = "kube_ha:zone_traffic:rate5m"
-"""Bytes a second that members send each other, by `zone` and `to_zone`."""
+"""Recorded metric: bytes per second sent between etcd members, by `zone` and `to_zone`."""
 CROSSING: Final = (
     f'{BETWEEN_ZONES} unless on (zone, to_zone) label_replace({BETWEEN_ZONES}, "to_zone", "$1", "zone", "(.*)")'
 )
@@ -222,20 +214,20 @@ NETWORK: Final = Dashboard(
     "Network",
     {
         "Between zones": [
-            Panel("etcd's traffic", "Bps", {"{{zone}} to {{to_zone}}": BETWEEN_ZONES}),
+            Panel("etcd traffic", "Bps", {"{{zone}} to {{to_zone}}": BETWEEN_ZONES}),
             Panel(
-                "etcd's traffic that crosses zones, a month",
+                "Cross-zone etcd traffic per month",
                 "decbytes",
-                {"a month": f"sum({CROSSING}) * {MONTH}"},
+                {"per month": f"sum({CROSSING}) * {MONTH}"},
             ),
             Panel(
-                "Its cost on AWS, a month",
+                "Cross-zone traffic cost on AWS per month",
                 "currencyUSD",
-                {"a month": f"sum({CROSSING}) * {MONTH} / 2^30 * {CROSSING_USD}"},
-                "AWS charges it twice, when it leaves a zone and when it enters one: US$ 0.01 a GB each",
+                {"per month": f"sum({CROSSING}) * {MONTH} / 2^30 * {CROSSING_USD}"},
+                "AWS charges US$ 0.01 per GB for traffic that leaves a zone, and again when it enters another zone",
             ),
             Panel(
-                "Round trip between members, 99th percentile",
+                "Round-trip time between members, 99th percentile",
                 "s",
                 per_machine(quantile(0.99, "etcd_network_peer_round_trip_time_seconds", "machine")),
             ),
@@ -248,16 +240,18 @@ SERVER: Final = "{{machine}}: {{server}}"
 
 
 def serving(up: str, connections: str) -> tuple[Panel, ...]:
-    """The load balancers' backends, by these two queries."""
-    told = "By each load balancer's own health checks; one of the two has the virtual address"
+    """Return panels for the health and the connections of the load balancers' backends."""
+    description = (
+        "Result of each load balancer's health checks. One of the two load balancers holds the virtual IP address"
+    )
     return (
-        Panel("Control plane nodes that get requests", "short", {SERVER: up}, told),
+        Panel("Control plane nodes that receive traffic", "short", {SERVER: up}, description),
         Panel("Connections", "short", {SERVER: connections}),
     )
 
 
 BY_AGENT: Final = serving("kube_ha_balancer_server_up", "kube_ha_balancer_connections")
-"""For a proxy whose health checks are the agent's."""
+"""Panels for a proxy whose health checks are run by the agent."""
 
 BALANCERS: Final[Mapping[Proxy, tuple[Panel, ...]]] = {
     Proxy.HAPROXY: (
@@ -272,11 +266,13 @@ BALANCERS: Final[Mapping[Proxy, tuple[Panel, ...]]] = {
 
 
 def dashboards(topology: Topology, *, balancers: Proxy | None = None) -> Sequence[Dashboard]:
-    """Those of a control plane. A managed one has only the API's; `balancers` are
-    machines with this program, which a cloud has a service for."""
+    """Return a control plane's dashboards. A managed control plane has only the API dashboards.
+
+    `balancers` is the proxy on the load balancer machines, or None if a cloud service does the load balancing.
+    """
     if not topology.members:
-        shown = {row: OVERVIEW.rows[row] for row in ("Service level", "Resources")}
-        return (replace(OVERVIEW, rows=shown), API_SERVER)
+        rows = {row: OVERVIEW.rows[row] for row in ("Service level", "Resources")}
+        return (replace(OVERVIEW, rows=rows), API_SERVER)
     if len(topology.members) == 1:
         return (OVERVIEW, API_SERVER, ETCD)
     if not balancers:
@@ -285,18 +281,18 @@ def dashboards(topology: Topology, *, balancers: Proxy | None = None) -> Sequenc
 
 
 def of_cloud(ours: str, latency: str = objectives.LATENCY) -> Dashboard:
-    """The API by the few metrics that the Prometheus of AKS or GKE keeps by default.
+    """Return an API dashboard that uses only the metrics that AKS and GKE collect by default.
 
     Args:
-        ours: labels of the control plane's samples.
-        latency: histogram of how long requests took.
+        selector: Label matchers that select the control plane's samples.
+        latency: Name of the request duration histogram.
     """
-    requests, ending = "apiserver_request_total", f"{ours},{objectives.ENDING}"
+    requests, short_requests = "apiserver_request_total", f"{ours},{objectives.ENDING}"
     bad = {window: objectives.share(window, ours, latency) for window in ("5m", "1h")}
-    mean = f"{total(f'{latency}_sum', ending, 'verb')} / {total(f'{latency}_count', ending, 'verb')}"
+    mean = f"{total(f'{latency}_sum', short_requests, 'verb')} / {total(f'{latency}_count', short_requests, 'verb')}"
     in_flight = f"sum(apiserver_current_inflight_requests{{{ours}}})"
     rows = {
-        "Service level": [Panel("Bad requests", "percentunit", bad), errors(ours)],
+        "Service level": [Panel("Failed or slow requests", "percentunit", bad), errors(ours)],
         "Requests": [
             Panel("Requests", "reqps", {"{{verb}}": total(requests, ours, "verb")}),
             Panel("Mean latency", "s", {"{{verb}}": mean}),

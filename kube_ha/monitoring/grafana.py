@@ -1,4 +1,4 @@
-"""Dashboards as Grafana reads them, and as VictoriaMetrics' own page does. Pure."""
+"""Convert dashboards to the formats of Grafana and of the VictoriaMetrics UI."""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -6,15 +6,15 @@ from typing import Any, Final
 from kube_ha.monitoring.dashboards import Dashboard, Panel
 
 SCHEMA: Final = 39
-"""Of Grafana 10.4; newer ones migrate it as they load it."""
+"""Schema version of Grafana 10.4. Newer versions migrate a dashboard when they load it."""
 WIDTH: Final = 24
 HEIGHT: Final = 8
 SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
-"""The data source that the viewer chooses at the top of the page."""
+"""Data source that the viewer selects at the top of the page."""
 
 
 def dashboard(of: Dashboard) -> dict[str, Any]:
-    """For Grafana: by import, or from a ConfigMap that its sidecar reads."""
+    """Return Grafana's JSON model, for import or for a ConfigMap that Grafana's sidecar reads."""
     return {
         "uid": f"kube-ha-{of.name}",
         "title": f"kube-ha / {of.title}",
@@ -31,7 +31,7 @@ def dashboard(of: Dashboard) -> dict[str, Any]:
 
 
 def panels(of: Dashboard) -> Iterator[dict[str, Any]]:
-    """Each row's title, and below it its panels beside each other."""
+    """Yield each row's title, followed by the row's panels side by side."""
     y = 0
     for title, row in of.rows.items():
         yield {"type": "row", "title": title, "gridPos": {"x": 0, "y": y, "w": WIDTH, "h": 1}, "panels": []}
@@ -42,7 +42,6 @@ def panels(of: Dashboard) -> Iterator[dict[str, Any]]:
 
 
 def graph(panel: Panel) -> dict[str, Any]:
-    """Lines over time."""
     return {
         "type": "timeseries",
         "title": panel.title,
@@ -64,11 +63,14 @@ UNITS: Final = {
     "reqps": "requests/s",
     "wps": "writes/s",
 }
-"""In words, where a page writes the unit behind a number as it is."""
+"""Unit labels for the VictoriaMetrics UI, which prints the unit unchanged after the number."""
 
 
 def vmui(of: Dashboard) -> dict[str, Any]:
-    """For VictoriaMetrics' page, which `make monitor` opens. In one row: it opens with all others closed."""
+    """Return a dashboard for the VictoriaMetrics UI, which `kube-ha monitor` opens.
+
+    All panels are in one row, because the UI collapses every row except the first.
+    """
     panels = [
         {
             "title": panel.title,

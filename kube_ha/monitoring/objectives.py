@@ -1,7 +1,7 @@
-"""The SLO of the API, and the alerts that say when it will be missed. Pure.
+"""The API's service level objective (SLO) and its burn rate alerts.
 
-A request is bad that fails on the server's side, or takes over a second: watches aside, and without the time of users'
-webhooks. People are woken by how fast a month's allowance of bad requests is used up; windows and rates are those of
+A request is bad if it returns a server error or takes more than one second. Watches and time spent in users' webhooks
+are excluded. Alerts fire based on how fast the monthly error budget is consumed. The windows and rates come from
 "Alerting on SLOs" in Google's SRE workbook.
 """
 
@@ -18,18 +18,20 @@ OBJECTIVES: Final[Mapping[Scenario, float]] = {
     Scenario.PRODUCTION: 0.9995,
     Scenario.CRITICAL: 0.9999,
 }
-"""Share of good requests in thirty days."""
+"""Required share of good requests over 30 days."""
 
 
 def of_managed(cloud: Cloud, scenario: Scenario) -> float:
-    """The objective where a cloud runs the control plane: no more than its SLA promises, as only it could act then."""
+    """Return a managed control plane's SLO. It is capped at the cloud's SLA, since only the cloud can repair it."""
     return min(OBJECTIVES[scenario], PLANES[cloud][scenario].agreement.share or 1)
 
 
 @dataclass(frozen=True)
 class Burn:
-    """Two windows in which the allowance is used `times` as fast as it may be: the long one so that a moment wakes
-    nobody, the short one so that the alert ends soon after its cause."""
+    """A burn rate alert: the error budget is consumed `factor` times too fast in both windows.
+
+    The long window ignores short spikes. The short window resolves the alert soon after the cause is gone.
+    """
 
     long: str
     short: str
@@ -38,7 +40,7 @@ class Burn:
     severity: str
 
     def allowed(self, objective: float) -> float:
-        """The share of bad requests above which it is one."""
+        """Return the share of bad requests above which the alert fires."""
         return self.times * (1 - objective)
 
 
@@ -50,10 +52,10 @@ BURNS: Final = (
 )
 WINDOWS: Final = ("5m", "30m", "1h", "2h", "6h", "1d", "3d")
 ENDING: Final = 'verb!~"WATCH|CONNECT"'
-"""Requests that end: a watch takes as long as its client likes."""
+"""Matcher that excludes long-running requests, whose duration the client controls."""
 LATENCY: Final = "apiserver_request_sli_duration_seconds"
 GKE_LATENCY: Final = "apiserver_request_duration_seconds"
-"""GKE has no histogram without the time of webhooks."""
+"""GKE has no latency histogram that excludes time spent in webhooks."""
 AKS_JOB: Final = 'job="controlplane-apiserver"'
 FAILED: Final = "failed"
 BAD: Final = f"{FAILED} or took over a second"
@@ -61,55 +63,54 @@ UNITS: Final = {"m": 60, "h": 3600, "d": 24 * 3600}
 
 
 def seconds(window: str) -> int:
-    """`5m` → 300"""
+    """Convert a PromQL duration to seconds: `5m` is 300."""
     return int(window[:-1]) * UNITS[window[-1]]
 
 
 def bad(window: str) -> str:
-    """Name of the share of bad requests in a window."""
+    """Return the name of the recorded metric for the share of bad requests in a window."""
     return f"kube_ha:bad_requests:ratio_rate{window}"
 
 
 def share(window: str, ours: str = 'job="apiserver"', latency: str = LATENCY) -> str:
-    """Query for the share of bad requests in a window.
+    """Return the query for the share of bad requests in a window.
 
     Args:
-        window: as PromQL writes it.
-        ours: labels of the control plane's samples.
-        latency: histogram of how long requests took.
+        window: PromQL duration.
+        selector: Label matchers that select the control plane's samples.
+        latency: Name of the request duration histogram.
     """
-    answered = f"sum(rate({latency}_count{{{ours},{ENDING}}}[{window}]))"
-    quick = f'sum(rate({latency}_bucket{{{ours},{ENDING},le=~"1(.0)?"}}[{window}]))'
+    completed = f"sum(rate({latency}_count{{{ours},{ENDING}}}[{window}]))"
+    fast = f'sum(rate({latency}_bucket{{{ours},{ENDING},le=~"1(.0)?"}}[{window}]))'
     failed = f'(sum(rate(apiserver_request_total{{{ours},code=~"5.."}}[{window}])) or vector(0))'
-    # AKS keeps no buckets unless it is told to: failures count without them.
-    return f"clamp_max(({failed} + (({answered} - {quick}) or vector(0))) / {answered}, 1)"
+    # AKS collects no histogram buckets by default. Failed requests must still count without them.
+    return f"clamp_max(({failed} + (({completed} - {fast}) or vector(0))) / {completed}, 1)"
 
 
 def recorded() -> Iterator[dict[str, Any]]:
-    """Recording rules of the shares."""
     for window in WINDOWS:
         yield {"record": bad(window), "expr": share(window)}
 
 
 def exceeded(burn: Burn, objective: float, query: Callable[[str], str] = bad) -> str:
-    """When a burn's alert speaks; `query` gives the share in a window."""
+    """Return the expression of a burn rate alert. `query` returns the share of bad requests in a window."""
     allowed = burn.allowed(objective)
     return f"{query(burn.long)} > {allowed:.4g} and {query(burn.short)} > {allowed:.4g}"
 
 
 def says(burn: Burn, objective: float, found: str | None = None, fault: str = BAD) -> str:
-    """An alert's words, the same in every cloud.
+    """Return the summary of a burn rate alert. The text is the same in every cloud.
 
     Args:
-        burn: that it is for.
-        objective: share of good requests.
-        found: how many were bad, where the alert can know.
-        fault: of these requests.
+        burn: The alert's windows and rate.
+        objective: Required share of good requests.
+        observed: Measured share of bad requests, if the alert can include it.
+        fault: Phrase that describes how the requests were bad.
     """
     found = found or f"more than {percent(burn.allowed(objective))}"
     return f"{found} of requests in {burn.long} {fault}; the SLO allows {percent(1 - objective)}"
 
 
 def percent(part: float) -> str:
-    """0.0072 → 0.72%"""
+    """Format a share as a percentage: 0.0072 is 0.72%."""
     return f"{100 * part:.3g}%"

@@ -1,6 +1,6 @@
-"""The Prometheus operator's objects, and the identity for scraping. Pure.
+"""Prometheus Operator objects, and the ServiceAccount that scrapes metrics.
 
-All of it is in `kube-system`, beside the Secret that scraping takes.
+All namespaced objects are in `kube-system`, the namespace of the Secret with the scrape token.
 """
 
 import json
@@ -14,25 +14,24 @@ from kube_ha.monitoring.scraping import Job
 from kube_ha.node.kubernetes.monitoring import NAMESPACE
 
 READER: Final = "kube-ha-monitoring"
-"""Of the ServiceAccount, of its ClusterRole, and of the Secret with its token."""
+"""Name of the ServiceAccount, its ClusterRole, and the Secret with its token."""
 GROUP: Final = "rbac.authorization.k8s.io"
 
 Document = dict[str, Any]
 
 
 def metadata(name: str, **labels: str) -> Document:
-    """Of an object in our namespace."""
     return {"name": name, "namespace": NAMESPACE, **({"labels": labels} if labels else {})}
 
 
 def identity() -> list[Document]:
-    """An account that may read metrics and discover targets, and nothing else."""
-    finding = {"verbs": ["get", "list", "watch"]}
+    """Return a ServiceAccount, with roles and token, that may only read metrics and discover targets."""
+    read_verbs = {"verbs": ["get", "list", "watch"]}
     rules = [
         {"nonResourceURLs": ["/metrics"], "verbs": ["get"]},
         {"apiGroups": [""], "resources": ["nodes/metrics"], "verbs": ["get"]},
-        {"apiGroups": [""], "resources": ["nodes", "services", "pods"], **finding},
-        {"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], **finding},
+        {"apiGroups": [""], "resources": ["nodes", "services", "pods"], **read_verbs},
+        {"apiGroups": ["discovery.k8s.io"], "resources": ["endpointslices"], **read_verbs},
     ]
     token = {**metadata(READER), "annotations": {"kubernetes.io/service-account.name": READER}}
     return [
@@ -45,13 +44,12 @@ def identity() -> list[Document]:
             "roleRef": {"apiGroup": GROUP, "kind": "ClusterRole", "name": READER},
             "subjects": [{"kind": "ServiceAccount", "name": READER, "namespace": NAMESPACE}],
         },
-        # Kubernetes fills it in, with the CA's certificate beside the token.
+        # Kubernetes adds the token and the CA certificate to this Secret.
         {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token", "metadata": token},
     ]
 
 
 def scrape_config(job: Job) -> Document:
-    """A job as the operator has it."""
     secure = {
         "scheme": "HTTPS",
         "authorization": {"credentials": {"name": READER, "key": "token"}},
@@ -74,7 +72,7 @@ def scrape_config(job: Job) -> Document:
 
 
 def of_operator(topology: Topology, pages: Iterable[Dashboard]) -> list[Document]:
-    """Everything for a cluster with kube-prometheus-stack."""
+    """Return all monitoring objects for a cluster that runs kube-prometheus-stack."""
     return [
         *identity(),
         *map(scrape_config, scraping.jobs(topology)),
@@ -88,10 +86,10 @@ def of_operator(topology: Topology, pages: Iterable[Dashboard]) -> list[Document
             {
                 "apiVersion": "v1",
                 "kind": "ConfigMap",
-                # By this label Grafana's sidecar finds it.
-                "metadata": metadata(f"kube-ha-dashboard-{page.name}", grafana_dashboard="1"),
-                "data": {f"kube-ha-{page.name}.json": json.dumps(grafana.dashboard(page), indent=1)},
+                # Grafana's sidecar finds the ConfigMap by this label.
+                "metadata": metadata(f"kube-ha-dashboard-{dashboard.name}", grafana_dashboard="1"),
+                "data": {f"kube-ha-{dashboard.name}.json": json.dumps(grafana.dashboard(dashboard), indent=1)},
             }
-            for page in pages
+            for dashboard in pages
         ),
     ]

@@ -1,6 +1,6 @@
-"""The scrape jobs: one table, for Prometheus' configuration and for its operator's objects. Pure.
+"""Scrape jobs, used for both the Prometheus configuration and the Prometheus Operator objects.
 
-Everything that is not a Node is found by the Service `kube-ha-etcd`, which the masters keep.
+Targets that are not Nodes are discovered through the Service `kube-ha-etcd`, which the control plane nodes maintain.
 """
 
 from collections.abc import Mapping, Sequence
@@ -13,9 +13,9 @@ from kube_ha.node.kubernetes.monitoring import AGENT, ETCD_METRICS, NAMESPACE, S
 
 INTERVAL: Final = "15s"
 TIMEOUT: Final = "5s"
-"""A target that is silent is down by its next scrape: an outage is told that much sooner."""
+"""Scrape timeout. It is short so that an unresponsive target is marked down before its next scrape."""
 PROMPT: Final = "2s"
-"""For what agents have found, which they bring up to date as often."""
+"""Scrape interval for the agents' status. The agents update their status at the same interval."""
 KUBELET_PORT: Final = 10250
 
 Document = dict[str, Any]
@@ -23,26 +23,26 @@ Document = dict[str, Any]
 
 @dataclass(frozen=True, kw_only=True)
 class Job:
-    """Targets of one kind: control plane nodes, all Nodes, or the endpoints of a Service."""
+    """A set of targets: the control plane nodes, all Nodes, or the endpoints of a Service."""
 
     name: str
-    """As the Kubernetes and etcd mixins call it."""
+    """Job name, as in the Kubernetes and etcd mixins."""
     port: int = 0
     path: str = "/metrics"
     token: bool = False
-    """Whether it is asked by TLS, with a token."""
+    """Whether to scrape over TLS with a bearer token."""
     workers: bool = False
-    """Whether workers are targets too."""
+    """Whether workers are also targets."""
     service: tuple[str, str, str] | None = None
-    """Namespace, name and port, where targets are endpoints."""
+    """Namespace, name and port of the Service whose endpoints are the targets."""
     called: str = ""
-    """The job that its targets belong to, where another one has the name."""
+    """Value of the `job` label, if the targets belong to another job. Job names must be unique."""
     interval: str = INTERVAL
     timeout: str = TIMEOUT
 
     @property
     def role(self) -> str:
-        """Of Prometheus' discovery."""
+        """Prometheus service discovery role."""
         return "endpointslice" if self.service else "node"
 
 
@@ -54,20 +54,20 @@ MASTERS: Final = (
     Job(name="etcd", service=(NAMESPACE, SERVICE, ETCD_METRICS)),
 )
 MEMBERS: Final = Job(name="kube-ha-members", service=(NAMESPACE, SERVICE, AGENT), called="kube-ha")
-"""Agents of members that are no masters."""
+"""Agents on dedicated etcd machines."""
 API: Final = Job(name="apiserver", service=("default", "kubernetes", "https"), token=True)
 NODES: Final = Job(name="kubelet-resources", port=KUBELET_PORT, path="/metrics/resource", token=True, workers=True)
 
 
 def jobs(topology: Topology) -> Sequence[Job]:
-    """Those of a control plane; a managed one's components are its cloud's to watch, but for the API."""
+    """Return a control plane's scrape jobs. A managed control plane exposes only its API server and kubelets."""
     if not topology.members:
         return (API, NODES)
     return (*MASTERS, *([MEMBERS] if topology.external_etcd else []), NODES)
 
 
 def labelled(job: Job) -> list[Document]:
-    """Which of what is found is a target, its address, and what its metrics are labelled with."""
+    """Return the relabeling rules that select a job's targets and set their addresses and labels."""
     if job.service is None:
         node = "__meta_kubernetes_node"
         return [
@@ -91,18 +91,18 @@ def labelled(job: Job) -> list[Document]:
 
 
 def keep(wanted: str, *labels: str) -> Document:
-    """Targets whose labels are these."""
+    """Return a relabeling rule that keeps only the targets whose labels match."""
     return {"source_labels": list(labels), "regex": wanted, "action": "keep"}
 
 
 def copy(source: str, target: str, replacement: str = "$1") -> Document:
-    """A label out of another."""
+    """Return a relabeling rule that copies one label to another."""
     return {"source_labels": [source], "target_label": target, "replacement": replacement}
 
 
 @dataclass(frozen=True)
 class Identity:
-    """Files by which Prometheus is known to a cluster that it runs outside of; inside it has its own."""
+    """Paths of the credential files that Prometheus uses to authenticate to the cluster."""
 
     kubeconfig: str
     token: str
@@ -117,8 +117,8 @@ INSIDE: Final = Identity(
 
 
 def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
-    """`scrape_configs` and what goes with them, as Prometheus reads it."""
-    where = {"kubeconfig_file": identity.kubeconfig} if identity.kubeconfig else {}
+    """Return the Prometheus configuration: `scrape_configs` and global settings."""
+    discovery_options = {"kubeconfig_file": identity.kubeconfig} if identity.kubeconfig else {}
     secure = {
         "scheme": "https",
         "authorization": {"credentials_file": identity.token},
@@ -133,7 +133,7 @@ def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
                 "scrape_interval": job.interval,
                 "scrape_timeout": job.timeout,
                 **(secure if job.token else {}),
-                "kubernetes_sd_configs": [{"role": job.role, **where}],
+                "kubernetes_sd_configs": [{"role": job.role, **discovery_options}],
                 "relabel_configs": labelled(job),
             }
             for job in jobs(topology)
@@ -142,6 +142,6 @@ def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
 
 
 def in_camel_case(rule: Mapping[str, Any]) -> Document:
-    """A relabelling as the operator's objects have it."""
+    """Convert a relabeling rule to the field names of the Prometheus Operator."""
     names = {"source_labels": "sourceLabels", "target_label": "targetLabel"}
     return {names.get(name, name): value for name, value in rule.items()}

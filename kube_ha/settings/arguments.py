@@ -1,4 +1,4 @@
-"""Derives the typed components' arguments from the settings. Pure."""
+"""Derive the typed components' arguments from the settings."""
 
 import ast
 import inspect
@@ -16,7 +16,9 @@ from kube_ha.settings.group import Group
 from kube_ha.settings.stack import Settings, not_applicable
 
 NO_ARGUMENTS: Final = ("cloud", "controlPlane", "network.existing")
-"""The class decides the first two. Each platform has its own arguments for an existing network."""
+"""Settings that are not arguments. The component class determines the first two, and each platform has its own
+arguments for an existing network.
+"""
 
 
 @dataclass(frozen=True)
@@ -28,19 +30,19 @@ class Argument:
 
 
 Groups = dict[type[Group], list[Argument]]
-"""The nested groups of arguments, each after the groups that it contains."""
+"""Nested groups of arguments. Each group comes after the groups that it contains."""
 
 
 def of_platform(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
     """Return a component's arguments, and add the groups that they use to `groups`."""
-    _, absent = not_applicable(cloud, management)
+    _, excluded = not_applicable(cloud, management)
     if cloud is Cloud.LOCAL:
-        absent = (*absent, "region", "allow_substitutes")
-    found = list(of_group(Settings, "", groups, absent))
+        excluded = (*excluded, "region", "allow_substitutes")
+    arguments = list(of_group(Settings, "", groups, excluded))
     for name, argument in PLATFORMS[cloud, management].network_arguments.items():
         annotation = "Mapping[str, pulumi.Input[str]]" if argument.by_zone else "pulumi.Input[str]"
-        found.append(Argument(name, annotation, argument.description))
-    return found
+        arguments.append(Argument(name, annotation, argument.description))
+    return arguments
 
 
 def of_group(group: type[Group], prefix: str, groups: Groups, absent: tuple[str, ...] = ()) -> Iterator[Argument]:

@@ -1,4 +1,4 @@
-"""Which generations of its keys a stack has: how it says where it is in a rotation of them. Pure."""
+"""Settings for the generations of a stack's CAs and keys. They record the current step of a rotation."""
 
 from typing import Final, Self
 
@@ -10,11 +10,11 @@ FIRST: Final = 1
 
 
 class AuthoritySettings(Group):
-    """Generations of keys that change together: the four authorities, or those of service accounts and of Secrets.
+    """Generations of keys that rotate together: the four CAs, or the keys for service accounts and Secrets.
 
-    A rotation takes three steps, each rolled through all machines before the next: what will sign is trusted, then it
-    signs, then what signed before is trusted no more. Any two neighbouring steps understand each other; a step left
-    out does not: members and masters of the one would refuse those of the other.
+    A rotation has three steps: trust the new generation, sign with it, and stop trusting the old generation. Each step
+    must reach all machines before the next step starts. Machines at adjacent steps accept each other. If a step is
+    skipped, they reject each other's certificates.
     """
 
     signing: int = Field(default=FIRST, ge=FIRST)
@@ -24,22 +24,23 @@ class AuthoritySettings(Group):
 
     @model_validator(mode="after")
     def it_is_a_step_of_a_rotation(self) -> Self:
-        """One generation, or two that follow each other, the signing one among them."""
+        """Require one generation or two consecutive generations, including the signing generation."""
         first = min(self.trusted, default=0)
         if self.trusted not in ((first,), (first, first + 1)) or first < FIRST:
             raise ValueError(
-                f"trusted {list(self.trusted)}; accepted: one generation, such as [1], or two that follow each other,"
-                " such as [1, 2]"
+                f"trusted is {list(self.trusted)}; expected one generation, such as [1], or two consecutive"
+                " generations, such as [1, 2]"
             )
         if self.signing not in self.trusted:
             raise ValueError(
-                f"signing {self.signing} is not among trusted {list(self.trusted)}: no machine would trust it"
+                f"signing {self.signing} is not in trusted {list(self.trusted)}, so no machine would trust"
+                " it; set signing to a trusted generation"
             )
         return self
 
     @property
     def following(self) -> "AuthoritySettings":
-        """The next step of a rotation; after the last one, the first of another."""
+        """The next rotation step. After the last step, this is the first step of a new rotation."""
         newest = self.trusted[-1]
         if len(self.trusted) == 1:
             return AuthoritySettings(signing=newest, trusted=(newest, newest + 1))
@@ -48,5 +49,5 @@ class AuthoritySettings(Group):
         return AuthoritySettings(signing=newest, trusted=(newest,))
 
     def reachable_from(self, before: "AuthoritySettings") -> bool:
-        """Whether one step leads here from `before`, onward or back: whoever has not taken it yet is understood."""
+        """Return whether this state is at most one step ahead of or behind `before`, so that the two are compatible."""
         return self in (before, before.following) or before == self.following

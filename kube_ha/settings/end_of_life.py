@@ -1,4 +1,4 @@
-"""Versions of Kubernetes that get no security fixes any more, or soon will not."""
+"""Check for Kubernetes versions that have reached, or will soon reach, their end of life."""
 
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
@@ -9,33 +9,39 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
 NOTICE: Final = timedelta(days=90)
 ALLOWED: Final = "allowEndOfLife"
-TO_STAY: Final = f"To run it all the same, set {NAMESPACE}:{ALLOWED} to true."
+TO_STAY: Final = f"To use this version anyway, set {NAMESPACE}:{ALLOWED} to true."
 
 
 def today() -> date:
-    """In UTC."""
+    """Return the current date in UTC."""
     return datetime.now(UTC).date()
 
 
 def ended(version: str, by: date) -> str | None:
-    """That a version's life is over by a day, with the remedy; None where it is not."""
-    found = release(version)
-    if by <= found.end_of_life:
+    """Return a message with the next step if the version is past its end of life on the date `by`, or None."""
+    version_release = release(version)
+    if by <= version_release.end_of_life:
         return None
-    remedy = "take a newer kube-ha, then make upgrade" if found.minor == NEWEST.minor else "make upgrade"
-    return f"{version}, which gets no security fixes after {found.end_of_life}: {remedy}."
+    remedy = (
+        "install a newer kube-ha, then run `kube-ha upgrade`"
+        if version_release.minor == NEWEST.minor
+        else "run `kube-ha upgrade`"
+    )
+    return f"{version}, which gets no security fixes after {version_release.end_of_life}: {remedy}."
 
 
 def check(settings: Settings) -> str | None:
-    """A warning, if there is one. Local stacks get no more than that, and a cloud upgrades its own control planes.
+    """Return a warning if the Kubernetes version is within 90 days of its end of life, or past it.
+
+    Local stacks only get the warning. Managed control planes are skipped, because the cloud upgrades them.
 
     Raises:
-        SettingsError: the version has ended, and the stack does not allow that.
+        SettingsError: The version is past its end of life and `allowEndOfLife` is not set.
     """
     version = settings.kubernetes_version
-    if settings.control_plane is Management.MANAGED or not (why := ended(version, today() + NOTICE)):
+    if settings.control_plane is Management.MANAGED or not (reason := ended(version, today() + NOTICE)):
         return None
-    said = f"{NAMESPACE}:kubernetesVersion: got {why}"
+    message = f"{NAMESPACE}:kubernetesVersion: got {reason}"
     if ended(version, today()) and settings.cloud is not Cloud.LOCAL and not settings.allow_end_of_life:
-        raise SettingsError(f"{said} {TO_STAY}")
-    return said
+        raise SettingsError(f"{message} {TO_STAY}")
+    return message

@@ -1,4 +1,4 @@
-"""Errors in a stack's settings, a line each: the key, the given value, and the accepted ones."""
+"""Format validation errors in a stack's settings. Each line has the key, the given value and the accepted values."""
 
 import json
 from collections.abc import Mapping
@@ -12,25 +12,26 @@ from kube_ha.settings.group import Group
 
 
 def lines(error: ValidationError, settings: type[Group], namespace: str) -> list[str]:
-    """One line per problem, such as `kube-ha:etcd.members: got 'four'; input should be a valid integer.`
+    """Return one line per problem, such as `kube-ha:etcd.members: got 'four'; input should be a valid integer.`
 
     Args:
-        error: what pydantic found.
-        settings: the group at the top.
-        namespace: of the stack's keys.
+        error: The pydantic error.
+        settings: The top-level group of settings.
+        namespace: Configuration namespace of the stack's keys.
     """
     return [line(problem, settings, namespace) for problem in error.errors()]
 
 
 def line(problem: Any, settings: type[Group], namespace: str) -> str:
-    """One problem, as pydantic tells it, in the words of a stack file."""
+    """Format one pydantic error with the key names of a stack file."""
     key = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem["loc"])[1:]
-    said = words(problem, settings)
-    return f"{namespace}:{key}: {said}." if key else f"{namespace}:{said}."  # a rule over several keys names its own
+    description = words(problem, settings)
+    # A validator that covers several keys puts the key in its own message.
+    return f"{namespace}:{key}: {description}." if key else f"{namespace}:{description}."
 
 
 def words(problem: Any, settings: type[Group]) -> str:
-    """The given value and the accepted ones."""
+    """Describe the given value and the accepted values."""
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
     match problem["type"]:
@@ -47,26 +48,26 @@ def words(problem: Any, settings: type[Group]) -> str:
         case "model_type":
             message = f"expected a group of settings: {names(settings, path)}"
         case "dict_type":
-            message = "expected names with a value each"
+            message = "expected a map of names to values"
         case "tuple_type":
             message = f"expected a list, such as [{problem['input']}]"
         case "too_short":
-            message = "expected at least one; remove it to use the default"
+            message = "expected at least one item; remove the setting to use the default"
         case "ip_v4_network":
-            message = "expected an IPv4 range by its first address, such as 10.77.0.0/16"
+            message = "expected an IPv4 CIDR range that starts at its network address, such as 10.77.0.0/16"
     got = json.dumps(problem["input"]) if isinstance(problem["input"], bool) else repr(problem["input"])
     return f"got {got}; {message[0].lower()}{message[1:]}"
 
 
 def unquoted(value: Any) -> str:
-    """Of what YAML does not take for text: 00420 is 272 to it, 1.10 is 1.1, and yes is true."""
+    """Describe a value that YAML did not read as a string: it reads 00420 as 272, 1.10 as 1.1 and yes as true."""
     if value is None:
-        return 'got nothing; write "" for an empty text'
+        return 'got no value; write "" for an empty string'
     return f"without quotes YAML reads it as {json.dumps(value)}; put it in quotes"
 
 
 def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
-    """How to write a setting of a group whose key was typed as messages and pages name it; None where it is none."""
+    """Return a hint if a nested setting was written as one dotted key, such as `etcd.members`, or None."""
     group, _, key = str(path[-1]).partition(".")
     if not key or group not in fields(group_at(settings, path[:-1])):
         return None
@@ -74,7 +75,7 @@ def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
 
 
 def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
-    """The values that a required setting accepts."""
+    """Describe the values that a required setting accepts."""
     field = fields(group_at(settings, path[:-1])).get(str(path[-1]))
     if field is not None and isinstance(field.annotation, type) and issubclass(field.annotation, StrEnum):
         return f"accepted: {', '.join(field.annotation)}"
@@ -82,22 +83,29 @@ def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
 
 
 def names(settings: type[Group], path: tuple[int | str, ...]) -> str:
-    """The names of the settings in the group at `path`."""
+    """Return the comma-separated names of the settings in the group at `path`."""
     return ", ".join(sorted(fields(group_at(settings, path))))
 
 
 def group_at(settings: type[Group], path: tuple[int | str, ...]) -> type[Group] | None:
-    """The group of settings at `path`; None where a plain value is."""
+    """Return the group of settings at `path`, or None if the setting there is a plain value."""
     group: type[Group] | None = settings
     for part in path:
-        if isinstance(part, int):  # of a list: its groups are alike
+        if isinstance(part, int):  # All items of a list have the same type.
             continue
         field = fields(group).get(str(part))
         annotations = [] if field is None else [field.annotation, *getattr(field.annotation, "__args__", ())]
-        group = next((one for one in annotations if isinstance(one, type) and issubclass(one, Group)), None)
+        group = next(
+            (
+                annotation
+                for annotation in annotations
+                if isinstance(annotation, type) and issubclass(annotation, Group)
+            ),
+            None,
+        )
     return group
 
 
 def fields(group: type[Group] | None) -> Mapping[str, FieldInfo]:
-    """The settings of a group by their name in a stack file."""
+    """Return a group's settings, keyed by their names in a stack file."""
     return {} if group is None else {str(field.alias): field for field in group.model_fields.values()}

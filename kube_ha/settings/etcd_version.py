@@ -1,4 +1,4 @@
-"""Which minor version of etcd an `up` gives, and which it cannot give. Pure."""
+"""Choose the etcd minor version for an update, and check that the version change is possible."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -9,37 +9,40 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.settings.stack import Settings
 
 VERSION: Final = "etcd.version"
-"""The key under which a stack remembers it."""
+"""Key of the etcd version in the saved settings."""
 FORMER: Final = "3.7"
-"""The version that machines had under every program that remembered none."""
+"""etcd version of stacks created by kube-ha releases that did not save the version."""
 
 Said = Mapping[str, Any]
 
 
 def kept(settings: Settings, before: Said) -> Settings:
-    """The settings, with the etcd that is up where the stack names none: a newer checkout alone upgrades nobody."""
+    """Return the settings with the running etcd version, unless the stack sets a version.
+
+    This prevents a newer kube-ha from upgrading etcd implicitly.
+    """
     running = before.get(VERSION, FORMER)
-    named = "version" in settings.etcd.model_fields_set
-    if not before or settings.control_plane is Management.MANAGED or named or running not in ETCD:
+    is_set = "version" in settings.etcd.model_fields_set
+    if not before or settings.control_plane is Management.MANAGED or is_set or running not in ETCD:
         return settings
     return settings.model_copy(update={"etcd": settings.etcd.model_copy(update={"version": running})})
 
 
 def out_of_reach(wanted: str, before: Said) -> str | None:
-    """Why a stack cannot go from what it has to another version; None where it can.
+    """Return the reason why etcd cannot change to the target version, or None if it can.
 
-    etcd goes up and back by one minor version at a time, and back only when its members were told to: agents do that
-    (`node/agent/etcd/downgrade`), and those of older programs do not.
+    etcd upgrades and downgrades by one minor version at a time. A downgrade must be enabled on the members first. The
+    agents do that (`node/agent/etcd/downgrade`), but agents of older kube-ha releases do not.
     """
     running = before.get(VERSION, FORMER)
     (major, new), (_, old) = minor(wanted), minor(running)
-    found = f"{wanted}, and the running stack has {running}"
+    mismatch = f"{wanted}, but the running stack has {running}"
     if abs(new - old) > 1:
-        between = f"{major}.{old + 1 if new > old else old - 1}"
-        return f"{found}. It changes by one minor version at a time: take {between} first"
+        intermediate = f"{major}.{old + 1 if new > old else old - 1}"
+        return f"{mismatch}. etcd changes by one minor version at a time: deploy {intermediate} first"
     if new < old and VERSION not in before:
         return (
-            f"{found}, on machines of a version that cannot go back. Bring it up with {running} first, and with"
-            f" {wanted} when they have all been replaced"
+            f"{mismatch}. Its machines run an older kube-ha that cannot downgrade etcd. Deploy with {running}"
+            f" first, then with {wanted} after all machines are replaced"
         )
     return None

@@ -1,4 +1,4 @@
-"""The base of all groups of settings."""
+"""Base class for groups of settings."""
 
 from typing import Any
 
@@ -7,14 +7,14 @@ from pydantic.alias_generators import to_camel
 
 
 class Group(BaseModel):
-    """Base of all settings: immutable, camelCase in the stack file, an unknown key is an error."""
+    """A group of settings. It is immutable, uses camelCase keys in the stack file, and rejects unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True)
 
     @field_validator("*", mode="before")
     @classmethod
     def a_number_is_no_switch(cls, value: Any, info: ValidationInfo) -> Any:
-        """Python takes true for 1."""
+        """Reject a boolean for an integer setting, because Python would treat true as 1."""
         if isinstance(value, bool) and cls.model_fields[str(info.field_name)].annotation in (int, int | None):
             raise ValueError("expected a number")
         return value

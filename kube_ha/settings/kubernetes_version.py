@@ -1,4 +1,4 @@
-"""Which version of Kubernetes control plane nodes and workers get from an `up`, and which they cannot get. Pure."""
+"""Choose the Kubernetes versions of the control plane and the workers, and check that a version change is possible."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -11,26 +11,25 @@ from kube_ha.settings.stack import Settings
 VERSION: Final = "kubernetesVersion"
 WORKERS: Final = "workersVersion"
 HIGHEST: Final = "highestVersion"
-"""The remembered versions: of the control plane, of the groups of workers, and the newest so far."""
+"""Keys in the saved settings: the control plane's version, the workers' version, and the highest version so far."""
 SKEW: Final = 3
-"""Minor versions that a kubelet may be older than an API server."""
+"""Maximum number of minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
-UNCHECKED: Final = f"set {CHECKS}=no in the environment of `up`"
+UNCHECKED: Final = f"set the environment variable {CHECKS}=no for `up`"
 
 Said = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
 class Versions:
-    """The versions of one `up`."""
-
     control_plane: str
     workers: str
 
 
 def kept(settings: Settings, before: Said) -> Settings:
-    """The settings, with the minor version of Kubernetes that is up where the stack names none: a newer checkout alone
-    upgrades nobody.
+    """Return the settings with the running Kubernetes minor version, unless the stack sets a version.
+
+    This prevents a newer kube-ha from upgrading Kubernetes implicitly.
     """
     running = before.get(VERSION)
     if not running or settings.control_plane is Management.MANAGED or "kubernetes_version" in settings.model_fields_set:
@@ -39,70 +38,71 @@ def kept(settings: Settings, before: Said) -> Settings:
 
 
 def named(settings: Settings) -> str:
-    """The version of these settings; empty where the cloud chooses."""
+    """Return the Kubernetes version in the settings, or an empty string if the cloud chooses it."""
     managed = settings.control_plane is Management.MANAGED
     return (settings.managed_version or "") if managed else settings.kubernetes_version
 
 
 def asked_for(settings: Settings, before: Said) -> str | None:
-    """The version that the stack's file names, where the running stack, or its workers, have another."""
+    """Return the stack file's version if the control plane or the workers run another version, or else None."""
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
-    wanted = named(settings)
-    return None if wanted == before[VERSION] == before.get(WORKERS, wanted) else wanted
+    target = named(settings)
+    return None if target == before[VERSION] == before.get(WORKERS, target) else target
 
 
 def given(settings: Settings, before: Said) -> Versions:
-    """The versions of an `up`. No kubelet may be newer than an API server: up by a minor version the control plane goes
-    first, back the workers do, and the others follow when the stack is brought up again.
+    """Return the versions to deploy in this update.
 
-    On this machine one `up` takes both up: its cloud replaces workers after control plane nodes.
+    A kubelet must not be newer than an API server. A minor upgrade therefore changes the control plane first, and a
+    downgrade changes the workers first. The next update changes the other part. A local stack upgrades both in one
+    update, because the local provider replaces workers after control plane nodes.
     """
-    wanted = settings.kubernetes_version
-    running = before.get(VERSION) or wanted
-    staying = same(running)
-    if staying and settings.workers and minor(wanted) < minor(before.get(WORKERS) or running):
-        return Versions(control_plane=staying, workers=wanted)
-    if staying and settings.cloud is not Cloud.LOCAL and minor(wanted) > minor(running):
-        return Versions(control_plane=wanted, workers=staying)
-    return Versions(control_plane=wanted, workers=wanted)
+    target = settings.kubernetes_version
+    running = before.get(VERSION) or target
+    current_patch = same(running)
+    if current_patch and settings.workers and minor(target) < minor(before.get(WORKERS) or running):
+        return Versions(control_plane=current_patch, workers=target)
+    if current_patch and settings.cloud is not Cloud.LOCAL and minor(target) > minor(running):
+        return Versions(control_plane=target, workers=current_patch)
+    return Versions(control_plane=target, workers=target)
 
 
 def remembered(now: Versions, before: Said) -> dict[str, str]:
-    """The versions that a stack keeps of an `up`."""
+    """Return the versions to store in the saved settings."""
     highest = max(now.control_plane, before.get(HIGHEST) or before.get(VERSION) or now.control_plane, key=minor)
     return {VERSION: now.control_plane, WORKERS: now.workers, HIGHEST: highest}
 
 
 def out_of_reach(wanted: str, before: Said, *, managed: bool) -> str | None:
-    """Why a stack cannot go from what it has to another version; None where it can.
+    """Return the reason why the stack cannot change to the target version, or None if it can.
 
-    Only neighbours understand each other. An API server stores objects as the minor version before it reads them too
-    (`--min-compatibility-version`), so a control plane can go back by one, and not further.
+    Only adjacent minor versions are compatible. An API server stores objects in a format that the previous minor
+    version can read (`--min-compatibility-version`), so a control plane can be downgraded by only one minor version.
     """
     running = before[VERSION]
     (major, new), (_, old), (_, highest) = map(minor, (wanted, running, before.get(HIGHEST) or running))
     if new in (old, old + 1) or (not managed and new == old - 1 == highest - 1):
         return None
-    found = f"{wanted}, and the running stack has {running}"
+    mismatch = f"{wanted}, but the running stack has {running}"
     if new > old:
-        return f"{found}. It goes up by one minor version at a time: take {major}.{old + 1} first"
+        return f"{mismatch}. Kubernetes upgrades by one minor version at a time: upgrade to {major}.{old + 1} first"
     if managed:
-        return f"{found}. A managed control plane does not go back: stay with {major}.{old}"
+        return f"{mismatch}. A managed control plane cannot be downgraded: keep {major}.{old}"
     return (
-        f"{found}. {major}.{highest} stored objects that {major}.{highest - 1} reads, and no older version: for one,"
-        " create another stack and restore a snapshot into it that was taken before the upgrade (docs/snapshots.md)"
+        f"{mismatch}. Versions before {major}.{highest - 1} cannot read the objects that {major}.{highest}"
+        " stored. To use an older version, create another stack and restore a snapshot from before the"
+        " upgrade (docs/snapshots.md)"
     )
 
 
 def minor(version: str) -> tuple[int, int]:
-    """(1, 37) of 1.37.2, and of 1.37."""
+    """Return the major and minor numbers: (1, 37) for both 1.37.2 and 1.37."""
     major, number = version.split(".")[:2]
     return int(major), int(number)
 
 
 def same(running: str) -> str | None:
-    """The version for a machine that stays at its minor one: its own, else the newest fix. None where there is
-    none any more."""
-    known = [one.kubernetes for one in releases.RELEASES if minor(one.kubernetes) == minor(running)]
+    """Return the running version if it is still supported, or else the newest patch of its minor version, or None."""
+    known = [release.kubernetes for release in releases.RELEASES if minor(release.kubernetes) == minor(running)]
     return running if running in known else next(iter(known), None)

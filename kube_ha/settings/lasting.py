@@ -1,4 +1,4 @@
-"""The settings that a stack keeps for as long as it is up: no running cluster can be given another. Pure."""
+"""Reject changes to settings that are immutable on a running stack."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,30 +10,30 @@ from kube_ha.settings import etcd_version
 from kube_ha.settings.kubernetes_version import VERSION, named, out_of_reach
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
-RESTORE: Final = "create another stack and restore a snapshot of this one into it (docs/snapshots.md)"
+RESTORE: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
 MOVE: Final = "create another stack and deploy the workloads there"
 BOUND: Final = ("network.podCidr", "network.serviceCidr")
-"""The ranges that Nodes and Services keep in etcd, and so bring along in a snapshot."""
+"""Ranges that are stored in Node and Service objects, so a restored snapshot cannot change them either."""
 
 COUNTS: Final = ("masters", "etcd.members")
-"""Of machines with a member of etcd."""
+"""Settings that count the machines that run an etcd member."""
 
 ENDPOINT: Final = "loadBalancer.endpoint"
-"""It is in certificates, kubeconfigs and every kubelet's configuration."""
+"""The endpoint is part of certificates, kubeconfigs and every kubelet's configuration."""
 
 NAMES: Final = "members"
-"""Which of them there are. A program that said so made machines that take members out of etcd (`node/size.py`)."""
+"""Key of the etcd member names. If it was saved, the machines can remove members from etcd (`node/size.py`)."""
 
 POD_IDENTITY: Final = "addOns.podIdentity"
-"""A program that said whether there is any made control plane nodes that accept tokens of both issuers
-(`node/kubernetes/pod_identity.py`)."""
+"""If this key was saved, the control plane nodes accept tokens from both issuers (`node/kubernetes/pod_identity.py`).
+"""
 
 Said = Mapping[str, Any]
-"""Setting, as a stack file names it → what the stack said of it."""
+"""Map from a setting's name in the stack file to its value."""
 
 
 def said(settings: Settings, topology: Topology) -> dict[str, Any]:
-    """All of it that a stack says, defaults included; plain values, for the engine to keep."""
+    """Return the settings to save in the stack's state, as plain values and including defaults."""
     existing = settings.network.existing
     return {
         "cloud": str(settings.cloud),
@@ -56,84 +56,90 @@ def said(settings: Settings, topology: Topology) -> dict[str, Any]:
 
 
 def place(settings: Settings) -> dict[str, str]:
-    """A managed cluster's place in an existing network. One of our own machines can move to another subnet."""
+    """Return a managed cluster's subnets and ranges in an existing network. Self-managed machines can move."""
     existing = settings.network.existing
     if existing is None or settings.control_plane is Management.SELF_MANAGED:
         return {}
-    subnets = {f"privateSubnets.{use}": name for use, name in existing.private_subnets.items()}
+    subnets = {f"privateSubnets.{purpose}": name for purpose, name in existing.private_subnets.items()}
     ranges = {"podRange": existing.pod_range, "serviceRange": existing.service_range}
     return {f"network.existing.{key}": value for key, value in {**subnets, **ranges}.items()}
 
 
 def etcd(settings: Settings) -> dict[str, str]:
-    """Which one a self-managed control plane has."""
-    own = settings.control_plane is Management.SELF_MANAGED
-    return {etcd_version.VERSION: settings.etcd.version} if own else {}
+    """Return the etcd version setting. A managed control plane has none."""
+    is_self_managed = settings.control_plane is Management.SELF_MANAGED
+    return {etcd_version.VERSION: settings.etcd.version} if is_self_managed else {}
 
 
 def kind(settings: Settings, topology: Topology) -> str:
-    """The property that a change of the scenario cannot change, in words."""
+    """Describe the part of the scenario that cannot change on a running stack. The text is saved and compared."""
     if settings.control_plane is Management.SELF_MANAGED:
         return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
-    # The zone or the region is part of the name by which Google Cloud knows a cluster.
+    # The zone or region is part of a GKE cluster's resource name.
     return f"a {PLANES[settings.cloud][settings.scenario].tier} cluster" if settings.cloud is Cloud.GCP else ""
 
 
 def check(now: Said, before: Said) -> None:
-    """That what is up can become what the stack says now.
+    """Check that the running stack can change to the current settings.
 
     Args:
-        now: what it says.
-        before: what it said when it was last brought up; empty where it never was. A missing key is unknown.
+        now: The current settings.
+        before: The settings saved by the last update, or empty for a new stack. Missing keys are not checked.
 
     Raises:
-        SettingsError: it cannot; a line for each setting, with the way to get there all the same.
+        SettingsError: An immutable setting changed. The message has one line per setting, with a workaround.
     """
-    before = {ENDPOINT: "", **before} if before else before  # older programs had none
+    before = {ENDPOINT: "", **before} if before else before  # Older kube-ha releases did not save the endpoint.
     managed = before.get("controlPlane") == Management.MANAGED
     lines = [
-        f"{NAMESPACE}:{key}: got {why}: {MOVE if managed or key in BOUND else RESTORE}."
+        f"{NAMESPACE}:{key}: got {reason}: {MOVE if managed or key in BOUND else RESTORE}."
         for key, value in now.items()
-        if key not in (VERSION, etcd_version.VERSION) and key in before and (why := refusal(key, value, before[key]))
+        if key not in (VERSION, etcd_version.VERSION) and key in before and (reason := refusal(key, value, before[key]))
     ]
-    if now[VERSION] and before.get(VERSION) and (why := out_of_reach(now[VERSION], before, managed=managed)):
-        lines.append(f"{NAMESPACE}:{VERSION}: got {why}.")
-    wanted = now.get(etcd_version.VERSION)
-    if before and not managed and wanted and (why := etcd_version.out_of_reach(wanted, before)):
-        lines.append(f"{NAMESPACE}:{etcd_version.VERSION}: got {why}.")
-    lines.extend(f"{NAMESPACE}:{key}: got {why}." for key in COUNTS if (why := too_early(key, now, before)))
+    if now[VERSION] and before.get(VERSION) and (reason := out_of_reach(now[VERSION], before, managed=managed)):
+        lines.append(f"{NAMESPACE}:{VERSION}: got {reason}.")
+    target_etcd_version = now.get(etcd_version.VERSION)
+    if (
+        before
+        and not managed
+        and target_etcd_version
+        and (reason := etcd_version.out_of_reach(target_etcd_version, before))
+    ):
+        lines.append(f"{NAMESPACE}:{etcd_version.VERSION}: got {reason}.")
+    lines.extend(f"{NAMESPACE}:{key}: got {reason}." for key in COUNTS if (reason := too_early(key, now, before)))
     if before and now[POD_IDENTITY] and POD_IDENTITY not in before:
         lines.append(
-            f"{NAMESPACE}:{POD_IDENTITY}: got true, and the running stack's control plane nodes are of a version that"
-            " refuses the tokens of those with it. Bring it up without first, and with it when they have all been"
-            " replaced."
+            f"{NAMESPACE}:{POD_IDENTITY}: got true, but the control plane nodes run an older kube-ha that"
+            " rejects tokens from nodes with pod identity. Deploy without this setting first, then enable it"
+            " after all nodes are replaced."
         )
     if lines:
         raise SettingsError("\n".join(lines))
 
 
 def refusal(key: str, now: Any, before: Any) -> str | None:
-    """Why a setting cannot go from what it was to what it is; None where it can."""
+    """Return the reason why a setting cannot change from `before` to `now`, or None if it can."""
     if now == before:
         return None
     if key == "zones":
-        gone = ", ".join(zone for zone in before if zone not in now)
+        removed = ", ".join(zone for zone in before if zone not in now)
         return (
-            f"{', '.join(now)}, and the running stack is in {gone} too. A stack keeps its zones; for fewer"
-            if gone
+            f"{', '.join(now)}, but the running stack also uses {removed}. Zones cannot be removed. To use fewer zones"
+            if removed
             else None
         )
     if key in (*COUNTS, NAMES, POD_IDENTITY):
         return None
-    return f"{now or 'none'}, and the running stack has {before or 'none'}, which cannot change. For another"
+    return f"{now or 'none'}, but the running stack has {before or 'none'}, which cannot change. To use another value"
 
 
 def too_early(key: str, now: Said, before: Said) -> str | None:
-    """Why there cannot be fewer members yet; None where there can."""
-    # None are counted where etcd is elsewhere, which the scenario's own line says.
+    """Return the reason why the number of etcd members cannot be reduced yet, or None if it can."""
+    # A count of 0 means that etcd runs on other machines. The error for `scenario` reports that change.
     if NAMES in before or not 0 < now[key] < before.get(key, 0):
         return None
     return (
-        f"{now[key]}, and the running stack has {before[key]:.0f}, whose machines are of a version that takes no member"
-        f" out of etcd. Bring it up with {before[key]:.0f} first, and with {now[key]} when they have all been replaced"
+        f"{now[key]}, but the running stack has {before[key]:.0f}, and its machines run an older kube-ha that"
+        f" cannot remove etcd members. Deploy with {before[key]:.0f} first, then with {now[key]} after all"
+        " machines are replaced"
     )

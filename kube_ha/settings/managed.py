@@ -1,4 +1,4 @@
-"""Settings of managed control planes only."""
+"""Settings that apply only to managed control planes."""
 
 from typing import Literal, Self
 
@@ -11,7 +11,7 @@ class NodeSettings(Group):
     """A managed cluster's default nodes."""
 
     type: str | None = Field(default=None, min_length=1)
-    """Machine type. Default: the scenario's."""
+    """Machine type. Default: depends on the scenario."""
     per_zone: int = Field(default=1, ge=1, le=100)
     """Number of nodes in each zone, up to 100."""
 
@@ -26,26 +26,26 @@ class WatchedTargets(Group):
 
 
 class FailoverSettings(Group):
-    """A DNS name that moves to another cluster when this one fails. Both clusters set the same zone and name."""
+    """A DNS name that fails over to another cluster. Both clusters must set the same zone and name."""
 
     zone_id: str = Field(pattern=r"^[0-9A-Z]{1,32}$")
     """ID of the Route 53 hosted zone."""
     name: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
-    """The DNS name that moves."""
+    """DNS name that fails over between the clusters."""
     role: Literal["primary", "secondary"]
-    """This cluster's role."""
+    """Role of this cluster in the failover."""
     target: str = Field(pattern=r"^([a-z0-9-]+\.)+[a-z]{2,}$")
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str | None = Field(default=None, pattern=r"^/\S*$")
     """Path that Route 53 requests from a public target over HTTPS."""
     watched: WatchedTargets | None = None
-    """The targets that an alarm watches instead, if the load balancer is private."""
+    """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
 
     @model_validator(mode="after")
     def health_is_seen_in_one_way(self) -> Self:
-        """A record without a health check never moves."""
+        """Require exactly one kind of health check, because a record without a health check never fails over."""
         if (self.health_path is None) is (self.watched is None):
-            raise ValueError("set healthPath for a public target or watched for a private one, and not both")
+            raise ValueError("set either healthPath for a public target or watched for a private target, but not both")
         return self
 
 
@@ -53,4 +53,4 @@ class DnsSettings(Group):
     """DNS records."""
 
     failover: FailoverSettings | None = None
-    """A name that moves to another cluster when this one fails."""
+    """A DNS name that fails over to another cluster when this cluster fails."""

@@ -1,4 +1,4 @@
-"""A stack's settings at its last `up`, kept in its own state: known to a preview, in every backend."""
+"""Save the settings of the last update in the stack's state, where a preview can read them with any backend."""
 
 import time
 from collections.abc import Mapping
@@ -10,23 +10,24 @@ from pulumi.runtime import invoke
 STACK: Final = "pulumi:pulumi:Stack"
 STASH: Final = "pulumi:index:Stash"
 SETTINGS: Final = "settings"
-"""Key of all of a component's settings, as JSON. Commands read them, since a component has no stack file."""
+"""Key under which a component's settings are saved as JSON. Commands read it, since a component has no stack file."""
 HALF: Final = "failed to load checkpoint"
 PAUSES: Final = (0.1, 0.2, 0.4, 0.8, 1.6)
-"""Seconds between two looks at a state that is being written."""
+"""Seconds between attempts to read a state file that is being written."""
 
 
 def recall(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, Any]:
-    """Return the saved settings of a control plane, by default of the one that is named like its stack.
+    """Return the saved settings of a control plane. `name` defaults to the stack name.
 
-    A new control plane has none. For one from 0.1.0, the zones and machine counts come from the stack's outputs.
+    A new control plane has no saved settings. For a stack created by kube-ha 0.1.0, the zones and machine counts come
+    from the stack's outputs.
     """
     stack = pulumi.get_stack()
-    found = read(own()) if state is None else state
-    for urn, resource in found.items():
+    resources = read(own()) if state is None else state
+    for urn, resource in resources.items():
         if resource["type"] == STASH and urn.endswith(f"::{name or stack}"):
             return dict(resource["outputs"]["input"])
-    outputs: dict[str, Any] = next((one["outputs"] for one in found.values() if one["type"] == STACK), {})
+    outputs: dict[str, Any] = next((item["outputs"] for item in resources.values() if item["type"] == STACK), {})
     if name not in ("", stack) or not outputs.get("zones"):
         return {}
     masters, members = outputs.get("masters", []), outputs.get("members", [])
@@ -35,14 +36,14 @@ def recall(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, 
 
 
 def own() -> str:
-    """The full name of the stack whose program runs."""
+    """Return the fully qualified name of the current stack."""
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 
 
 def read(stack: str) -> dict[str, Any]:
-    """The resources in a stack's state, by URN.
+    """Return the resources in a stack's state, by URN.
 
-    A backend in a folder writes it anew while the program runs, and who reads it then may find half a file.
+    The file backend rewrites the state while the program runs, so a read of a partial file is retried.
     """
     pauses = iter(PAUSES)
     while True:
@@ -63,10 +64,10 @@ def keep(
     parent: pulumi.Resource | None = None,
     protect: bool = True,
 ) -> None:
-    """Save the settings once the whole control plane is up, so that all may change after a failed first update."""
-    # A destroy deletes the Stash first. The protection keeps it when the destroy is then refused.
+    """Save the settings after the control plane is created, so that they can change after a failed first update."""
+    # A destroy deletes the Stash first. Protecting it keeps the saved settings if the rest of the destroy is refused.
     opts = pulumi.ResourceOptions(depends_on=[plane], protect=protect or None)
     if parent is not None:
-        # Up to 0.2.0 a component's Stash had no parent.
+        # In kube-ha 0.2.0 and earlier, a component's Stash had no parent.
         opts.parent, opts.aliases = parent, [pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)]
     pulumi.Stash(name or pulumi.get_stack(), input=said, opts=opts)

@@ -1,4 +1,4 @@
-"""Settings of a stack's network and of the API's clients."""
+"""Settings of a stack's network."""
 
 from collections.abc import Mapping
 from ipaddress import IPv4Network
@@ -15,14 +15,14 @@ UNUSABLE: Final = {
     "link-local": IPv4Network("169.254.0.0/16"),
     "multicast and reserved": IPv4Network("224.0.0.0/3"),
 }
-"""Addresses that no machine, pod or service can have (RFC 6890); clouds' metadata services are link-local."""
+"""Ranges that machines, pods and Services cannot use (RFC 6890). Cloud metadata services use link-local addresses."""
 
 
 def usable(value: IPv4Network) -> IPv4Network:
-    """A range in which machines, pods and services can have addresses."""
+    """Return the range, or raise ValueError if it overlaps a special-purpose range."""
     for name, block in UNUSABLE.items():
         if value.overlaps(block):
-            raise ValueError(f"{block} is {name}: take a private range, such as 10.77.0.0/16")
+            raise ValueError(f"{block} is a special-purpose range ({name}); use a private range, such as 10.77.0.0/16")
     return value
 
 
@@ -30,20 +30,18 @@ Range = Annotated[IPv4Network, AfterValidator(usable)]
 
 
 class ExistingNetworkSettings(Group):
-    """A network of a cloud that is there already, to be used instead of one of the stack's own. Each cloud's keys
-    are in `existing_network.py`.
-    """
+    """An existing cloud network to use instead of creating one. `existing_network.py` lists the keys of each cloud."""
 
     vpc: str
-    """ID of the network, as its cloud writes it."""
+    """ID of the network, in the cloud's own format."""
     private_subnets: Mapping[str, str] = Field(min_length=1)
-    """On AWS zone → subnet for machines, with a way out and a route table of its own; elsewhere `nodes` and
-    `controlPlane`.
+    """Subnets for machines. On AWS, a map from zone to subnet, and each subnet needs outbound access and its own route
+    table. On other clouds, the keys are `nodes` and `controlPlane`.
     """
     public_subnets: Mapping[str, str] = Field(default_factory=dict)
-    """Zone → subnet for a public load balancer."""
+    """Map from zone to subnet, for a public load balancer."""
     pod_range: str = "pods"
-    """Secondary range of the nodes' subnet, on Google Cloud."""
+    """Google Cloud only: name of the node subnet's secondary range for pods."""
     service_range: str = "services"
 
 
@@ -51,50 +49,52 @@ class NetworkSettings(Group):
     """Address ranges. They must not overlap."""
 
     cidr: Range = IPv4Network("10.77.0.0/16")
-    """Range of the machines, a /16. Not with an existing network."""
+    """Address range of the machines, a /16. Not allowed with an existing network."""
     existing: ExistingNetworkSettings | None = None
-    """Default: the stack makes its own network."""
+    """Existing network to use. Default: the stack creates its own network."""
     pod_cidr: Range = IPv4Network("10.244.0.0/16")
-    """Range of the pods, a /8 to a /20. Each node gets a /24. Not for EKS."""
+    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS."""
     service_cidr: Range = IPv4Network("10.96.0.0/16")
-    """Range of the Services, a /12 to a /24."""
+    """Address range of the Services, from /12 to /24."""
 
     @field_validator("cidr")
     @classmethod
     def machines_have_a_sixteen(cls, value: IPv4Network) -> IPv4Network:
-        """Each cloud cuts its subnets from it by numbers that count on its size (`addresses.py`)."""
+        """Require a /16, because each cloud's subnet layout assumes that size (`addresses.py`)."""
         if value.prefixlen != 16:
-            raise ValueError("a /16 is needed, such as 10.77.0.0/16: every subnet is a part of it")
+            raise ValueError("expected a /16, such as 10.77.0.0/16; all subnets are taken from this range")
         return value
 
     @field_validator("pod_cidr")
     @classmethod
     def every_node_has_pods(cls, value: IPv4Network) -> IPv4Network:
-        """The controller manager gives each Node a /24 (its `--node-cidr-mask-size-ipv4`) and does not start where
-        that leaves no room, or where more than 16 bits number the Nodes.
+        """Require a size that the controller manager accepts.
+
+        The controller manager gives each Node a /24 (`--node-cidr-mask-size-ipv4`). It does not start if the range is
+        too small for that, or if the range holds more than 2^16 such blocks.
         """
         if not 8 <= value.prefixlen <= 20:
-            raise ValueError("a /8 to a /20 is needed, such as 10.244.0.0/16: each node has a /24 of it")
+            raise ValueError("expected a range from /8 to /20, such as 10.244.0.0/16; each node gets a /24 of it")
         return value
 
     @field_validator("service_cidr")
     @classmethod
     def services_have_room(cls, value: IPv4Network) -> IPv4Network:
-        """The sizes that EKS accepts ("between /24 and /12", `serviceIpv4Cidr`), and the others too."""
+        """Require a size that EKS accepts for `serviceIpv4Cidr`. The other platforms accept the same sizes."""
         if not 12 <= value.prefixlen <= 24:
-            raise ValueError("a /12 to a /24 is needed, such as 10.96.0.0/16")
+            raise ValueError("expected a range from /12 to /24, such as 10.96.0.0/16")
         return value
 
     @model_validator(mode="after")
     def ranges_are_apart(self) -> Self:
-        """Overlapping ranges route to the wrong place without an error."""
-        for (name, one), (other_name, other) in combinations(self.ranges.items(), 2):
-            if one.overlaps(other):
-                raise ValueError(f"{name} {one} overlaps {other_name} {other}; give each a range of its own")
+        """Reject overlapping ranges, which would misroute traffic without any error."""
+        for (name, block), (other_name, other) in combinations(self.ranges.items(), 2):
+            if block.overlaps(other):
+                raise ValueError(f"{name} {block} overlaps {other_name} {other}; use ranges that do not overlap")
         return self
 
     @property
     def ranges(self) -> Mapping[str, IPv4Network]:
-        """All of them, by their name in a stack file. An existing network has its own instead of `cidr`."""
-        own = {} if self.existing else {"cidr": self.cidr}
-        return {**own, "podCidr": self.pod_cidr, "serviceCidr": self.service_cidr}
+        """All address ranges, by their names in a stack file. `cidr` is omitted for an existing network."""
+        machine_range = {} if self.existing else {"cidr": self.cidr}
+        return {**machine_range, "podCidr": self.pod_cidr, "serviceCidr": self.service_cidr}

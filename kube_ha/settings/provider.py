@@ -1,6 +1,7 @@
-"""The settings of a cloud's provider, such as its account and credentials.
+"""Read a cloud provider's settings, such as its account and credentials.
 
-The engine applies a stack's configuration only to default providers. kube-ha creates its own, and so copies it.
+Pulumi applies a stack's configuration only to default providers. kube-ha creates explicit providers, so it copies the
+configuration to them.
 """
 
 import inspect
@@ -15,31 +16,31 @@ from pulumi.runtime import is_config_secret
 
 @dataclass(frozen=True)
 class ProviderConfig:
-    """A provider's settings by their camelCase names. The engine keeps values other than strings as JSON."""
+    """A provider's settings, by camelCase name. Pulumi stores values that are not strings as JSON."""
 
     values: Mapping[str, Any]
     secrets: Collection[str] = ()
 
     def arguments(self, arguments: type, ours: Collection[str]) -> dict[str, Any]:
-        """Return the settings as arguments of the SDK's `ProviderArgs` class, without `ours`. Secrets stay secret."""
+        """Return the settings as `ProviderArgs` arguments, except those in `excluded`. Secrets stay secret."""
         parameters = inspect.signature(arguments).parameters
-        found = {}
+        result = {}
         for argument in sorted(parameters.keys() - set(ours)):
             key = spelt(argument)
             if (value := self.values.get(key)) is not None:
                 is_json = isinstance(value, str) and get_args(parameters[argument].annotation)[0] is not str
                 value = json.loads(value) if is_json else value
-                found[argument] = pulumi.Output.secret(value) if key in self.secrets else value
-        return found
+                result[argument] = pulumi.Output.secret(value) if key in self.secrets else value
+        return result
 
 
 def chosen(namespace: str, arguments: type, ours: Collection[str]) -> dict[str, Any]:
     """Return a provider's arguments from the stack's configuration.
 
     Args:
-        namespace: `aws` of `aws:profile`.
-        arguments: the SDK's `ProviderArgs`.
-        ours: the arguments that kube-ha sets itself.
+        namespace: Configuration namespace, such as `aws` in `aws:profile`.
+        arguments: The SDK's `ProviderArgs` class.
+        excluded: Arguments that kube-ha sets itself.
     """
     config = pulumi.Config(namespace)
     values = {key: config.get(key) for key in map(spelt, inspect.signature(arguments).parameters)}
@@ -49,5 +50,5 @@ def chosen(namespace: str, arguments: type, ours: Collection[str]) -> dict[str, 
 
 def spelt(argument: str) -> str:
     """Return an argument's name in a stack file: `assume_roles` is `assumeRoles`."""
-    first, *more = argument.split("_")
-    return first + "".join(word.capitalize() for word in more)
+    first, *rest = argument.split("_")
+    return first + "".join(word.capitalize() for word in rest)

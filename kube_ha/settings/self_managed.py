@@ -1,4 +1,4 @@
-"""Settings of self-managed control planes only."""
+"""Settings that apply only to self-managed control planes."""
 
 from enum import StrEnum
 from typing import Any, Self
@@ -10,35 +10,36 @@ from kube_ha.settings.group import Group
 
 
 class EtcdSettings(Group):
-    """etcd's version, size and timing."""
+    """Version, size and timing of etcd."""
 
     version: str = NEWEST_ETCD
     """Minor version of etcd. A running cluster keeps its version unless this is set."""
     members: int | None = None
-    """Number of members: odd, up to 7. Default: the scenario's."""
+    """Number of etcd members: an odd number up to 7. Default: depends on the scenario."""
     heartbeat_ms: int = Field(default=40, ge=10, le=1000)
     """Heartbeat interval in milliseconds."""
     election_ms: int = Field(default=400, ge=100, le=50_000)
-    """Election timeout in milliseconds, at least five heartbeats. The default suits zones that are under 2 ms apart;
-    etcd's own is 1000 (docs/timeouts.md)."""
+    """Election timeout in milliseconds, at least five heartbeat intervals. The default suits zones that are less than 2
+    ms apart. etcd's own default is 1000 (docs/timeouts.md).
+    """
     changes: bool = True
-    """Copy every write to the bucket within seconds, for restores to any point in time."""
+    """Copy every write to the backup bucket within seconds, for point-in-time restores."""
 
     @field_validator("version", mode="before")
     @classmethod
     def version_is_in_the_table(cls, value: Any) -> str:
-        """YAML reads a number where it has no quotes."""
+        """Require a supported version. Accept a number too, because YAML reads an unquoted version as a number."""
         if str(value) not in ETCD:
             raise ValueError(f"accepted: {', '.join(ETCD)}")
         return str(value)
 
     @model_validator(mode="after")
     def election_outlasts_heartbeats(self) -> Self:
-        """etcd refuses an election timeout of less than five heartbeats; ten is its advice."""
+        """Require at least five heartbeats per election timeout, as etcd does. etcd recommends ten."""
         if self.election_ms < 5 * self.heartbeat_ms:
             raise ValueError(
-                f"electionMs {self.election_ms} is under five heartbeats of {self.heartbeat_ms} ms; "
-                f"set electionMs to {10 * self.heartbeat_ms}"
+                f"electionMs {self.election_ms} is less than five heartbeats of {self.heartbeat_ms} ms; set"
+                f" electionMs to {10 * self.heartbeat_ms}"
             )
         return self
 
@@ -47,11 +48,11 @@ class MachineSettings(Group):
     """Instance types and image of the machines."""
 
     master_type: str | None = Field(default=None, min_length=1)
-    """Instance type of the control plane nodes, with 4 GiB of memory or more. Default: the scenario's."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. Default: depends on the scenario."""
     member_type: str | None = Field(default=None, min_length=1)
-    """Instance type of dedicated etcd machines, with 2 GiB or more. Default: the scenario's."""
+    """Instance type of dedicated etcd machines, with at least 2 GiB of memory. Default: depends on the scenario."""
     image: str | None = Field(default=None, min_length=1)
-    """ID of a Debian 12 image. Default: the newest image at the first update, which then stays."""
+    """ID of a Debian 12 image. Default: the newest image at the first update. Later updates keep that image."""
 
 
 class AddOnSettings(Group):
@@ -83,16 +84,16 @@ class OidcSettings(Group):
 
 
 class AuthenticationSettings(Group):
-    """How users authenticate, beside the administrator's kubeconfig."""
+    """User authentication, in addition to the administrator's kubeconfig."""
 
     oidc: OidcSettings | None = None
     """OpenID Connect provider."""
 
 
 class NetworkPlugin(StrEnum):
-    """The plugin that makes the pod network of a self-managed cluster."""
+    """The plugin that provides the pod network of a self-managed cluster."""
 
     REFERENCE = "reference"
-    """The agents: the reference plugins, and routes that the cloud's network keeps."""
+    """The agents configure the CNI reference plugins and routes in the cloud's network."""
     NONE = "none"
-    """The user installs a plugin; Nodes get their parts of `network.podCidr` all the same."""
+    """The user installs a plugin. Nodes still get their ranges from `network.podCidr`."""

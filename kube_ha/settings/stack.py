@@ -1,6 +1,6 @@
-"""A stack's settings, and their defaults.
+"""A stack's settings and their defaults.
 
-Pulumi-free: `load` takes the stack's configuration as strings, as the engine hands it over.
+This module does not use Pulumi. `load` takes the stack's configuration as the strings that the engine passes.
 """
 
 import json
@@ -47,15 +47,15 @@ from kube_ha.settings.workers import WorkerGroup, refusal
 NAMESPACE: Final = "kube-ha"
 
 KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
-"""Versions that the toolchain can put on a machine, newest first."""
+"""Kubernetes versions that kube-ha can install, newest first."""
 
 
 SHORTENED: Final = re.compile(r"1\.[1-9]")
-"""1.30 as it is left when YAML reads a number. The real ones are from 2018 and before."""
+"""Matches a version such as 1.30 that YAML read as the number 1.3. The real 1.1 to 1.9 are from 2018 or earlier."""
 
 
 class SettingsError(ValueError):
-    """One line per setting that cannot be: its key, what it got, what is accepted."""
+    """Invalid settings. The message has one line per setting, with its key, its value and the accepted values."""
 
 
 SELF_MANAGED_ONLY: Final = (
@@ -66,12 +66,12 @@ MANAGED_ONLY: Final = ("nodes", "administrators", "dns")
 
 
 def not_applicable(cloud: Cloud, management: Management) -> tuple[str, tuple[str, ...]]:
-    """Return a platform's name for messages, and the top-level settings that it does not have."""
+    """Return a platform's name for messages, and the top-level settings that do not apply to the platform."""
     if cloud is Cloud.LOCAL:
         return "cloud local", ("machines", "monitoring", "tags", *MANAGED_ONLY)
     if management is Management.MANAGED:
-        elsewhere = () if cloud is Cloud.AWS else ("dns",)
-        return f"a managed control plane of cloud {cloud}", (*SELF_MANAGED_ONLY, *elsewhere)
+        aws_only = () if cloud is Cloud.AWS else ("dns",)
+        return f"a managed control plane on {cloud}", (*SELF_MANAGED_ONLY, *aws_only)
     if cloud not in tagging.TAGGING:
         return f"cloud {cloud}", ("tags", *MANAGED_ONLY)
     return "a self-managed control plane", MANAGED_ONLY
@@ -82,29 +82,30 @@ class Settings(Group):
 
     cloud: Cloud
     scenario: Scenario
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     control_plane: Management = Management.SELF_MANAGED
     region: str = "local"
     """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: tuple[str, ...] = Field(default=(), min_length=1)
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str = KUBERNETES_VERSIONS[0]
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed.
+    """
     allow_end_of_life: bool = False
     """Allow a Kubernetes version that no longer gets security fixes."""
     allow_substitutes: bool = False
-    """Allow source builds and mock providers in a cloud when the official hosts are unreachable."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable."""
     deletion_protection: bool = True
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first."""
     masters: int | None = None
-    """Number of control plane nodes. Default: the scenario's."""
+    """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings = EtcdSettings()
     """Version, size and timing of etcd."""
     network: NetworkSettings = NetworkSettings()
     """Address ranges of machines, pods and Services."""
     network_plugin: NetworkPlugin = NetworkPlugin.REFERENCE
-    """Pod network. With `none`, install a plugin such as Cilium yourself."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself."""
     network_policies: bool = True
     """Enforce NetworkPolicies in the built-in pod network."""
     add_ons: AddOnSettings = AddOnSettings()
@@ -114,28 +115,28 @@ class Settings(Group):
     machines: MachineSettings = MachineSettings()
     """Instance types and image of the machines."""
     authentication: AuthenticationSettings = AuthenticationSettings()
-    """How users authenticate, beside the administrator's kubeconfig."""
+    """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings = AuthoritySettings()
-    """Generations of the CAs, for a rotation."""
+    """Generations of the CAs, used during a rotation."""
     keys: AuthoritySettings = AuthoritySettings()
-    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
     nodes: NodeSettings = NodeSettings()
     """The managed cluster's default nodes."""
     workers: tuple[WorkerGroup, ...] = ()
     """Groups of worker machines."""
     administrators: tuple[str, ...] = ()
-    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members.
+    """
     dns: DnsSettings = DnsSettings()
     """DNS failover between two clusters."""
     monitoring: MonitoringSettings = MonitoringSettings()
     """Recipients of alarms."""
     tags: Mapping[str, str] = Field(default_factory=dict)
-    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
 
     @field_validator("control_plane")
     @classmethod
     def cloud_has_it(cls, value: Management, info: ValidationInfo) -> Management:
-        """Not every cloud has both."""
         offered = OFFERS.get(info.data.get("cloud", ""), tuple(Management))
         if value not in offered:
             raise ValueError(f"accepted on {info.data['cloud']}: {', '.join(offered)}")
@@ -144,128 +145,131 @@ class Settings(Group):
     @field_validator("kubernetes_version")
     @classmethod
     def version_is_in_the_table(cls, value: str, info: ValidationInfo) -> str:
-        """A version nobody tried is not one to stand up a company's control plane with."""
-        bare = value.removeprefix("v")
-        if SHORTENED.fullmatch(bare):
-            raise ValueError(f'put it in quotes: without them YAML takes "{bare}0" for the number {bare}')
+        """Accept only tested Kubernetes versions."""
+        version = value.removeprefix("v")
+        if SHORTENED.fullmatch(version):
+            raise ValueError(
+                f'put the version in quotes: without quotes YAML reads "{version}0" as the number {version}'
+            )
         if info.data.get("control_plane") is Management.MANAGED:
-            return check_minor(bare, info.data.get("cloud"))
-        if bare not in KUBERNETES_VERSIONS:
+            return check_minor(version, info.data.get("cloud"))
+        if version not in KUBERNETES_VERSIONS:
             raise ValueError(f"accepted: {', '.join(KUBERNETES_VERSIONS)}")
-        return bare
+        return version
 
     @model_validator(mode="after")
     def zones_are_of_the_region(self) -> Self:
-        """Fills in the zones, or refuses those that the region lacks."""
+        """Reject an unknown region, and zones that are not in the region."""
         regions = REGIONS[self.cloud]
         if self.region not in regions:
             got = f"got {self.region!r}" if "region" in self.model_fields_set else "missing"
             raise ValueError(f"region: {got}; accepted on {self.cloud}: {', '.join(regions)}")
         known = regions[self.region]
-        strange = [zone for zone in self.zones if zone not in known]
-        if strange:
-            raise ValueError(f"zones: {self.region} has no {', '.join(strange)}; accepted: {', '.join(known)}")
+        unknown = [zone for zone in self.zones if zone not in known]
+        if unknown:
+            raise ValueError(f"zones: {', '.join(unknown)} not found in {self.region}; accepted: {', '.join(known)}")
         return self
 
     @model_validator(mode="after")
     def nothing_is_left_out_in_silence(self) -> Self:
-        """A setting that means nothing here is a misunderstanding, not a default."""
-        if self.control_plane not in OFFERS[self.cloud]:  # the default of a cloud that has no such thing
+        if self.control_plane not in OFFERS[self.cloud]:  # This cloud does not support the default value.
             raise ValueError(f"controlPlane: missing; accepted on {self.cloud}: {', '.join(OFFERS[self.cloud])}")
-        where, foreign = self.foreign
-        for name in foreign:
-            given = getattr(self, name)
-            if name in self.model_fields_set and (given.model_fields_set if isinstance(given, Group) else True):
-                raise ValueError(f"{to_camel(name)}: does not apply to {where}; remove it")
+        platform, inapplicable = self.foreign
+        for name in inapplicable:
+            value = getattr(self, name)
+            if name in self.model_fields_set and (value.model_fields_set if isinstance(value, Group) else True):
+                raise ValueError(f"{to_camel(name)}: does not apply to {platform}; remove it")
         return self
 
     @model_validator(mode="after")
     def a_plugin_of_the_users_enforces_policies_itself(self) -> Self:
-        """Nothing is installed beside it."""
         if self.network_plugin is NetworkPlugin.NONE and "network_policies" in self.model_fields_set:
-            raise ValueError("networkPolicies: with networkPlugin none your own plugin enforces them; remove it")
+            raise ValueError(
+                "networkPolicies: does not apply to networkPlugin none, where your own plugin enforces policies;"
+                " remove it"
+            )
         return self
 
     @model_validator(mode="after")
     def the_cloud_has_the_add_ons(self) -> Self:
-        """This machine has no such thing, and managed clusters have their cloud's own way."""
         for name in ("pod_identity", "load_balancers", "autoscaler"):
             if getattr(self.add_ons, name) and self.cloud is not Cloud.AWS:
-                raise ValueError(f"addOns.{to_camel(name)}: only on aws; remove it")
+                raise ValueError(f"addOns.{to_camel(name)}: only supported on aws; remove it")
         return self
 
     @model_validator(mode="after")
     def the_cloud_takes_the_tags(self) -> Self:
-        """A tag that one resource refuses fails an `up` half-way."""
+        """Validate tags early, because a tag that one resource rejects would fail an update halfway."""
         if self.tags:
             tagging.check(self.cloud, self.tags)
         return self
 
     @model_validator(mode="after")
     def nodes_are_machines_of_the_cloud(self) -> Self:
-        """The name of another cloud's type is refused when the cluster is there already, and its nodes are not."""
+        """Validate the node type early. The cloud would reject it only after it has created the cluster."""
         if self.nodes.type is not None:
-            taken, such_as = NODE_TYPES[self.cloud]
-            if not taken.fullmatch(self.nodes.type):
+            pattern, example = NODE_TYPES[self.cloud]
+            if not pattern.fullmatch(self.nodes.type):
                 raise ValueError(
-                    f"nodes.type: got {self.nodes.type!r}; expected a type of cloud {self.cloud}, such as {such_as}"
+                    f"nodes.type: got {self.nodes.type!r}; expected a machine type of {self.cloud}, such as {example}"
                 )
         return self
 
     @model_validator(mode="after")
     def workers_are_machines_of_the_stack(self) -> Self:
-        """In its zones, of its cloud's types; each group under a name of its own."""
+        """Check that worker groups have unique names, and use the stack's zones and the cloud's machine types."""
         for index, group in enumerate(self.workers):
-            if refused := refusal(group, self.workers[:index], self.cloud, self.used_zones):
-                raise ValueError(f"workers[{index}].{refused}")
+            if error := refusal(group, self.workers[:index], self.cloud, self.used_zones):
+                raise ValueError(f"workers[{index}].{error}")
         return self
 
     @model_validator(mode="after")
     def workers_are_pools_that_the_cloud_makes(self) -> Self:
-        """Each cloud that runs the control plane has limits of its own for them."""
         if self.control_plane is Management.MANAGED and self.workers:
             for index, group in enumerate(self.workers):
-                if refused := node_pools.refusal(group, self.cloud, self.used_zones):
-                    raise ValueError(f"workers[{index}].{refused}")
+                if error := node_pools.refusal(group, self.cloud, self.used_zones):
+                    raise ValueError(f"workers[{index}].{error}")
             zones = len(self.used_zones)
-            others = self.nodes.per_zone * zones
-            # An existing subnetwork of Google Cloud has the pods' range, which is looked at with the subnetwork.
-            ours = self.cloud is not Cloud.GCP or self.network.existing is None
-            if ours and (refused := node_pools.crowded(self.workers, self.cloud, zones, others, self.network.pod_cidr)):
-                raise ValueError(f"workers: {refused}")
+            default_nodes = self.nodes.per_zone * zones
+            # An existing Google Cloud subnetwork defines the pod range. That range is checked with the subnetwork.
+            uses_pod_cidr = self.cloud is not Cloud.GCP or self.network.existing is None
+            if uses_pod_cidr and (
+                error := node_pools.crowded(self.workers, self.cloud, zones, default_nodes, self.network.pod_cidr)
+            ):
+                raise ValueError(f"workers: {error}")
         return self
 
     @model_validator(mode="after")
     def ranges_are_not_the_clouds_own(self) -> Self:
-        """Some are in use inside a managed control plane."""
+        """Reject ranges that the cloud uses inside a managed control plane."""
         if self.control_plane is Management.MANAGED:
-            for key, given in self.network.ranges.items():
+            for key, cidr in self.network.ranges.items():
                 for block in RESERVED_RANGES.get(self.cloud, ()):
-                    if given.overlaps(block):
-                        raise ValueError(f"network.{key}: got {given}; cloud {self.cloud} reserves {block}")
+                    if cidr.overlaps(block):
+                        raise ValueError(
+                            f"network.{key}: got {cidr}; {self.cloud} reserves {block}, so choose another range"
+                        )
         return self
 
     @property
     def foreign(self) -> tuple[str, tuple[str, ...]]:
-        """The kind of stack, in words, and the settings that mean nothing to it."""
         return not_applicable(self.cloud, self.control_plane)
 
     @model_validator(mode="after")
     def a_load_balancer_is_the_stacks_or_the_teams(self) -> Self:
-        """Not both, and not at an address that is the stack's."""
-        given = self.load_balancer
-        refused = load_balancer.refusal(given, self.network, self.cloud, self.control_plane, self.scenario)
-        if refused := refused or load_balancer.refusal_of_own(
-            given, self.cloud, self.control_plane, self.scenario, self.region
+        balancer = self.load_balancer
+        error = load_balancer.refusal(balancer, self.network, self.cloud, self.control_plane, self.scenario)
+        if error := error or load_balancer.refusal_of_own(
+            balancer, self.cloud, self.control_plane, self.scenario, self.region
         ):
-            raise ValueError(f"loadBalancer.{refused}")
+            raise ValueError(f"loadBalancer.{error}")
         return self
 
     @model_validator(mode="after")
     def a_public_endpoint_is_there(self) -> Self:
-        """The only master of a development scenario is its endpoint, and no machine has a public address."""
-        lonely = not SHAPES[self.scenario].load_balancer and self.control_plane is Management.SELF_MANAGED
-        if self.load_balancer.public and lonely:
+        """Reject a public endpoint without a load balancer, because machines have no public addresses."""
+        has_no_load_balancer = not SHAPES[self.scenario].load_balancer and self.control_plane is Management.SELF_MANAGED
+        if self.load_balancer.public and has_no_load_balancer:
             raise ValueError(
                 f"loadBalancer.public: the {self.scenario} scenario has no load balancer; set scenario to production"
             )
@@ -273,115 +277,116 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def a_private_endpoint_of_azure_has_no_list(self) -> Self:
-        """AKS takes ranges of clients for a public endpoint alone; a private one is reached by its whole network."""
+        """Reject `cidrs` for a private AKS endpoint. AKS filters clients only on a public endpoint."""
         if self.cloud is Cloud.AZURE and self.load_balancer.cidrs and not self.load_balancer.public:
-            raise ValueError("loadBalancer.cidrs: a private endpoint of AKS accepts none; remove it, or set public")
+            raise ValueError(
+                "loadBalancer.cidrs: not supported for a private AKS endpoint; remove it, or set public to true"
+            )
         return self
 
     @model_validator(mode="after")
     def an_endpoint_takes_as_many_clients(self) -> Self:
-        """On AWS those of a private endpoint, and of one of our own, are rules of a security group."""
-        grouped = self.cloud is Cloud.AWS and not (self.on_eks and self.load_balancer.public)
-        taken = SECURITY_GROUP_RANGES if grouped else CLIENT_RANGES.get(self.cloud, 0)
-        given = len(self.load_balancer.cidrs)
-        if given > taken:
+        """Limit the number of client ranges. On AWS they are security group rules, except for a public EKS endpoint."""
+        uses_security_group = self.cloud is Cloud.AWS and not (self.on_eks and self.load_balancer.public)
+        limit = SECURITY_GROUP_RANGES if uses_security_group else CLIENT_RANGES.get(self.cloud, 0)
+        count = len(self.load_balancer.cidrs)
+        if count > limit:
             raise ValueError(
-                f"loadBalancer.cidrs: got {given} ranges; an endpoint of cloud {self.cloud} accepts up to {taken}; "
-                "merge adjacent ones"
+                f"loadBalancer.cidrs: got {count} ranges; an endpoint on {self.cloud} accepts up to {limit};"
+                " merge adjacent ranges"
             )
         return self
 
     @model_validator(mode="after")
     def clients_are_not_the_machines(self) -> Self:
-        """Clouds refuse the same range twice, after the network is made."""
+        """Reject the stack's own range in `cidrs`. The cloud would reject the duplicate after creating the network."""
         if self.network.existing is None and self.network.cidr in self.load_balancer.cidrs:
             raise ValueError(
-                f"loadBalancer.cidrs: got {self.network.cidr}, the stack's own network, which always reaches the API; "
-                "remove it"
+                f"loadBalancer.cidrs: got {self.network.cidr}, the stack's own network, which can always"
+                " reach the API; remove it"
             )
         return self
 
     @model_validator(mode="after")
     def eks_takes_the_ranges(self) -> Self:
-        """Services in private ranges, clients of a public endpoint in public ones."""
+        """On EKS, require a private range for Services, and public ranges for the clients of a public endpoint."""
         if not self.on_eks:
             return self
         services = self.network.service_cidr
         if not any(services.subnet_of(block) for block in PRIVATE_RANGES):
             accepted = ", ".join(map(str, PRIVATE_RANGES))
-            raise ValueError(f"network.serviceCidr: got {services}; EKS takes a part of {accepted}")
+            raise ValueError(f"network.serviceCidr: got {services}; EKS requires a range within {accepted}")
         reserved = [str(cidr) for cidr in self.load_balancer.cidrs if not cidr.is_global]
         if self.load_balancer.public and reserved:
             raise ValueError(
-                f"loadBalancer.cidrs: got {', '.join(reserved)}; a public endpoint of EKS takes addresses of the "
-                "internet only: those by which your clients leave their network"
+                f"loadBalancer.cidrs: got {', '.join(reserved)}; a public EKS endpoint accepts only public"
+                " addresses: use the outbound addresses of your clients' network"
             )
         return self
 
     @property
     def on_eks(self) -> bool:
-        """Whether EKS runs the control plane."""
         return (self.cloud, self.control_plane) == (Cloud.AWS, Management.MANAGED)
 
     @model_validator(mode="after")
     def pods_have_a_range_of_their_own(self) -> Self:
-        """EKS gives pods addresses of the VPC."""
         if self.on_eks and "pod_cidr" in self.network.model_fields_set:
-            raise ValueError("network.podCidr: EKS gives pods addresses of network.cidr; remove it")
+            raise ValueError(
+                "network.podCidr: does not apply to EKS, which gives pods addresses from network.cidr; remove it"
+            )
         return self
 
     @model_validator(mode="after")
     def an_existing_network_has_what_is_needed(self) -> Self:
-        """Check its cloud's requirements, before anything is made."""
         public = self.load_balancer.public
-        found = existing_network.refusals(self.network, self.cloud, self.control_plane, self.used_zones, public=public)
-        if refused := next(found, None):
-            raise ValueError(f"network.{refused}")
+        errors = existing_network.refusals(self.network, self.cloud, self.control_plane, self.used_zones, public=public)
+        if error := next(errors, None):
+            raise ValueError(f"network.{error}")
         return self
 
     @property
     def chosen_zones(self) -> tuple[str, ...]:
-        """Those named, or the first of the region: of a self-managed control plane."""
+        """Zones of a self-managed control plane: the configured zones, or else the region's first zones."""
         return self.zones or REGIONS[self.cloud][self.region][: SHAPES[self.scenario].min_zones]
 
     @property
     def used_zones(self) -> tuple[str, ...]:
-        """Those of the stack, whoever runs its control plane."""
+        """Zones of the stack, for both managed and self-managed control planes."""
         if self.control_plane is Management.SELF_MANAGED:
             return self.chosen_zones
         return self.zones or REGIONS[self.cloud][self.region][: PLANES[self.cloud][self.scenario].zones]
 
     @property
     def managed_version(self) -> str | None:
-        """The minor version that a managed control plane is asked for; None leaves it to the cloud's own default."""
+        """Minor version to request for a managed control plane, or None for the cloud's default."""
         return self.kubernetes_version if "kubernetes_version" in self.model_fields_set else None
 
     @property
     def topology(self) -> Topology:
-        """The machines that these settings ask for.
+        """The machines and zones that result from these settings.
 
         Raises:
-            TopologyError: they break a rule of the scenario matrix.
+            TopologyError: The settings do not meet the scenario's requirements.
         """
         if self.control_plane is Management.MANAGED:
             plane = PLANES[self.cloud][self.scenario]
             return managed(self.scenario, self.used_zones, plane.zones, plane.survives)
-        found = plan(self.scenario, self.chosen_zones, masters=self.masters, members=self.etcd.members)
-        return found if self.load_balancer.endpoint is None else replace(found, load_balancer=False)
+        topology = plan(self.scenario, self.chosen_zones, masters=self.masters, members=self.etcd.members)
+        return topology if self.load_balancer.endpoint is None else replace(topology, load_balancer=False)
 
 
 def load(config: Mapping[str, str]) -> Settings:
-    """The settings in a stack's configuration.
+    """Parse and validate the settings in a stack's configuration.
 
     Args:
-        config: the stack's keys with their namespace (`kube-ha:scenario`) and values as the engine holds them:
-            strings, with objects and lists as JSON. Keys of other namespaces are left alone.
+        config: Namespaced keys, such as `kube-ha:scenario`, with string values. Objects and lists are JSON. Keys in
+            other namespaces are ignored.
 
     Raises:
-        SettingsError: one line for everything that is wrong, at once.
+        SettingsError: The settings are invalid. The message has one line per problem.
     """
     prefix = f"{NAMESPACE}:"
-    # Some systems write é as two characters, and web pages a space as one that does not break: clouds take neither.
+    # Pasted text may contain decomposed characters (é as two code points) or no-break spaces. Clouds reject both.
     raw = {
         key.removeprefix(prefix): decoded(normalize("NFC", value).replace("\N{NO-BREAK SPACE}", " "))
         for key, value in config.items()
@@ -394,7 +399,7 @@ def load(config: Mapping[str, str]) -> Settings:
 
 
 def decoded(value: str) -> Any:
-    """A JSON object, list or whole number as such; anything else stays the string it is."""
+    """Parse a JSON object, list or integer. Return any other string unchanged."""
     try:
         parsed = json.loads(value)
     except ValueError:

@@ -1,7 +1,7 @@
-"""The rules for a stack's name. Pure.
+"""Validate a stack's name.
 
-Its name begins those of its resources, and most clouds say what is too long only when they are asked to make one: here
-it is said before anything is made.
+The stack name is the prefix of resource names. Most clouds report an invalid name only when a resource is created, so
+this module checks the name first.
 """
 
 import re
@@ -11,33 +11,34 @@ from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 
 LONGEST: Final = 24
-"""The least that the clouds leave, the same everywhere. Of a load balancer's and a target group's 32 characters on AWS
-(elbv2, CreateLoadBalancer and CreateTargetGroup) Pulumi takes 8, of an IAM role's 64 also the longest add-on of EKS 32;
-of a service account's 30 on Google Cloud (iam v1, CreateServiceAccountRequest.accountId) `-nodes` takes 6. An Azure
-Monitor workspace leaves 36 of 44, a DNS prefix of AKS 54, and the local cloud 29 of 40."""
+"""Maximum length of a stack name: the lowest limit of all clouds.
+
+- AWS load balancers and target groups: 32 characters, of which Pulumi's suffix uses 8.
+- AWS IAM roles: 64, of which Pulumi's suffix uses 8 and the longest EKS add-on name 32.
+- Google Cloud service accounts: 30, of which `-nodes` uses 6.
+- Azure Monitor workspaces leave 36 of 44, AKS DNS prefixes 54, and the local cloud 29 of 40.
+"""
 
 NAME: Final = re.compile(r"[a-z](-?[a-z0-9])*")
-"""Upper case is no bucket's and no storage account's, and two hyphens in a row are no key vault's."""
+"""Buckets and storage accounts reject upper case, and key vaults reject consecutive hyphens."""
 
 RESERVED: Final = "internal-"
-"""How no load balancer's name may begin on AWS: its own names for those that are internal do."""
+"""Prefix that AWS reserves for the DNS names of internal load balancers."""
 
 
 def check(stack: str, cloud: Cloud) -> None:
-    """That every resource of this stack gets a name that its cloud takes.
-
-    Raises:
-        SettingsError: one would not.
-    """
+    """Raise SettingsError if the stack name would produce a resource name that the cloud rejects."""
     if len(stack) > LONGEST:
         raise SettingsError(
-            f"stack name: got {stack!r}, {len(stack)} characters; accepted: up to {LONGEST}, since it begins the names "
-            "of resources."
+            f"stack name: got {stack!r}, {len(stack)} characters; use up to {LONGEST}, because it is the"
+            " prefix of resource names."
         )
     if not NAME.fullmatch(stack):
         raise SettingsError(
-            f"stack name: got {stack!r}; accepted: lower-case letters, digits and single hyphens between them, a "
-            "letter first, such as prod-aws."
+            f"stack name: got {stack!r}; use lower-case letters, digits and single hyphens between them,"
+            " starting with a letter, such as prod-aws."
         )
     if cloud is Cloud.AWS and stack.startswith(RESERVED):
-        raise SettingsError(f"stack name: got {stack!r}; on AWS no load balancer's name begins with {RESERVED}.")
+        raise SettingsError(
+            f"stack name: got {stack!r}; AWS load balancer names cannot start with {RESERVED}, so choose another name."
+        )

@@ -1,4 +1,4 @@
-"""Refuses to keep the keys of a cluster in a cloud under a passphrase that everybody knows, whoever runs the engine."""
+"""Refuse to encrypt a cloud cluster's keys with a publicly known passphrase."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -8,66 +8,64 @@ from kube_ha.components.registry import Cloud, Management
 from kube_ha.settings import text_files
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 
-KNOWN: Final = {"": "an empty passphrase", "local": "the passphrase `local`, which everybody knows"}
-"""`local` is what `make env` sets for the stacks of this machine (kube_ha/toolchain/environment.py)."""
+KNOWN: Final = {"": "an empty passphrase", "local": "the publicly known passphrase `local`"}
+"""`make env` sets the passphrase `local` for local stacks (kube_ha/toolchain/environment.py)."""
 
 NO_ORGANIZATION: Final = "organization"
-"""The organization that the engine names if the backend is a folder or a bucket."""
+"""Organization name that Pulumi reports if the backend is a directory or a bucket."""
 
 PROVIDER: Final = "awskms://alias/<your key>?region=<its region>"
 
 
 def check(stack: str, config: Mapping[str, Any], file: Path, environ: Mapping[str, str], *, service: bool) -> None:
-    """That the CAs of a self-managed control plane in a cloud are encrypted under something secret.
+    """Check that the CA keys of a self-managed cloud cluster are not encrypted with a known passphrase.
 
     Args:
-        stack: its name.
-        config: what the stack says, by keys with or without their namespace, as the engine takes them.
-        file: the stack's file, in which the engine keeps how secrets are encrypted; it may be missing.
-        environ: of the engine.
-        service: whether the backend encrypts what no provider is named for, as Pulumi Cloud does.
+        stack: The stack name.
+        config: The stack's configuration. Keys may include their namespace.
+        file: The stack file, which records the secrets provider. It may not exist.
+        environ: Environment of the Pulumi engine.
+        service: Whether the backend encrypts secrets by default, as Pulumi Cloud does.
 
     Raises:
-        SettingsError: they would not be; with the command that mends it.
+        SettingsError: The passphrase is publicly known. The message includes the commands that fix this.
     """
-    said = {key.removeprefix(f"{NAMESPACE}:"): value for key, value in config.items()}
-    if said.get("cloud", Cloud.LOCAL) == Cloud.LOCAL or said.get("controlPlane") == Management.MANAGED:
+    values = {key.removeprefix(f"{NAMESPACE}:"): value for key, value in config.items()}
+    if values.get("cloud", Cloud.LOCAL) == Cloud.LOCAL or values.get("controlPlane") == Management.MANAGED:
         return
-    written = read(file)
-    provider, exists = written.get("secretsprovider") or "default", bool(written.get("encryptionsalt"))
+    content = read(file)
+    provider, exists = content.get("secretsprovider") or "default", bool(content.get("encryptionsalt"))
     if provider not in {"default", "passphrase"} or (provider == "default" and service and not exists):
         return
     phrase = passphrase(environ)
     if phrase not in KNOWN:
         return
     if exists:
-        mend = f"pulumi stack change-secrets-provider '{PROVIDER}' --stack {stack}"
-        other = f"pulumi stack change-secrets-provider passphrase --stack {stack}"
+        kms_command = f"pulumi stack change-secrets-provider '{PROVIDER}' --stack {stack}"
+        alternative = f"pulumi stack change-secrets-provider passphrase --stack {stack}"
     else:
-        mend = f"pulumi stack init {stack} --secrets-provider '{PROVIDER}'"
-        other = "export PULUMI_CONFIG_PASSPHRASE=<a secret>"
+        kms_command = f"pulumi stack init {stack} --secrets-provider '{PROVIDER}'"
+        alternative = "export PULUMI_CONFIG_PASSPHRASE=<a secret>"
     raise SettingsError(
-        f"secrets: the cluster's CA keys would be in Pulumi's state under {KNOWN[phrase]}. Encrypt them by KMS:\n"
-        f"  {mend}\nor under a passphrase of your own:\n  {other}"
+        f"secrets: the cluster's CA keys would be stored in Pulumi's state with {KNOWN[phrase]}. Encrypt them"
+        f" with KMS:\n  {kms_command}\nor with your own passphrase:\n  {alternative}"
     )
 
 
 def read(file: Path) -> dict[str, Any]:
-    """A stack's file; nothing where there is none.
+    """Return the content of a stack file, or an empty dict if the file does not exist.
 
     Raises:
-        UnreadableError: it is no stack's.
+        UnreadableError: The file is not a valid stack file.
     """
-    written = (text_files.read_yaml(file) if file.exists() else None) or {}
-    if not isinstance(written, dict) or not isinstance(written.get("config") or {}, dict):
-        raise text_files.UnreadableError(
-            f"{file}: expected `config:` and the settings below it, a key and a value each"
-        )
-    return written
+    content = (text_files.read_yaml(file) if file.exists() else None) or {}
+    if not isinstance(content, dict) or not isinstance(content.get("config") or {}, dict):
+        raise text_files.UnreadableError(f"{file}: expected `config:` with the settings below it as `key: value` pairs")
+    return content
 
 
 def passphrase(environ: Mapping[str, str]) -> str | None:
-    """As the engine finds it; None where it asks on the terminal or cannot read the file, which it says itself."""
+    """Return the passphrase that Pulumi would use, or None if Pulumi would prompt or report an unreadable file."""
     if "PULUMI_CONFIG_PASSPHRASE" in environ:
         return environ["PULUMI_CONFIG_PASSPHRASE"]
     try:

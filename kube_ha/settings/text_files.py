@@ -1,4 +1,4 @@
-"""Files as people save them: text in the encoding that it marks, and YAML that is as small as it looks. Pure."""
+"""Read text and YAML files that users write. Handle byte order marks and limit YAML alias expansion."""
 
 import codecs
 from pathlib import Path
@@ -7,30 +7,30 @@ from typing import Any, Final
 import yaml
 
 MARKS: Final = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
-"""How a file begins that says its encoding; any other is UTF-8."""
+"""Encodings by byte order mark. A file without a mark is UTF-8."""
 
 MOST_VALUES: Final = 100_000
-"""Of a document whose aliases are written out. A stack file has some dozens, a kubeconfig of 100 clusters 3,000."""
+"""Maximum number of values after alias expansion. A stack file has dozens, and a kubeconfig of 100 clusters 3,000."""
 
 MERGE: Final = "tag:yaml.org,2002:merge"
 
 
 class UnreadableError(ValueError):
-    """A file is not what its kind is; the message names the file, and the place where there is one."""
+    """A file has invalid content. The message names the file, and the line if it is known."""
 
 
 class Loader(yaml.SafeLoader):
-    """For what becomes JSON, which has no dates, and each key once."""
+    """A YAML loader for JSON-compatible data. It keeps dates as strings and rejects duplicate keys."""
 
     def compose_mapping_node(self, anchor: Any) -> yaml.MappingNode:
-        """A mapping as it is written, before others are merged into it."""
+        """Reject duplicate keys before merge keys are resolved."""
         node = super().compose_mapping_node(anchor)
         lines: dict[tuple[str, str], int] = {}
         for key, _ in node.value:
             if not isinstance(key, yaml.ScalarNode) or key.tag == MERGE:
                 continue
             if first := lines.get((key.tag, key.value)):
-                problem = f"{key.value} is in line {first} already: keep one"
+                problem = f"duplicate key {key.value}, already set in line {first}: remove one"
                 raise yaml.MarkedYAMLError(problem=problem, problem_mark=key.start_mark)
             lines[key.tag, key.value] = key.start_mark.line + 1
         return node
@@ -40,11 +40,11 @@ Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value
 
 
 def read(path: Path) -> str:
-    """A file's text.
+    """Return a file's text.
 
     Raises:
-        UnreadableError: it is none.
-        OSError: the file cannot be read.
+        UnreadableError: The file cannot be decoded.
+        OSError: The file cannot be read.
     """
     content = path.read_bytes()
     encoding = next((name for mark, name in MARKS.items() if content.startswith(mark)), "utf-8")
@@ -52,11 +52,11 @@ def read(path: Path) -> str:
         return content.decode(encoding)
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
-        raise UnreadableError(f"{path}: line {line} is not UTF-8: save the file in that encoding") from None
+        raise UnreadableError(f"{path}: line {line} is not valid UTF-8: save the file as UTF-8") from None
 
 
 def read_yaml(path: Path) -> Any:
-    """A YAML file's content; raises as `read`, also for invalid YAML."""
+    """Return a YAML file's content. Raise the same errors as `read`, and UnreadableError for invalid YAML."""
     text = read(path)
     try:
         loader = Loader(text)
@@ -64,29 +64,29 @@ def read_yaml(path: Path) -> Any:
         if node is None:
             return None
         if values(node, {}) > MOST_VALUES:
-            raise yaml.YAMLError(f"its aliases stand for more than {MOST_VALUES} values: write them out")
+            raise yaml.YAMLError(f"aliases expand to more than {MOST_VALUES} values: remove the aliases")
         return loader.construct_document(node)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
-        place = f"line {mark.line + 1}, column {mark.column + 1}: " if mark else ""
-        raise UnreadableError(f"{path}: {place}{error.problem}{unseen(text)}") from None
+        position = f"line {mark.line + 1}, column {mark.column + 1}: " if mark else ""
+        raise UnreadableError(f"{path}: {position}{error.problem}{unseen(text)}") from None
     except yaml.YAMLError as error:
         raise UnreadableError(f"{path}: {' '.join(str(error).split())}") from None
     except RecursionError:
-        raise UnreadableError(f"{path}: it is nested too deep, or an alias is part of itself") from None
+        raise UnreadableError(f"{path}: the YAML is nested too deeply, or an alias refers to itself") from None
     except (ValueError, LookupError) as error:
-        raise UnreadableError(f"{path}: a value is not of its type ({error}): put it in quotes") from None
+        raise UnreadableError(f"{path}: a value is invalid for its YAML type ({error}): put it in quotes") from None
 
 
 def unseen(text: str) -> str:
-    """Of a text that is no YAML: what web pages put in and no editor shows; empty where it has none."""
-    before, found, _ = text.partition("\N{NO-BREAK SPACE}")
+    """Return a hint if the text has a no-break space, as text pasted from web pages often does. Otherwise return ""."""
+    before, separator, _ = text.partition("\N{NO-BREAK SPACE}")
     line = before.count("\n") + 1
-    return f"; line {line} has a no-break space, which is no space to YAML" if found else ""
+    return f"; line {line} has a no-break space: replace it with a normal space" if separator else ""
 
 
 def values(node: yaml.Node, known: dict[int, int]) -> int:
-    """How many values a node has with its aliases written out; each of its nodes is counted once."""
+    """Count a node's values after alias expansion, visiting each node only once."""
     if id(node) not in known:
         parts = node.value if isinstance(node, yaml.CollectionNode) else []
         flat = (part for item in parts for part in (item if isinstance(item, tuple) else (item,)))

@@ -1,4 +1,4 @@
-"""Snapshots of etcd, and the bucket that they are kept in."""
+"""Rules for etcd snapshots and their buckets."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -15,13 +15,16 @@ AZURE_STORAGE: Final = "azure-native:storage:StorageAccount"
 BUCKETS: Final = (LOCAL_BUCKET, *S3, GCS, AZURE_STORAGE)
 VERSIONING: Final = ("aws:s3/bucketVersioning:BucketVersioning", "aws:s3/bucketVersioningV2:BucketVersioningV2")
 ISSUER: Final = "kube-ha:aws:Issuer"
-"""The component of ours whose bucket everybody may read: it has public keys in it, and nothing else."""
+"""The kube-ha component whose bucket is publicly readable. The bucket contains only public keys."""
 BUCKET_POLICY: Final = "aws:s3/bucketPolicy:BucketPolicy"
 BLOB_SERVICE: Final = "azure-native:storage:BlobServiceProperties"
 
 
 def keeps_snapshots(bucket: Resource) -> bool:
-    """Whether snapshots are kept in it: in ours, but for what is published, in somebody else's if it says so."""
+    """Return whether a bucket holds snapshots.
+
+    All control plane buckets do, except the issuer's. Other buckets do if their name or tags suggest it.
+    """
     if bucket.within(ISSUER):
         return False
     return bucket.in_control_plane or any(word in bucket.label for word in ("etcd", "backup", "snapshot"))
@@ -30,45 +33,45 @@ def keeps_snapshots(bucket: Resource) -> bool:
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Leave the scenario's snapshot plan as it is.",
+    satisfy="Keep the scenario's snapshot plan.",
     schema={
         "seconds": {
             "type": "integer",
             "minimum": 0,
             "default": 0,
-            "description": "The most that a restore may lose; 0 is the scenario's own interval.",
+            "description": "Maximum seconds between snapshots. 0 means the scenario's interval.",
         }
     },
 )
 def snapshots_keep_the_pace(plane: Resource, config: Config) -> Iterator[str]:
-    """The time between two snapshots is what a restore loses."""
-    promised = config["seconds"] or declared.shape(plane).snapshots.interval.total_seconds()
+    """A snapshot restore loses all writes since the last snapshot, so snapshots must be frequent."""
+    required = config["seconds"] or declared.shape(plane).snapshots.interval.total_seconds()
     interval = plane.properties.number("snapshots.intervalSeconds")
     if not declared.self_managed(plane):
         return
     if not interval:
-        yield f"declares no snapshots; this scenario snapshots etcd every {promised:g} s."
-    elif interval > promised:
-        yield f"a snapshot every {interval:g} s; this scenario needs one every {promised:g} s."
+        yield f"declares no snapshots; this scenario requires an etcd snapshot every {required:g} s."
+    elif interval > required:
+        yield f"takes a snapshot every {interval:g} s; this scenario requires one every {required:g} s."
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Leave the scenario's snapshot plan as it is.",
+    satisfy="Keep the scenario's snapshot plan.",
 )
 def snapshots_are_kept(plane: Resource, config: Config) -> Iterator[str]:
-    """A loss that is noticed late is only undone by a snapshot from before it."""
-    promised = max(tier.keep.total_seconds() for tier in declared.shape(plane).snapshots.tiers)
+    """If data loss is noticed late, only a snapshot from before the loss can recover the data."""
+    required = max(tier.keep.total_seconds() for tier in declared.shape(plane).snapshots.tiers)
     kept = plane.properties.number("snapshots.keptSeconds")
-    if declared.self_managed(plane) and kept is not None and kept < promised:
-        yield f"snapshots are kept for {kept / 86400:g} days; this scenario needs {promised / 86400:g}."
+    if declared.self_managed(plane) and kept is not None and kept < required:
+        yield f"snapshots are kept for {kept / 86400:g} days; this scenario requires {required / 86400:g}."
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Leave the scenario's snapshot plan as it is: critical locks snapshots.",
+    satisfy="Keep the scenario's snapshot plan. The critical scenario locks snapshots.",
 )
 def snapshots_are_locked(plane: Resource, config: Config) -> Iterator[str]:
     """An attacker who takes over a critical cluster must not be able to delete its backups."""
@@ -80,18 +83,18 @@ def snapshots_are_locked(plane: Resource, config: Config) -> Iterator[str]:
 @resource_rule(
     types=BUCKETS,
     severity=Severity.CRITICAL,
-    satisfy="ResourceOptions(protect=True), and no forceDestroy.",
+    satisfy="Set ResourceOptions(protect=True), and do not set forceDestroy.",
     levels=ALWAYS,
 )
 def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iterator[str]:
-    """Snapshots are for the day on which the stack is gone."""
+    """Snapshots must remain available after the stack is destroyed."""
     if not keeps_snapshots(bucket):
         return
     if not bucket.protect:
         yield "not protected; set protect."
-    # A stack for trying things says that its snapshots go with it.
+    # A test stack can declare that its snapshots are deleted with it.
     if bucket.properties.flag("forceDestroy") and bucket.component.flag("outlivesTheStack") is not False:
-        yield "forceDestroy deletes every snapshot with the bucket; leave it out."
+        yield "forceDestroy deletes every snapshot with the bucket; remove it."
 
 
 @stack_rule(
@@ -101,35 +104,38 @@ def snapshot_buckets_outlive_the_stack(bucket: Resource, config: Config) -> Iter
     identifiers=checkov("CKV_AWS_21", "CKV_GCP_78"),
 )
 def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """An overwritten or deleted snapshot must be there to be brought back."""
+    """Versioning lets you recover a snapshot that was overwritten or deleted."""
     if not keeps_snapshots(bucket):
         return
     inline = bucket.properties.flag("versioning.enabled")
-    beside = [
+    separate = [
         *(
-            v.properties.text("versioningConfiguration.status") == "Enabled"
-            for v in stack.about(bucket, "bucket", *VERSIONING)
+            config_resource.properties.text("versioningConfiguration.status") == "Enabled"
+            for config_resource in stack.about(bucket, "bucket", *VERSIONING)
         ),
-        *(v.properties.flag("isVersioningEnabled") for v in stack.about(bucket, "accountName", BLOB_SERVICE)),
+        *(
+            config_resource.properties.flag("isVersioningEnabled")
+            for config_resource in stack.about(bucket, "accountName", BLOB_SERVICE)
+        ),
     ]
-    if not inline and not any(beside):
-        yield "keeps no versions of its objects; switch versioning on."
+    if not inline and not any(separate):
+        yield "versioning is disabled; enable it."
 
 
 @stack_rule(
     types=(*S3, AZURE_STORAGE),
     severity=Severity.HIGH,
-    satisfy="AWS: a BucketPolicy that denies where aws:SecureTransport is false. Azure: enableHttpsTrafficOnly.",
+    satisfy="AWS: a BucketPolicy that denies requests if aws:SecureTransport is false. Azure: enableHttpsTrafficOnly.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_379", "CKV_AZURE_3"),
 )
 def snapshot_buckets_refuse_plain_http(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """A snapshot has every secret of the cluster in it; nobody may be able to fetch it in clear text."""
+    """A snapshot contains all of the cluster's Secrets, so it must never be downloaded without TLS."""
     if not keeps_snapshots(bucket):
         return
     if bucket.is_a(AZURE_STORAGE):
         if bucket.properties.flag("enableHttpsTrafficOnly") is False:
-            yield "enableHttpsTrafficOnly is false; leave it out or set it to true."
+            yield "enableHttpsTrafficOnly is false; remove it or set it to true."
         return
     policies = [document(policy) for policy in stack.about(bucket, "bucket", BUCKET_POLICY)]
     if not any(denies_plain_http(policy) for policy in policies):
@@ -137,7 +143,6 @@ def snapshot_buckets_refuse_plain_http(bucket: Resource, stack: Stack, config: C
 
 
 def denies_plain_http(policy: object) -> bool:
-    """Whether an S3 bucket policy denies requests without TLS."""
     return any(
         statement.text("Effect") == "Deny" and statement.flag("Condition.Bool.aws:SecureTransport") is False
         for statement in statements(policy)

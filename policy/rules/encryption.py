@@ -1,4 +1,4 @@
-"""Encryption, and the owners of its keys."""
+"""Rules for encryption and key management."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -8,7 +8,7 @@ from kube_ha.policy.properties import Properties
 from kube_ha.policy.resources import Resource
 from kube_ha.policy.rule import Config, Framework, Identifier, Severity, checkov, resource_rule
 
-SECRET: Final = "aws:secretsmanager/secret:Secret"  # noqa: S105 - a type
+SECRET: Final = "aws:secretsmanager/secret:Secret"  # noqa: S105 - a type token
 PARAMETER: Final = "aws:ssm/parameter:Parameter"
 AWS_KEY: Final = "aws:kms/key:Key"
 GCP_KEY: Final = "gcp:kms/cryptoKey:CryptoKey"
@@ -18,7 +18,7 @@ INSTANCE: Final = "aws:ec2/instance:Instance"
 
 SYMMETRIC: Final = ("", "SYMMETRIC_DEFAULT")
 ROTATION_DAYS: Final = {
-    "days": {"type": "integer", "minimum": 1, "default": 365, "description": "GCP: oldest a key gets."}
+    "days": {"type": "integer", "minimum": 1, "default": 365, "description": "GCP: maximum rotation period in days."}
 }
 
 
@@ -29,14 +29,14 @@ ROTATION_DAYS: Final = {
     identifiers=checkov("CKV_AWS_3"),
 )
 def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
-    """Every secret of the cluster is on etcd's disk, and disks are snapshotted, copied and thrown away."""
-    given = resource.properties
+    """etcd's disk holds all of the cluster's Secrets, and disks can be snapshotted, copied or discarded."""
+    properties = resource.properties
     if resource.is_a(EBS):
-        disks = [given]
+        disks = [properties]
     elif resource.is_a(LAUNCH_TEMPLATE):
-        disks = [mapping.group("ebs") for mapping in given.groups("blockDeviceMappings") if mapping.has("ebs")]
+        disks = [mapping.group("ebs") for mapping in properties.groups("blockDeviceMappings") if mapping.has("ebs")]
     else:
-        disks = [given.group("rootBlockDevice"), *given.groups("ebsBlockDevices")]
+        disks = [properties.group("rootBlockDevice"), *properties.groups("ebsBlockDevices")]
     for disk in disks:
         if disk.flag("encrypted") is not True:
             yield f"{disk.named('encrypted')} is not set; set it to true."
@@ -57,32 +57,32 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
     ),
 )
 def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Iterator[str]:
-    """A copy of the cluster's database is worth nothing without a key that only you can use, and revoke."""
-    given = cluster.properties
+    """With a key that you control and can revoke, a copy of the cluster's database does not reveal its Secrets."""
+    properties = cluster.properties
     if cluster.is_a(EKS):
-        if "secrets" not in given.texts("encryptionConfig.resources"):
-            yield "encryptionConfig does not name secrets; add it with a KMS key."
+        if "secrets" not in properties.texts("encryptionConfig.resources"):
+            yield "encryptionConfig does not include secrets; add it with a KMS key."
     elif cluster.is_a(AKS):
-        if given.flag("securityProfile.azureKeyVaultKms.enabled") is not True:
+        if properties.flag("securityProfile.azureKeyVaultKms.enabled") is not True:
             yield "securityProfile.azureKeyVaultKms is not enabled; enable it with a key."
-    elif given.text("databaseEncryption.state") != "ENCRYPTED":
+    elif properties.text("databaseEncryption.state") != "ENCRYPTED":
         yield "databaseEncryption.state is not ENCRYPTED; set it with a keyName."
 
 
 @resource_rule(
     types=(SECRET, PARAMETER),
     severity=Severity.HIGH,
-    satisfy="Set kmsKeyId of a secret, and type SecureString with keyId of a parameter that is one.",
+    satisfy="Set kmsKeyId on a secret, and keyId on a SecureString parameter.",
     identifiers=checkov("CKV_AWS_149", "CKV_AWS_337"),
 )
 def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Iterator[str]:
-    """Under the account's default key, access to any secret is access to the cluster's CA keys."""
-    given = secret.properties
+    """With the account's default key, permission to read secrets also gives access to the cluster's CA keys."""
+    properties = secret.properties
     if secret.is_a(SECRET):
-        if not given.has("kmsKeyId"):
-            yield "kmsKeyId is not set; set a key of the stack's own."
-    elif given.text("type") == "SecureString" and not given.has("keyId"):
-        yield "keyId is not set; set a key of the stack's own."
+        if not properties.has("kmsKeyId"):
+            yield "kmsKeyId is not set; set it to a KMS key of the stack."
+    elif properties.text("type") == "SecureString" and not properties.has("keyId"):
+        yield "keyId is not set; set it to a KMS key of the stack."
 
 
 @resource_rule(
@@ -93,7 +93,7 @@ def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Itera
     identifiers=checkov("CKV_AWS_7", "CKV_GCP_43"),
 )
 def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
-    """A key that never changes protects everything that it ever protected with one secret."""
+    """If a key is never rotated, one leak exposes all data that the key has ever encrypted."""
     if key.is_a(AWS_KEY):
         symmetric = key.properties.text("customerMasterKeySpec") in SYMMETRIC
         if symmetric and key.properties.flag("enableKeyRotation") is not True:
@@ -106,6 +106,6 @@ def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
 
 
 def seconds(key: Properties) -> float:
-    """GCP's way to write a duration: `7776000s`; 0 where there is none."""
+    """Return a GCP key's rotation period, such as `7776000s`, in seconds. Return 0 if it is not set."""
     text = key.text("rotationPeriod").removesuffix("s")
     return float(text) if text.isdigit() else 0.0

@@ -1,4 +1,4 @@
-"""Network access to the control plane."""
+"""Rules for network access to the control plane."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -13,7 +13,7 @@ from kube_ha.policy.rules.backups import AZURE_STORAGE, GCS, S3, keeps_snapshots
 
 SSH_PORT: Final = 22
 ETCD_PORTS: Final = (2379, 2380)
-"""Clients and peers (IANA's etcd-client and etcd-server)."""
+"""etcd's client and peer ports."""
 
 LAUNCH_TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 INSTANCE: Final = "aws:ec2/instance:Instance"
@@ -23,34 +23,34 @@ BLOCKS: Final = ("blockPublicAcls", "blockPublicPolicy", "ignorePublicAcls", "re
 
 
 def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
-    """One line for each of these ports that everybody may reach."""
+    """Yield a finding for each of these ports that is open to the internet."""
     for port in ports:
         for opening in openings(firewall):
             if opening.has(port) and (source := opening.world()):
-                yield f"port {port} is open to {source}; name the networks that need it, or close it."
+                yield f"port {port} is open to {source}; allow only the networks that need it, or close it."
                 break
 
 
 @resource_rule(
     types=FIREWALLS,
     severity=Severity.CRITICAL,
-    satisfy="Remove the rule: machines need no SSH here, and the clouds have session services of their own.",
+    satisfy="Remove the firewall rule. The machines do not need SSH, and each cloud has its own session service.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_24", "CKV_AZURE_10", "CKV_GCP_2"),
 )
 def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterator[str]:
-    """A shell on a control plane node owns the cluster; a public port is probed within minutes."""
+    """A shell on a control plane node gives full control of the cluster, and public ports are scanned within minutes."""
     yield from open_ports(firewall, SSH_PORT)
 
 
 @resource_rule(
     types=FIREWALLS,
     severity=Severity.CRITICAL,
-    satisfy="Let only control plane and etcd nodes reach etcd, by security group or the machines' network.",
+    satisfy="Allow only control plane and etcd nodes to reach etcd, by security group or by the machines' network.",
     levels=ALWAYS,
 )
 def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
-    """etcd has no users and no audit: who reaches it with a stolen certificate owns every object."""
+    """etcd has no user accounts or audit log here. An attacker with a stolen certificate can change every object."""
     yield from open_ports(firewall, *ETCD_PORTS)
 
 
@@ -58,8 +58,8 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
     types=(CONTROL_PLANE, *FIREWALLS, *MANAGED),
     severity=Severity.CRITICAL,
     satisfy=(
-        "Ours: kube-ha:loadBalancer.cidrs. EKS: publicAccessCidrs, or endpointPublicAccess false. "
-        "AKS: authorizedIPRanges, or a private cluster. GKE: masterAuthorizedNetworksConfig."
+        "kube-ha: kube-ha:loadBalancer.cidrs. EKS: publicAccessCidrs, or endpointPublicAccess false. AKS:"
+        " authorizedIPRanges, or a private cluster. GKE: masterAuthorizedNetworksConfig."
     ),
     levels=ALWAYS,
     identifiers=(
@@ -70,17 +70,17 @@ def etcd_is_not_exposed(firewall: Resource, config: Config) -> Iterator[str]:
     ),
 )
 def apis_name_their_clients(resource: Resource, config: Config) -> Iterator[str]:
-    """An API server that the whole internet reaches is one unpatched hole, or one leaked token, from being lost."""
-    given = resource.properties
+    """If the API server is open to the internet, one vulnerability or leaked token can compromise the cluster."""
+    properties = resource.properties
     if resource.is_a(EKS):
-        yield from eks_clients(given)
+        yield from eks_clients(properties)
     elif resource.is_a(AKS):
-        yield from aks_clients(given)
+        yield from aks_clients(properties)
     elif resource.is_a(GKE):
-        yield from gke_clients(given)
+        yield from gke_clients(properties)
     elif resource.is_a(CONTROL_PLANE):
-        if given.flag("loadBalancer.public"):
-            yield from clients("loadBalancer.cidrs", given.texts("loadBalancer.cidrs"))
+        if properties.flag("loadBalancer.public"):
+            yield from clients("loadBalancer.cidrs", properties.texts("loadBalancer.cidrs"))
     else:
         yield from open_ports(resource, API_PORT)
 
@@ -101,18 +101,18 @@ def gke_clients(cluster: Properties) -> Iterator[str]:
         return
     path = "masterAuthorizedNetworksConfig"
     if cluster.any(path) is None:
-        yield f"{path} is not set, so everybody may connect; set it."
+        yield f"{path} is not set, so anyone can connect; set it."
     for block in cluster.groups(f"{path}.cidrBlocks"):
         if is_world(block.text("cidrBlock")):
-            yield f"{path} lets in {block.text('cidrBlock')}; name the networks of your clients."
+            yield f"{path} allows {block.text('cidrBlock')}; list only the networks of your clients."
 
 
 def clients(path: str, cidrs: object) -> Iterator[str]:
     listed = list(cidrs) if isinstance(cidrs, list | tuple) else []
     if not listed:
-        yield f"{path} is not set, so everybody may connect; name the networks of your clients."
+        yield f"{path} is not set, so anyone can connect; list the networks of your clients."
     for source in filter(is_world, listed):
-        yield f"{path} lets in {source}; name the networks of your clients."
+        yield f"{path} allows {source}; list only the networks of your clients."
 
 
 @resource_rule(
@@ -126,7 +126,7 @@ def clients(path: str, cidrs: object) -> Iterator[str]:
     ),
 )
 def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterator[str]:
-    """Nodes that reach their API over the internet are lost with it: with a NAT gateway, a route, or a CIDR list."""
+    """Nodes that reach the API over the internet lose access if a NAT gateway, a route or a CIDR list breaks."""
     path = "vpcConfig.endpointPrivateAccess" if cluster.is_a(EKS) else "privateClusterConfig.enablePrivateNodes"
     if cluster.properties.flag(path) is not True:
         yield f"{path} is not set; set it to true."
@@ -139,33 +139,33 @@ def nodes_reach_the_api_in_private(cluster: Resource, config: Config) -> Iterato
     identifiers=checkov("CKV_AWS_88", "CKV_AZURE_143"),
 )
 def machines_have_no_public_address(resource: Resource, config: Config) -> Iterator[str]:
-    """A machine with a public address is one firewall rule away from the internet."""
-    given = resource.properties
+    """If a machine has a public address, one wrong firewall rule exposes it to the internet."""
+    properties = resource.properties
     if resource.is_a(AKS):
-        places = [(pool, "enableNodePublicIP") for pool in given.groups("agentPoolProfiles")]
+        candidates = [(pool, "enableNodePublicIP") for pool in properties.groups("agentPoolProfiles")]
     elif resource.is_a(INSTANCE):
-        places = [(given, "associatePublicIpAddress")]
+        candidates = [(properties, "associatePublicIpAddress")]
     else:
-        places = [(card, "associatePublicIpAddress") for card in given.groups("networkInterfaces")]
-    for group, path in places:
+        candidates = [(interface, "associatePublicIpAddress") for interface in properties.groups("networkInterfaces")]
+    for group, path in candidates:
         if group.flag(path):
-            yield f"{group.named(path)} is true; leave it out."
+            yield f"{group.named(path)} is true; remove it."
         elif resource.is_a(GCP_TEMPLATE) and group.any("accessConfigs"):
-            yield f"{group.named('accessConfigs')} gives a public address; leave it out."
+            yield f"{group.named('accessConfigs')} assigns a public address; remove it."
 
 
 @stack_rule(
     types=(*S3, GCS, AZURE_STORAGE),
     severity=Severity.CRITICAL,
     satisfy=(
-        "AWS: a BucketPublicAccessBlock with all four. GCP: publicAccessPrevention enforced. "
-        "Azure: allowBlobPublicAccess false."
+        "AWS: a BucketPublicAccessBlock with all four options. GCP: publicAccessPrevention enforced. Azure:"
+        " allowBlobPublicAccess false."
     ),
     levels=ALWAYS,
     identifiers=checkov("CKV2_AWS_6", "CKV_GCP_114", "CKV_AZURE_190"),
 )
 def snapshot_buckets_are_private(bucket: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """A snapshot has every secret of the cluster in it."""
+    """A snapshot contains all of the cluster's Secrets, so its bucket must not be public."""
     if not keeps_snapshots(bucket):
         return
     if bucket.is_a(GCS):
@@ -178,4 +178,7 @@ def snapshot_buckets_are_private(bucket: Resource, stack: Stack, config: Config)
         blocks = list(stack.about(bucket, "bucket", ACCESS_BLOCK))
         missing = [name for name in BLOCKS if not any(block.properties.flag(name) for block in blocks)]
         if missing:
-            yield f"public access is not blocked by {', '.join(missing)}; add a BucketPublicAccessBlock with all four."
+            yield (
+                f"public access is not blocked by {', '.join(missing)}; add a BucketPublicAccessBlock with all"
+                " four options."
+            )

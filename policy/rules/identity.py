@@ -1,4 +1,4 @@
-"""Permissions and authentication of machines and people."""
+"""Rules for the permissions and authentication of machines and users."""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -21,44 +21,44 @@ GCP_BINDINGS: Final = ("gcp:projects/iAMMember:IAMMember", "gcp:projects/iAMBind
 BASIC_ROLES: Final = ("roles/owner", "roles/editor")
 
 INSTANCES: Final = ("aws:ec2/launchTemplate:LaunchTemplate", "aws:ec2/instance:Instance")
-LOCAL_SECRET: Final = "local:index:Secret"  # noqa: S105 - a type
+LOCAL_SECRET: Final = "local:index:Secret"  # noqa: S105 - a type token
 PEER_AUTHORITY: Final = "etcd-peer-ca"
 
 
 @resource_rule(
     types=(*IAM_POLICIES, IAM_ROLE, AZURE_ROLE, *GCP_BINDINGS),
     severity=Severity.CRITICAL,
-    satisfy="Name the actions that are needed.",
+    satisfy="List only the actions that are needed.",
     levels=ALWAYS,
     identifiers=checkov("CKV_AWS_63", "CKV_GCP_117"),
 )
 def no_policy_allows_everything(resource: Resource, config: Config) -> Iterator[str]:
-    """A machine that may do everything makes one stolen token the loss of the account."""
-    given = resource.properties
+    """If a machine has unlimited permissions, one stolen token compromises the whole account."""
+    properties = resource.properties
     if resource.is_a(*GCP_BINDINGS):
-        if given.text("role") in BASIC_ROLES:
-            yield f"role {given.text('role')} may do everything in the project; name a role for what is needed."
+        if properties.text("role") in BASIC_ROLES:
+            yield f"role {properties.text('role')} allows everything in the project; use a narrower role."
     elif resource.is_a(AZURE_ROLE):
-        for permission in given.groups("permissions"):
+        for permission in properties.groups("permissions"):
             if "*" in permission.texts("actions"):
-                yield "actions has *; name the actions that are needed."
+                yield "actions includes *; list only the actions that are needed."
     elif resource.is_a(IAM_ROLE):
-        for inline in given.groups("inlinePolicies"):
+        for inline in properties.groups("inlinePolicies"):
             yield from everything(inline.any("policy"))
     else:
         yield from everything(document(resource))
 
 
 def everything(policy: Any) -> Iterator[str]:
-    """One line for each statement that allows all actions, of all services or of one."""
+    """Yield a finding for each statement that allows all actions of one service or of all services."""
     for statement in statements(policy):
         if statement.text("Effect") != "Allow":
             continue
         if statement.has("NotAction"):
-            yield "a statement allows all but some actions (NotAction); name the actions that are needed."
+            yield "a statement allows all but some actions (NotAction); list only the actions that are needed."
         for action in statement.one_or_many("Action"):
             if action == "*" or action.endswith(":*"):
-                yield f"a statement allows {action}; name the actions that are needed."
+                yield f"a statement allows {action}; list only the actions that are needed."
 
 
 @resource_rule(
@@ -69,42 +69,41 @@ def everything(policy: Any) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_79"),
 )
 def machines_demand_metadata_tokens(machine: Resource, config: Config) -> Iterator[str]:
-    """Without tokens (IMDSv2) any program that can be made to fetch an address reads the machine's credentials."""
+    """Without IMDSv2 tokens, a server-side request forgery in any program can read the machine's credentials."""
     options = machine.properties.group("metadataOptions")
     if options.text("httpEndpoint") != "disabled" and options.text("httpTokens") != "required":
-        yield f"metadataOptions.httpTokens is {options.text('httpTokens') or 'not set'}; set required."
+        yield f"metadataOptions.httpTokens is {options.text('httpTokens') or 'not set'}; set it to required."
 
 
 @resource_rule(
     types=(AKS, GKE),
     severity=Severity.HIGH,
-    satisfy="AKS: disableLocalAccounts. GKE: leave masterAuth.clientCertificateConfig.issueClientCertificate out.",
+    satisfy="AKS: disableLocalAccounts. GKE: do not set masterAuth.clientCertificateConfig.issueClientCertificate.",
     identifiers=(*checkov("CKV_AZURE_141", "CKV_GCP_13"), Identifier(Framework.CIS_GKE, "5.8.1")),
 )
 def clusters_know_who_connects(cluster: Resource, config: Config) -> Iterator[str]:
-    """A shared administrator's certificate names nobody in the audit log, and cannot be taken from one person."""
+    """A shared administrator certificate identifies no user in the audit log, and cannot be revoked for one user."""
     if cluster.is_a(AKS):
         if cluster.properties.flag("disableLocalAccounts") is not True:
             yield "disableLocalAccounts is not set; set it to true."
     elif cluster.properties.flag("masterAuth.clientCertificateConfig.issueClientCertificate"):
-        yield "masterAuth issues a client certificate; leave it out."
+        yield "masterAuth issues a client certificate; remove issueClientCertificate."
 
 
 @resource_rule(
     types=(LOCAL_SECRET,),
     severity=Severity.HIGH,
-    satisfy="Let kube_ha.control_plane.secret_readers say who reads what.",
+    satisfy="Take each secret's readers from kube_ha.control_plane.secret_readers.",
     levels=ALWAYS,
 )
 def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
-    """Load balancers face every client and need no secret; with etcd's peer CA a machine can become a member."""
+    """Load balancers are exposed to every client and need no secrets. Any machine with etcd's peer CA can join etcd."""
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
-        yield "load balancers may read it; take them off readers."
+        yield "load balancers may read this secret; remove them from readers."
     if names(secret.properties, PEER_AUTHORITY) and len(set(readers)) > 1:
         yield f"{', '.join(sorted(set(readers)))} may read etcd's peer CA; only machines that run etcd need it."
 
 
 def names(properties: Properties, *accepted: str) -> bool:
-    """Whether a resource has one of these names."""
     return properties.text("name") in accepted

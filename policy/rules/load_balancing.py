@@ -1,4 +1,4 @@
-"""How clients find a master that serves, and how fast they are led away from one that does not."""
+"""Rules for routing clients to healthy control plane nodes, and for detecting unhealthy nodes quickly."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -23,36 +23,38 @@ CHECKED: Final = (CONTROL_PLANE, TARGET_GROUP, AZURE_BALANCER, GCP_CHECK, GCP_RE
 
 @dataclass(frozen=True)
 class HealthCheck:
-    """A health check in one form for all clouds."""
+    """A health check in a cloud-independent form."""
 
     protocol: str
     path: str
     interval: float | None
     threshold: float | None
     by_agent: bool = False
-    """Whether a master's agent answers for its API server, and for the user's probe."""
+    """Whether the node's agent answers the check, combining API server readiness and the user's probe."""
 
     @property
     def detection_seconds(self) -> float | None:
-        """After how long an API server that stopped answering gets nothing new."""
+        """Time until an unresponsive API server stops receiving new connections."""
         return None if self.interval is None or self.threshold is None else self.interval * self.threshold
 
 
 def api_checks(resource: Resource) -> Iterator[HealthCheck]:
-    """The health checks of a resource that ask API servers; others are none of our business."""
-    given = resource.properties
+    """Yield a resource's health checks of API servers. Other health checks are ignored."""
+    properties = resource.properties
     if resource.is_a(CONTROL_PLANE):
-        if given.has("loadBalancer.healthCheck"):  # a team's own is not the stack's to judge
-            yield check(given.group("loadBalancer.healthCheck"), "protocol", "path", "intervalSeconds", "threshold")
+        if properties.has("loadBalancer.healthCheck"):  # A load balancer that the user runs is not checked.
+            yield check(
+                properties.group("loadBalancer.healthCheck"), "protocol", "path", "intervalSeconds", "threshold"
+            )
     elif resource.is_a(TARGET_GROUP):
-        if given.number("port") == API_PORT:
-            yield check(given.group("healthCheck"), "protocol", "path", "interval", "unhealthyThreshold")
+        if properties.number("port") == API_PORT:
+            yield check(properties.group("healthCheck"), "protocol", "path", "interval", "unhealthyThreshold")
     elif resource.is_a(AZURE_BALANCER):
-        for probe in given.groups("probes"):
+        for probe in properties.groups("probes"):
             if probe.number("port") == API_PORT:
                 yield check(probe, "protocol", "requestPath", "intervalInSeconds", "probeThreshold")
     else:
-        yield from gcp_checks(given)
+        yield from gcp_checks(properties)
 
 
 def check(group: Properties, protocol: str, path: str, interval: str, threshold: str) -> HealthCheck:
@@ -66,7 +68,7 @@ def check(group: Properties, protocol: str, path: str, interval: str, threshold:
 
 
 def gcp_checks(given: Properties) -> Iterator[HealthCheck]:
-    """GCP's have a group for each protocol, with the port in it."""
+    """Yield GCP health checks, which have one nested object with a port for each protocol."""
     for protocol in ("https", "http", "tcp", "ssl"):
         group = given.group(f"{protocol}HealthCheck")
         if group.number("port") == API_PORT:
@@ -80,10 +82,13 @@ def gcp_checks(given: Properties) -> Iterator[HealthCheck]:
     satisfy=f"Check HTTPS {READINESS_PATH} on port {API_PORT}.",
 )
 def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Iterator[str]:
-    """An API server accepts TCP connections while it starts, fails or shuts down: only /readyz tells."""
-    for found in api_checks(resource):
-        if (found.protocol, found.path) != ("HTTP" if found.by_agent else "HTTPS", READINESS_PATH):
-            yield f"asks {found.protocol or 'nothing'} {found.path}".rstrip() + f"; ask HTTPS {READINESS_PATH}."
+    """An API server accepts TCP connections while it starts, fails or shuts down. Only /readyz shows that it is ready."""
+    for health_check in api_checks(resource):
+        if (health_check.protocol, health_check.path) != ("HTTP" if health_check.by_agent else "HTTPS", READINESS_PATH):
+            yield (
+                f"the health check uses {health_check.protocol or 'no protocol'} {health_check.path}".rstrip()
+                + f"; use HTTPS {READINESS_PATH}."
+            )
 
 
 @resource_rule(
@@ -95,34 +100,37 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
             "type": "number",
             "exclusiveMinimum": 0,
             "default": 10,
-            "description": "Interval times threshold at most: what the slowest cloud's load balancer can do.",
+            "description": "Maximum of interval times threshold. The default is the best that the slowest cloud can do.",
         }
     },
 )
 def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[str]:
-    """Until a dead API server is out of the load balancer, one of three new connections goes to nobody."""
-    for found in api_checks(resource):
-        seconds = found.detection_seconds
+    """Until the load balancer removes a failed API server, one in three new connections fails."""
+    for health_check in api_checks(resource):
+        seconds = health_check.detection_seconds
         if seconds is not None and seconds > config["seconds"]:
-            product = f"{found.interval:g} s times {found.threshold:g} is {seconds:g} s"
-            yield f"{product}; {config['seconds']:g} s is the most."
+            product = f"{health_check.interval:g} s times {health_check.threshold:g} is {seconds:g} s"
+            yield f"{product}; the maximum is {config['seconds']:g} s."
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Take both from kube_ha.node.health.",
+    satisfy="Take the shutdown delay and the grace period from kube_ha.node.health.",
 )
 def shutdowns_outlast_health_checks(plane: Resource, config: Config) -> Iterator[str]:
-    """A stopping API server serves until load balancers send it nothing new, and is not killed before that."""
-    given = plane.properties
-    delay, grace = given.number("shutdownDelaySeconds"), given.number("gracePeriodSeconds")
-    for found in api_checks(plane):
-        seconds = found.detection_seconds or 0
+    """A stopping API server must keep serving until load balancers stop sending it new connections."""
+    properties = plane.properties
+    delay, grace = properties.number("shutdownDelaySeconds"), properties.number("gracePeriodSeconds")
+    for health_check in api_checks(plane):
+        seconds = health_check.detection_seconds or 0
         if delay is None or delay <= seconds:
-            yield f"shutdown delay {delay or 0:g} s against {seconds:g} s of detection; make it longer."
+            yield (
+                f"shutdown delay {delay or 0:g} s does not exceed the detection time of {seconds:g} s; increase"
+                " the delay."
+            )
     if delay is not None and grace is not None and grace <= delay:
-        yield f"grace period {grace:g} s ends before the shutdown delay of {delay:g} s; make it longer."
+        yield f"grace period {grace:g} s does not exceed the shutdown delay of {delay:g} s; increase the grace period."
 
 
 @resource_rule(
@@ -131,7 +139,7 @@ def shutdowns_outlast_health_checks(plane: Resource, config: Config) -> Iterator
     satisfy="Use the scenario's load balancer.",
 )
 def several_masters_have_a_balancer(plane: Resource, config: Config) -> Iterator[str]:
-    """Clients have one address; if that is one control plane node's, the others are never used."""
+    """Clients use one address. Without a load balancer, only one control plane node receives their requests."""
     count = len(declared.masters(plane))
     if declared.self_managed(plane) and count > 1 and not plane.properties.has("loadBalancer"):
         yield f"{count} control plane nodes and no load balancer; declare one."
@@ -147,20 +155,23 @@ def several_masters_have_a_balancer(plane: Resource, config: Config) -> Iterator
     identifiers=checkov("CKV_AWS_152"),
 )
 def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
-    """A load balancer that ends with its zone, or reaches only its own, makes the loss of a zone a full outage."""
-    given = balancer.properties
+    """If a load balancer runs in one zone or reaches only its own zone, a zone failure causes a full outage."""
+    properties = balancer.properties
     if balancer.is_a(AWS_BALANCER):
-        if given.text("loadBalancerType") == "network" and given.flag("enableCrossZoneLoadBalancing") is not True:
+        if (
+            properties.text("loadBalancerType") == "network"
+            and properties.flag("enableCrossZoneLoadBalancing") is not True
+        ):
             yield "enableCrossZoneLoadBalancing is not set; set it to true."
     elif balancer.is_a(LOCAL_GROUP):
-        zones = {slot.text("zone") for slot in given.groups("slots")}
-        if given.text("role") == "balancer" and len(zones) < 2:
-            yield f"load balancers are in {len(zones)} zone(s); put them into two."
+        zones = {slot.text("zone") for slot in properties.groups("slots")}
+        if properties.text("role") == "balancer" and len(zones) < 2:
+            yield f"load balancers are in {len(zones)} zone(s); put them in two zones."
     elif balancer.is_a(AKS):
-        if given.text("networkProfile.loadBalancerSku").lower() == "basic":
+        if properties.text("networkProfile.loadBalancerSku").lower() == "basic":
             yield "networkProfile.loadBalancerSku is basic; set standard."
-    elif given.text("sku.name") not in ("Standard", "StandardV2", "Gateway"):
-        yield f"sku.name is {given.text('sku.name') or 'not set'}; set Standard."
+    elif properties.text("sku.name") not in ("Standard", "StandardV2", "Gateway"):
+        yield f"sku.name is {properties.text('sku.name') or 'not set'}; set Standard."
 
 
 @resource_rule(
@@ -170,6 +181,6 @@ def balancers_span_zones(balancer: Resource, config: Config) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_150"),
 )
 def balancers_refuse_deletion(balancer: Resource, config: Config) -> Iterator[str]:
-    """The load balancer's name is in every kubeconfig and every kubelet: a new one is another name."""
+    """Every kubeconfig and kubelet uses the load balancer's DNS name, and a new load balancer gets a new name."""
     if balancer.properties.flag("enableDeletionProtection") is not True and not balancer.protect:
         yield "enableDeletionProtection is not set; set it to true."

@@ -1,4 +1,4 @@
-"""Observability: logs, metrics, alarms."""
+"""Rules for logs, metrics and alarms."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -37,10 +37,10 @@ LOCAL_PLANE: Final = "kube-ha:local:ControlPlane"
     ),
 )
 def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """An incident of a managed control plane can be investigated only if its logs were kept at the time."""
-    given = cluster.properties
+    """An incident in a managed control plane can be investigated only if logging was enabled at the time."""
+    properties = cluster.properties
     if cluster.is_a(EKS):
-        missing = [kind for kind in EKS_LOGS if kind not in given.texts("enabledClusterLogTypes")]
+        missing = [kind for kind in EKS_LOGS if kind not in properties.texts("enabledClusterLogTypes")]
         if missing:
             yield f"enabledClusterLogTypes lacks {', '.join(missing)}; add them."
     elif cluster.is_a(AKS):
@@ -48,11 +48,11 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
         if not any(keeps_audit(setting.properties) for setting in settings):
             yield "no DiagnosticSetting keeps kube-audit or kube-audit-admin; add one."
     else:
-        yield from lacks(given, "loggingConfig.enableComponents")
+        yield from lacks(properties, "loggingConfig.enableComponents")
 
 
 def keeps_audit(setting: Properties) -> bool:
-    """Whether a diagnostic setting keeps the API server's audit log, by name or with everything."""
+    """Return whether a diagnostic setting collects the API server's audit log, by category or category group."""
     return any(
         log.flag("enabled") is not False
         and (log.text("category") in AUDIT_LOGS or log.text("categoryGroup") in ("allLogs", "audit"))
@@ -61,7 +61,7 @@ def keeps_audit(setting: Properties) -> bool:
 
 
 def lacks(cluster: Properties, path: str) -> Iterator[str]:
-    """GKE: the components of the control plane that are left out; by default only the system's pods are in."""
+    """Report missing GKE control plane components. By default, GKE includes only the system pods."""
     missing = [part for part in ("SYSTEM_COMPONENTS", "APISERVER") if part not in cluster.texts(path)]
     if missing:
         yield f"{path} lacks {', '.join(missing)}; add them."
@@ -74,7 +74,7 @@ def lacks(cluster: Properties, path: str) -> Iterator[str]:
     identifiers=(*checkov("CKV_GCP_8"), Identifier(Framework.CIS_GKE, "5.7.1")),
 )
 def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
-    """An API server that gets slow is seen in its metrics hours before anybody complains."""
+    """Metrics show that an API server is slowing down hours before users notice."""
     if cluster.is_a(AKS):
         if cluster.properties.flag("azureMonitorProfile.metrics.enabled") is not True:
             yield "azureMonitorProfile.metrics.enabled is not set; set it to true."
@@ -85,9 +85,9 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
 @stack_rule(
     types=(CONTROL_PLANE, *MANAGED),
     severity=Severity.HIGH,
-    satisfy="Add an alarm of the cloud to the program: on healthy targets, on the API's errors, on etcd's leader.",
+    satisfy="Add a cloud alarm to the program, such as on healthy targets, API errors or etcd's leader.",
 )
 def somebody_is_told(plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """High availability hides the first failure; without an alarm the second one is the first that anybody sees."""
+    """High availability hides the first failure. Without an alarm, it stays unnoticed until a second causes an outage."""
     if not plane.is_a(LOCAL_PLANE) and not any(stack.of(*ALARMS)):
-        yield "no alarm in the program; add one."
+        yield "the program has no alarm; add one."

@@ -1,4 +1,4 @@
-"""Recovery of a control plane, and protection against its deletion by mistake."""
+"""Rules for recovering a control plane and protecting it from accidental deletion."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -23,15 +23,15 @@ PAID_TIERS: Final = ("Standard", "Premium")
     satisfy="AWS: healthCheckType EC2. GCP: no autoHealingPolicies on control plane and etcd nodes.",
 )
 def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iterator[str]:
-    """A group that checks control plane nodes by their API replaces them all, data included, when etcd loses quorum."""
+    """If a group checks health through the API, a loss of etcd quorum makes it replace all nodes and their data."""
     if not group.in_control_plane:
         return
     if group.is_a(AWS_GROUP):
         kind = group.properties.text("healthCheckType") or "EC2"
         if kind != "EC2":
-            yield f"healthCheckType is {kind}; set EC2: only the load balancer looks at readiness."
+            yield f"healthCheckType is {kind}; set EC2. Only the load balancer should check readiness."
     elif group.properties.has("autoHealingPolicies"):
-        yield "autoHealingPolicies replace machines by a health check; leave them out."
+        yield "autoHealingPolicies replace machines that fail a health check; remove them."
 
 
 @resource_rule(
@@ -40,12 +40,12 @@ def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iter
     satisfy="EKS and GKE: deletionProtection. AKS and keys: ResourceOptions(protect=True).",
 )
 def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -> Iterator[str]:
-    """A managed cluster takes all its objects along, a key everything that it ever encrypted: snapshots first."""
+    """Deleting a managed cluster deletes all its objects. Deleting a key makes its snapshots and other data unreadable."""
     flag = resource.properties.flag("deletionProtection") if resource.is_a(EKS, GKE) else None
-    # GKE's is on unless it is switched off (pulumi-gcp, container.Cluster).
+    # GKE enables deletion protection by default (pulumi-gcp, container.Cluster).
     if not resource.protect and flag is not True and not (resource.is_a(GKE) and flag is None):
-        how = "deletionProtection" if resource.is_a(EKS, GKE) else "protect"
-        yield f"nothing keeps it from being deleted; set {how}."
+        option = "deletionProtection" if resource.is_a(EKS, GKE) else "protect"
+        yield f"not protected against deletion; set {option}."
 
 
 @resource_rule(
@@ -55,7 +55,7 @@ def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -
     levels=CRITICAL_ONLY,
 )
 def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[str]:
-    """A zone that is half broken is worse than one that is gone; a zonal shift takes traffic away from it."""
+    """A partly failed zone does more harm than a fully failed zone. A zonal shift moves traffic away from it."""
     if cluster.properties.flag("zonalShiftConfig.enabled") is not True:
         yield "zonalShiftConfig.enabled is not set; set it to true."
 
@@ -67,7 +67,7 @@ def clusters_leave_a_sick_zone(cluster: Resource, config: Config) -> Iterator[st
     identifiers=checkov("CKV_AZURE_170"),
 )
 def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iterator[str]:
-    """A free AKS control plane is made for trying out: fewer replicas, no agreement on its uptime."""
+    """The AKS Free tier is meant for evaluation. It has fewer replicas and no uptime SLA."""
     tier = cluster.properties.text("sku.tier")
     if tier not in PAID_TIERS:
         yield f"sku.tier is {tier or 'not set'}; set Standard or Premium."
@@ -80,7 +80,7 @@ def clusters_have_an_uptime_agreement(cluster: Resource, config: Config) -> Iter
     identifiers=(*checkov("CKV_AZURE_171", "CKV_GCP_70"), Identifier(Framework.CIS_GKE, "5.5.4")),
 )
 def clusters_follow_a_release_channel(cluster: Resource, config: Config) -> Iterator[str]:
-    """A cluster that nobody upgrades is upgraded by force, in the cloud's own time, when its version ends."""
+    """If a cluster is never upgraded, the cloud forces an upgrade at a time of its choice when support ends."""
     path, unset = (
         ("autoUpgradeProfile.upgradeChannel", "none")
         if cluster.is_a(AKS)

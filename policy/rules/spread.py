@@ -1,4 +1,4 @@
-"""Spreading over zones, so that the loss of one is not the loss of all."""
+"""Rules for spreading machines across zones, so that a cluster survives a zone failure."""
 
 import re
 from collections.abc import Iterator
@@ -16,20 +16,25 @@ AWS_SUBNET: Final = "aws:ec2/subnet:Subnet"
 AKS_POOL: Final = "azure-native:containerservice:AgentPool"
 
 GCP_ZONE: Final = re.compile(r"-[a-z]$")
-"""A zone's name is its region's and a letter: europe-west1-b."""
+"""A GCP zone name is the region name plus a letter, such as europe-west1-b."""
 
 ZONES_SCHEMA: Final = {
-    "zones": {"type": "integer", "minimum": 1, "default": 3, "description": "Zones that a managed cluster must span."}
+    "zones": {
+        "type": "integer",
+        "minimum": 1,
+        "default": 3,
+        "description": "Number of zones that a managed cluster must span.",
+    }
 }
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.CRITICAL,
-    satisfy="Name three or more zones in kube-ha:zones, or leave it out.",
+    satisfy="List three or more zones in kube-ha:zones, or do not set it.",
 )
 def masters_span_zones(plane: Resource, config: Config) -> Iterator[str]:
-    """The API must answer when a zone is lost, so control plane nodes span as many zones as the scenario needs."""
+    """The API must survive a zone failure, so control plane nodes must span as many zones as the scenario requires."""
     needed = declared.shape(plane).min_zones
     zones = {master.zone for master in declared.masters(plane)}
     if declared.self_managed(plane) and len(zones) < needed:
@@ -43,13 +48,13 @@ def masters_span_zones(plane: Resource, config: Config) -> Iterator[str]:
     satisfy="Set kube-ha:masters to at least the number of zones.",
 )
 def every_member_zone_has_a_master(plane: Resource, config: Config) -> Iterator[str]:
-    """An API server reaches etcd in its own zone first; a zone with only an etcd member waits on another zone."""
-    with_master = {master.zone for master in declared.masters(plane)}
-    lonely = sorted({member.zone for member in declared.members(plane)} - with_master)
-    if len(with_master) < declared.shape(plane).min_zones:
-        return  # said by masters_span_zones
-    if declared.self_managed(plane) and lonely:
-        yield f"{', '.join(lonely)}: an etcd member and no control plane node; put one into each member's zone."
+    """An API server prefers the etcd member in its own zone, so each zone with a member needs a control plane node."""
+    node_zones = {master.zone for master in declared.masters(plane)}
+    zones_without_node = sorted({member.zone for member in declared.members(plane)} - node_zones)
+    if len(node_zones) < declared.shape(plane).min_zones:
+        return  # masters_span_zones reports this case.
+    if declared.self_managed(plane) and zones_without_node:
+        yield f"{', '.join(zones_without_node)}: has an etcd member but no control plane node; add a node to each member's zone."
 
 
 @stack_rule(
@@ -58,19 +63,19 @@ def every_member_zone_has_a_master(plane: Resource, config: Config) -> Iterator[
     satisfy="Let kube_ha.control_plane.topology place the machines; do not move a group's subnet or slot by hand.",
 )
 def machines_stand_where_declared(plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """Declared zones protect nothing unless the program's machine groups cover them."""
-    wanted = set(plane.properties.texts("zones"))
-    real = {zone for zones in machine_zones(plane, stack) for zone in zones}
-    if not real:
+    """The declared zones give no protection unless the program's machine groups really run in them."""
+    expected = set(plane.properties.texts("zones"))
+    actual = {zone for zones in machine_zones(plane, stack) for zone in zones}
+    if not actual:
         return
-    if missing := sorted(wanted - real):
-        yield f"no machine group reaches {', '.join(missing)}; its zones are {', '.join(sorted(real))}."
-    if stray := sorted(real - wanted):
-        yield f"machine groups reach {', '.join(stray)}, which is not among the declared zones."
+    if missing := sorted(expected - actual):
+        yield f"no machine group runs in {', '.join(missing)}; the groups are in {', '.join(sorted(actual))}."
+    if unexpected := sorted(actual - expected):
+        yield f"machine groups run in {', '.join(unexpected)}, which is not among the declared zones."
 
 
 def machine_zones(plane: Resource, stack: Stack) -> Iterator[set[str]]:
-    """The zones of each machine group that a control plane made."""
+    """Yield the zones of each of a control plane's machine groups."""
     for group in stack.inside(plane, LOCAL_GROUP):
         if group.properties.text("role") != "balancer":
             yield {slot.text("zone") for slot in group.properties.groups("slots")} - {""}
@@ -79,7 +84,7 @@ def machine_zones(plane: Resource, stack: Stack) -> Iterator[set[str]]:
 
 
 def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
-    """The zones of the subnets that a property takes from the same program."""
+    """Return the zones of the subnets that a property refers to, if the same program creates them."""
     zones = {subnet.properties.text("availabilityZone") for subnet in stack.sources(resource, path, AWS_SUBNET)}
     return zones - {""}
 
@@ -91,7 +96,7 @@ def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
     schema=ZONES_SCHEMA,
 )
 def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """A managed control plane and the nodes of its system pods survive the loss of a zone only where they span some."""
+    """A managed control plane and the nodes of its system pods survive a zone failure only if they span several zones."""
     needed: int = config["zones"]
     match cluster.type:
         case _ if cluster.is_a(EKS):
@@ -104,16 +109,18 @@ def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iter
 
 def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
     zones = subnet_zones(cluster, "vpcConfig", stack) or declared_zones(cluster, stack)
-    if not zones:  # they come from outside of this program
+    if not zones:  # The subnets were created outside this program.
         raise UndecidedError("vpcConfig.subnetIds")
     if len(zones) < needed:
         yield f"subnets in {len(zones)} zone(s) ({', '.join(sorted(zones))}); add subnets until there are {needed}."
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
-    """Return the zones of the control plane around a cluster. It checks the zone of each existing subnet itself."""
-    planes = (plane for plane in stack.of(CONTROL_PLANE) if cluster in stack.inside(plane, EKS))
-    return {zone for plane in planes for zone in plane.component.texts("zones")}
+    """Return the zones declared by a cluster's control plane component, which verifies the zones of existing subnets."""
+    control_planes = (
+        control_plane for control_plane in stack.of(CONTROL_PLANE) if cluster in stack.inside(control_plane, EKS)
+    )
+    return {zone for control_plane in control_planes for zone in control_plane.component.texts("zones")}
 
 
 def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
@@ -122,8 +129,8 @@ def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
     for pool in pools:
         zones = set(pool.texts("availabilityZones"))
         if pool.text("mode") == "System" and len(zones) < needed:
-            name = pool.text("name") or "without a name"
-            yield f"system pool {name} has {len(zones)} zone(s); set availabilityZones to {needed}."
+            name = pool.text("name") or "(unnamed)"
+            yield f"system pool {name} has {len(zones)} zone(s); list {needed} in availabilityZones."
 
 
 def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:
@@ -133,4 +140,4 @@ def gke_zones(cluster: Resource, needed: int) -> Iterator[str]:
     elif cluster.properties.has("nodeLocations"):
         zones = cluster.properties.texts("nodeLocations")
         if len(set(zones)) < needed:
-            yield f"nodeLocations has {len(set(zones))} zone(s); name {needed} or leave it out."
+            yield f"nodeLocations has {len(set(zones))} zone(s); list {needed}, or remove it."

@@ -1,4 +1,4 @@
-"""The disks that etcd's members write to."""
+"""Rules for the disks of etcd members."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -20,19 +20,19 @@ FAST: Final = {
     GCP_DISK: ("hyperdisk-balanced", "hyperdisk-extreme", "pd-ssd"),
     AZURE_DISK: ("Premium_LRS", "Premium_ZRS", "PremiumV2_LRS", "UltraSSD_LRS"),
 }
-"""Solid state disks whose latency does not depend on a burst balance that runs out."""
+"""SSD types whose latency does not depend on burst credits."""
 
 SIZE_PATH: Final = {EBS: "size", GCP_DISK: "size", AZURE_DISK: "diskSizeGB", LOCAL_VOLUME: "sizeMb"}
 QUOTA_GIB: Final = Etcd.model_fields["quota_bytes"].default / 1024**3
 
 
 def token(volume: Resource) -> str:
-    """The type under which the tables know a volume."""
+    """Return the type token under which the tables in this module list a volume."""
     return next(kind for kind in VOLUMES if volume.is_a(kind))
 
 
 def carries_member(volume: Resource) -> bool:
-    """Whether etcd lives on it: ours always, somebody else's if it says so."""
+    """Return whether a volume holds etcd data: it belongs to a control plane, or its name or tags contain "etcd"."""
     return volume.in_control_plane or "etcd" in volume.label
 
 
@@ -45,12 +45,12 @@ def carries_member(volume: Resource) -> bool:
             "type": "integer",
             "minimum": 1,
             "default": 3000,
-            "description": "Operations per second, where the disk says how many it has (gp3 has 3000 at least).",
+            "description": "Minimum IOPS, for disks that specify IOPS. gp3 has at least 3000.",
         }
     },
 )
 def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
-    """etcd syncs every write to disk; a slow disk is a slow leader, and a slow leader is an election."""
+    """etcd syncs every write to disk. A slow disk slows down the leader and causes elections."""
     if not carries_member(volume):
         return
     kind = token(volume)
@@ -65,15 +65,15 @@ def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
 @resource_rule(
     types=VOLUMES,
     severity=Severity.HIGH,
-    satisfy="Give it room for etcd's quota and a defragmentation beside it: 10 GiB for a quota of 8.",
+    satisfy="Leave room for etcd's quota and for defragmentation: 10 GiB for a quota of 8 GiB.",
 )
 def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[str]:
-    """etcd stops taking writes when its disk is full, on every member at about the same time."""
+    """etcd rejects writes when its disk is full, and all members fill their disks at about the same time."""
     kind = token(volume)
     size = volume.properties.number(SIZE_PATH[kind]) if carries_member(volume) else None
     gib = size / 1024 if size is not None and kind == LOCAL_VOLUME else size
     if gib is not None and gib <= QUOTA_GIB:
-        yield f"{gib:g} GiB for a quota of {QUOTA_GIB:g} GiB; make it larger than the quota."
+        yield f"the volume has {gib:g} GiB for a quota of {QUOTA_GIB:g} GiB; make it larger than the quota."
 
 
 @resource_rule(
@@ -82,6 +82,6 @@ def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[
     satisfy="ResourceOptions(protect=True).",
 )
 def member_volumes_are_protected(volume: Resource, config: Config) -> Iterator[str]:
-    """A member is its volume: a change that replaces it by mistake is the loss of a member, of all of them at worst."""
+    """A volume holds a member's identity and data. A change that replaces volumes by mistake can destroy all members."""
     if carries_member(volume) and not volume.protect:
         yield "not protected; set protect."
