@@ -1,11 +1,11 @@
-"""etcd's writes between snapshots, in the object store: how they are named, encoded and put together. Pure.
+"""Names and encoding of the change log, which holds etcd's writes between snapshots. This module does no I/O.
 
-clusters/<uid>/changes/<time>-<first>-<last>.gz    all changes from one revision to another, the time is the last one's
+Each segment is stored at `clusters/<uid>/changes/<time>-<first>-<last>.gz`. It holds all changes from revision `first`
+to `last`, and `time` is the time of the last change. A revision is never split. Segments of two writers may overlap, so
+readers must apply each revision only once.
 
-A segment holds whole revisions. Two writers may overlap, so a revision counts once, wherever it comes from.
-
-Its content, unpacked, is one protobuf message: field 1 is a Unix time in milliseconds and holds for what follows, field
-2 a change as etcd's watch says it (`mvccpb.Event`). Readers skip fields that they do not know.
+A decompressed segment is one protobuf message. Field 1 is a Unix time in milliseconds that applies to the following
+events. Field 2 is an etcd watch event (`mvccpb.Event`). Readers skip unknown fields.
 """
 
 import re
@@ -21,55 +21,54 @@ from kube_ha.node.etcd.snapshots import stamp, time_of
 _NAME: Final = re.compile(r"(?P<time>[0-9]{8}T[0-9]{6}Z)-(?P<first>[0-9]+)-(?P<last>[0-9]+)\.gz")
 
 LAG_SECONDS: Final = 5.0
-"""Within so long a write is in the object store."""
+"""Maximum delay until a write reaches the object store."""
 
 TIME, EVENT = 1, 2
-"""Fields of a segment."""
+"""Protobuf field numbers of a segment."""
 
 GZIP: Final = 31
-"""zlib's number for the format of gzip."""
+"""zlib `wbits` value for the gzip format."""
 
 EMPTY: Final = 1
-"""Revision of an etcd in which nothing was ever written; `etcdutl` calls that 0."""
+"""Revision of an etcd cluster without any writes. `etcdutl` reports it as 0."""
 
 DELETED: Final = 1
-"""`mvccpb.Event.EventType`."""
+"""DELETE value of `mvccpb.Event.EventType`."""
 
 
 class ChangeKeys:
-    """Keys of one cluster's changes."""
+    """Bucket keys of a cluster's change log."""
 
     def __init__(self, uid: str) -> None:
         self.prefix: Final = f"clusters/{uid}/changes/"
 
     def segment(self, one: "Segment") -> str:
-        """The changes from one revision to another."""
         return f"{self.prefix}{one.name}"
 
     def segments(self, listed: Iterable[str]) -> list["Segment"]:
-        """Those of a listing."""
-        found = (Segment.parse(key.removeprefix(self.prefix)) for key in listed)
-        return [one for one in found if one is not None]
+        """Parse the segments in a key listing, ignoring other keys."""
+        parsed = (Segment.parse(key.removeprefix(self.prefix)) for key in listed)
+        return [segment for segment in parsed if segment is not None]
 
 
 @dataclass(frozen=True)
 class Segment:
-    """Changes of some seconds, as a listing tells it."""
+    """Time and revision range of a change log segment, as encoded in its name."""
 
     time: int
-    """Of its last change, Unix time, whole seconds."""
+    """Unix time of the last change, in whole seconds."""
     first: int
-    """Revision of its first change."""
+    """Revision of the first change."""
     last: int
 
     @property
     def name(self) -> str:
-        """Unique but for its content's twin."""
+        """File name. Two segments with the same name hold the same changes."""
         return f"{stamp(self.time)}-{self.first}-{self.last}.gz"
 
     @classmethod
     def parse(cls, name: str) -> Self | None:
-        """The segment of this name; None for what is no name of one."""
+        """Parse a segment name, or return None if the name is invalid."""
         match = _NAME.fullmatch(name)
         if match is None or (time := time_of(match["time"])) is None:
             return None
@@ -78,31 +77,31 @@ class Segment:
 
 @dataclass(frozen=True)
 class Change:
-    """A key that was written or deleted."""
+    """A write or deletion of one key."""
 
     revision: int
     key: bytes
     value: bytes = b""
     lease: int = 0
     version: int = 0
-    """How often it was written since it was created; 0 where it was deleted."""
+    """Number of writes since the key was created, or 0 for a deletion."""
     deleted: bool = False
     time: float = 0
-    """When the writer of the segment heard of it, Unix time."""
+    """Unix time at which the segment's writer received the change."""
 
 
 def change(event: bytes, time: float = 0) -> Change:
-    """A change as etcd's watch says it. Raises `ValueError` where it is none."""
-    told = dict(fields(event))
-    pair = dict(fields(_bytes(told.get(2))))
+    """Parse an etcd watch event, or raise `ValueError`."""
+    event_fields = dict(fields(event))
+    pair = dict(fields(_bytes(event_fields.get(2))))
     return Change(
         revision=_int(pair.get(3)), key=_bytes(pair.get(1)), value=_bytes(pair.get(5)), lease=_int(pair.get(6)),
-        version=_int(pair.get(4)), deleted=told.get(1) == DELETED, time=time,
+        version=_int(pair.get(4)), deleted=event_fields.get(1) == DELETED, time=time,
     )  # fmt: skip
 
 
 class Packing:
-    """A segment that is being written: its size in memory is that of its packed content."""
+    """Builder of a segment that keeps only the compressed content in memory."""
 
     def __init__(self) -> None:
         self._packer = zlib.compressobj(wbits=GZIP)
@@ -111,23 +110,23 @@ class Packing:
         self.first = self.last = 0
 
     def add(self, event: bytes, revision: int, time: float) -> None:
-        """The next change, which is not older than those before."""
-        told = field(EVENT, event)
-        # A revision has one time, or a reader would take a part of it.
+        """Append an event. Events must be added in revision order."""
+        encoded = field(EVENT, event)
+        # All events of a revision share one time, so that a reader never applies only part of a revision.
         if revision > self.last and (now := int(time * 1000)) > self._time:
             self._time = now
-            told = field(TIME, now) + told
+            encoded = field(TIME, now) + encoded
         self.first, self.last = self.first or revision, revision
-        self._packed += self._packer.compress(told)
+        self._packed += self._packer.compress(encoded)
 
     def finish(self) -> tuple[Segment, bytes]:
-        """Its name and its content. Nothing can be added any more."""
+        """Return the segment and its content. No events can be added afterwards."""
         self._packed += self._packer.flush()
         return Segment(self._time // 1000, self.first, self.last), bytes(self._packed)
 
 
 def unpacked(content: bytes) -> Iterator[Change]:
-    """The changes of a segment. Raises `ValueError` or `zlib.error` where it is damaged."""
+    """Yield the changes in a segment. Raise `ValueError` or `zlib.error` if it is corrupt."""
     time = 0.0
     for number, value in fields(zlib.decompress(content, GZIP)):
         if number == TIME and isinstance(value, int):
@@ -137,26 +136,28 @@ def unpacked(content: bytes) -> Iterator[Change]:
 
 
 def following(segments: Iterable[Segment], revision: int) -> list[Segment]:
-    """The segments that lead on from a revision without a gap, in order."""
-    found: list[Segment] = []
+    """Return the segments that continue from `revision` without a gap, in order."""
+    chain: list[Segment] = []
     revision = max(revision, EMPTY)
-    for one in sorted(segments, key=lambda one: one.first):
-        if one.first > revision + 1:
+    for segment in sorted(segments, key=lambda segment: segment.first):
+        if segment.first > revision + 1:
             break
-        if one.last > revision:
-            found.append(one)
-            revision = one.last
-    return found
+        if segment.last > revision:
+            chain.append(segment)
+            revision = segment.last
+    return chain
 
 
 def reached(segments: Iterable[Segment], revision: int) -> int:
-    """How far they lead on from a revision."""
-    found = following(segments, revision)
-    return found[-1].last if found else revision
+    """Return the last revision that the segments reach from `revision` without a gap."""
+    chain = following(segments, revision)
+    return chain[-1].last if chain else revision
 
 
 def life_seconds(plan: Snapshots) -> float:
-    """How long a segment is kept: as long as the closest snapshots are, and the one before the oldest second."""
+    """Return a segment's retention: the first tier's retention plus one interval, to reach back to the preceding
+    snapshot.
+    """
     return float(plan.interval_seconds + (plan.keep[0].for_seconds if plan.keep else 0))
 
 

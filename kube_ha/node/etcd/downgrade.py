@@ -1,8 +1,8 @@
-"""The steps that etcd needs before a member may run an older minor version. Pure.
+"""Decide which step etcd needs before a member can run an older minor version. This module does no I/O.
 
-An older etcd refuses to start on what newer ones have written, until these were told to go back (`etcdctl downgrade
-enable`) and have put their data into its format. While that is in force no member can join: it is called off as soon as
-one member is older, from which on the others keep to its format.
+An older etcd cannot start on newer data until `etcdctl downgrade enable` has converted the data. No member can join
+while a downgrade is enabled. The downgrade is therefore cancelled as soon as one member runs the older version, which
+from then on keeps the other members on the older format.
 """
 
 from collections.abc import Collection
@@ -10,33 +10,33 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 Version = tuple[int, ...]
-"""(3, 7) of 3.7.3, and of 3.7."""
+"""Minor version, such as (3, 7) for 3.7.3 or 3.7."""
 
 
 @dataclass(frozen=True)
 class Member:
-    """A member's status."""
+    """Version status of an etcd member."""
 
     version: Version
     storage: Version
-    """The oldest one that opens its data."""
+    """Oldest etcd version that can open the member's data."""
     target: Version | None
-    """The one to which all were told to go back, if they were."""
+    """Target version of the downgrade in progress, if any."""
 
 
 class Task(Enum):
-    """The next step."""
+    """Next step of a downgrade."""
 
     NOTHING = auto()
-    """Any member may have the wanted version now."""
+    """Any member can run the desired version now."""
     ENABLE = auto()
     CANCEL = auto()
     WAIT = auto()
-    """etcd's leader looks at its members' versions every few seconds."""
+    """Wait for etcd's leader, which checks the members' versions every few seconds."""
 
 
 def task(wanted: Version, members: Collection[Member]) -> Task:
-    """The step needed before one of the members has the `wanted` version; none of them is known to be away."""
+    """Return the step needed before a member can run the `desired` version. No member may be known to be down."""
     if not members:
         return Task.NOTHING
     oldest = min(member.version for member in members)
@@ -47,11 +47,11 @@ def task(wanted: Version, members: Collection[Member]) -> Task:
         return Task.NOTHING
     if target is None and all(member.storage > wanted for member in members):
         return Task.ENABLE
-    # Right after an upgrade the data is still in the older format, and about to be put into the newer one.
-    kept = target is not None or oldest <= wanted
-    return Task.NOTHING if kept and all(member.storage <= wanted for member in members) else Task.WAIT
+    # Right after an upgrade, the data still has the older format but is about to be converted.
+    format_is_stable = target is not None or oldest <= wanted
+    return Task.NOTHING if format_is_stable and all(member.storage <= wanted for member in members) else Task.WAIT
 
 
 def minor(version: str) -> Version:
-    """The minor version, which decides etcd's storage. Empty if a member or a snapshot does not say: older than 3.6."""
+    """Parse the minor version, which determines the storage format. An empty version, as before etcd 3.6, returns ()."""
     return tuple(int(part) for part in version.split(".")[:2]) if version else ()

@@ -1,4 +1,4 @@
-"""etcd's configuration file and systemd unit, for stacked and external members alike."""
+"""Render etcd's configuration file and systemd unit, for both stacked and external members."""
 
 import json
 from dataclasses import dataclass
@@ -11,87 +11,88 @@ from kube_ha.node.kubernetes.certificates import Request
 
 CLIENT_PORT: Final = 2379
 METRICS_PORT: Final = 2381
-"""Plain HTTP: /livez, /readyz, /health, /metrics. Load balancers and probes carry no certificates."""
+"""Port for /livez, /readyz, /health and /metrics. It uses plain HTTP because health checks have no certificates."""
 
 UNIT: Final = "kube-ha-etcd.service"
 
 USER: Final = "etcd"
-"""As whom it runs, and whose group reads its keys; machines make it (`agent/host.py`)."""
+"""User that runs etcd, and group that can read its keys. `agent/machine/host.py` creates both."""
 
 COMPACTION_RETENTION: Final = "30m"
-"""A backstop: API servers compact every 5 minutes themselves, and keep what is younger for watches to resume."""
+"""Fallback compaction. API servers compact every 5 minutes, and keep newer revisions so that watches can resume."""
 
 SNAPSHOT_COUNT: Final = 10_000
-"""etcd's own default since 3.6: entries between two snapshots of raft."""
+"""Number of entries between Raft snapshots. This is etcd's default since 3.6."""
 
 TCP_RETRIES: Final = 4
-"""net.ipv4.tcp_retries2: a connection that nobody acknowledges ends after about 6 s, instead of 15 minutes.
+"""Value of net.ipv4.tcp_retries2, which closes an unacknowledged connection after about 6 s instead of 15 minutes.
 
-etcd's peer connections survive a cut in TCP back-off and the next election on that link waits for it. Measured, a 28 s
-cut, 5 s, a second cut: writes again after 21 s with the default, 0.7 s (0.85 s at worst) with 4.
+After a partition, peer connections stay in TCP back-off, which delays the next election. Measured with a 28 s partition
+and a second partition 5 s later: writes resume after 21 s with the default, and after 0.7 s (at most 0.85 s) with 4.
 """
 
 
 @dataclass(frozen=True)
 class Files:
-    """The paths of the certificates and the configuration, all in one folder."""
+    """Paths of etcd's certificates and configuration."""
 
     folder: Path
 
     @property
     def configuration(self) -> Path:
-        """The configuration file; JSON, which is YAML."""
+        """Path of the configuration file. It contains JSON, which etcd reads as YAML."""
         return self.folder / "etcd.json"
 
     def certificate(self, leaf: str) -> Path:
-        """Certificate of the leaf `server`, `peer` or `client`."""
+        """Return the certificate path for `server`, `peer` or `client`."""
         return self.folder / f"{leaf}.crt"
 
     def key(self, leaf: str) -> Path:
-        """Key of the leaf."""
         return self.folder / f"{leaf}.key"
 
     def authority(self, leaf: str) -> Path:
-        """Certificate of the CA that signs the leaf."""
+        """Return the path of the CA certificate that signs this leaf."""
         return self.folder / ("peer-ca.crt" if leaf == "peer" else "client-ca.crt")
 
 
 @dataclass(frozen=True)
 class Start:
-    """As which member etcd starts. Counts only on an empty data folder."""
+    """Startup settings of a member. The initial cluster settings apply only to an empty data directory."""
 
     data: Path
     initial_cluster: str
     token: str
     existing: bool
-    """Whether it joins a cluster that is there, instead of being part of a new one."""
+    """Whether the member joins an existing cluster instead of forming a new one."""
     compares: bool = True
-    """Whether it compares its data with the others' before it serves. Members that start at once wait for each other's
-    answer until it is given up: 6 s each, at an election timeout of 400 ms, one after the other. Of five that had lost
-    their power none was elected for 21 s (measured), so they start in turn (`agent/cluster.py`)."""
+    """Whether the member runs etcd's initial corruption check, which compares its data with its peers'.
+
+    Members that start at the same time wait for each peer in turn, 6 s each with an election timeout of 400 ms. Five
+    members had no leader for 21 s after a power loss (measured), so the agent starts them one after another.
+    """
 
     @classmethod
     def with_log(cls, data: Path, *, compares: bool = True) -> Self:
-        """With the log that is there, or not at all. The unit's own check comes a moment before etcd opens its folder:
-        emptied in between, etcd would become the member that it was, without what it had acknowledged.
+        """Return settings with which etcd starts only if its write-ahead log exists.
+
+        The data directory could be emptied between the unit's check and etcd's start. With valid initial cluster
+        settings, etcd would then rejoin under its old ID without the writes that it had acknowledged.
         """
         return cls(data, "nobody=https://nobody:2380", token="nobody", existing=True, compares=compares)  # noqa: S106
 
 
 def client_url(address: str) -> str:
-    """A member's client URL."""
     return f"https://{address}:{CLIENT_PORT}"
 
 
 def metrics_url(address: str, path: str) -> str:
-    """URL of a path such as `/health` on a member's metrics port."""
     return f"http://{address}:{METRICS_PORT}{path}"
 
 
 def configuration(me: machine.Peer, etcd: machine.Etcd, files: Files, start: Start) -> str:
-    """The content of etcd's configuration file.
+    """Render etcd's configuration file.
 
-    Clients are served on the machine's own address only: 127.0.0.1:2379 belongs to the passthrough on masters.
+    Clients are served only on the machine's own address, because the local etcd proxy uses 127.0.0.1:2379.
     """
     peer = f"https://{me.address}:{PEER_PORT}"
     options: dict[str, Any] = {
@@ -111,7 +112,7 @@ def configuration(me: machine.Peer, etcd: machine.Etcd, files: Files, start: Sta
         "auto-compaction-mode": "periodic",
         "auto-compaction-retention": COMPACTION_RETENTION,
         "snapshot-count": SNAPSHOT_COUNT,
-        # A member that never comes back as a learner must not keep the next one out.
+        # A learner that never returns must not block the next learner.
         "max-learners": 2,
         "strict-reconfig-check": True,
         "pre-vote": True,
@@ -127,10 +128,10 @@ def configuration(me: machine.Peer, etcd: machine.Etcd, files: Files, start: Sta
 
 
 def unit(etcd: Path, files: Files, volume: Path, data: Path, hand_over: str) -> str:
-    """The systemd unit. `hand_over` is the command that gives leadership away before etcd is told to stop.
+    """Render the systemd unit. `hand_over` is the command that transfers leadership before etcd stops.
 
-    The condition keeps etcd from starting by itself on a disk that was wiped under it: it would vote again as the
-    member that it was. An empty folder is started only while it is prepared (`<data>.nonce` is there).
+    ExecCondition prevents etcd from starting on a wiped disk, where it would vote again under its old ID. etcd starts
+    on an empty directory only if the agent has prepared it, which `<data>.nonce` indicates.
     """
     return f"""[Unit]
 Description=etcd
@@ -169,9 +170,10 @@ WantedBy=multi-user.target
 
 
 def requests(me: machine.Peer) -> dict[str, Request]:
-    """The leaf certificates of a member's machine, by leaf.
+    """Return the certificate requests for a member's leaf certificates.
 
-    A peer's certificate is used on both ends, and etcd checks the address that the peer dials from.
+    The peer certificate is both a server and a client certificate, and etcd checks it against the peer's source
+    address.
     """
     return {
         "server": Request(me.name, names=(me.name, "localhost"), addresses=(me.address, "127.0.0.1"), server=True),

@@ -1,8 +1,8 @@
-"""The cluster's lock, on conditional writes to the object store: one membership change or replacement at a time.
+"""Cluster-wide lock that allows one membership change or replacement at a time.
 
-No clock is compared with another machine's. A contender watches the holder's last write; when it has not
-changed for the lock's own time, by the watcher's clock, it is taken over with a conditional write. The holder confirms
-with a conditional write before each thing that it does, so that one that was overtaken stops.
+The lock uses conditional writes to the object store and never compares the clocks of two machines. A contender takes
+over when it has seen no write for the lock's duration, measured on its own clock. The holder renews the lock before
+each action, so a holder that has lost the lock stops.
 """
 
 import secrets
@@ -17,15 +17,15 @@ from kube_ha.node.etcd.record import Lock
 
 
 class LockedError(Exception):
-    """Somebody else holds the lock."""
+    """Another machine holds the lock."""
 
 
 class LockLostError(Exception):
-    """The lock was taken over while this machine held it."""
+    """Another machine took over the lock while this machine held it."""
 
 
 class Store(Protocol):
-    """The part of a cloud that the lock needs."""
+    """Object store operations that the lock needs."""
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 
@@ -36,7 +36,7 @@ class Store(Protocol):
 
 
 class ClusterLock:
-    """The lock as one machine sees it. `holder` is the machine's name: its next incarnation holds what it held."""
+    """One machine's client for the lock. `holder` is the machine's name, so a replacement machine inherits the lock."""
 
     def __init__(self, store: Store, key: str, holder: str, clock: Callable[[], float] = time.monotonic) -> None:
         self._store = store
@@ -50,16 +50,16 @@ class ClusterLock:
 
     @property
     def left_behind(self) -> bool:
-        """Whether the store did not answer when the lock was to be freed: `forget` frees it."""
+        """Whether the last release failed because the store was unavailable. `release_stale` retries it."""
         return self._left_behind is not None
 
     @contextmanager
     def hold(self, purpose: str, seconds: float) -> Iterator[None]:
-        """Hold the lock for a while; within a longer purpose of this machine's own it is left to that one.
+        """Hold the lock for the block. If this machine already holds it for another purpose, it is not released.
 
         Raises:
-            LockedError: somebody else holds it; says who and what for.
-            CloudError: the store did not answer.
+            LockedError: Another machine holds the lock. The message names the holder and the purpose.
+            CloudError: The store is unavailable.
         """
         before = self.acquire(purpose, seconds)
         try:
@@ -70,49 +70,52 @@ class ClusterLock:
 
     @contextmanager
     def hold_while_alive(self, purpose: str, seconds: float) -> Iterator[None]:
-        """The same for work of any length that two may do without harm: others take over `seconds` after a death."""
-        over = threading.Event()
+        """Hold the lock and renew it in the background. Others can take over `seconds` after this process dies.
+
+        Use this only for work that is safe to run twice at the same time.
+        """
+        finished = threading.Event()
 
         def renew() -> None:
-            while not over.wait(seconds / 4):
+            while not finished.wait(seconds / 4):
                 with suppress(CloudError, LockLostError):
                     self.confirm()
 
         with self.hold(purpose, seconds):
-            renewing = threading.Thread(target=renew, daemon=True)
-            renewing.start()
+            renewer = threading.Thread(target=renew, daemon=True)
+            renewer.start()
             try:
                 yield
             finally:
-                over.set()
-                renewing.join()
+                finished.set()
+                renewer.join()
 
     def acquire(self, purpose: str, seconds: float) -> Lock | None:
-        """Take the lock, or raise as `hold` does. Returns an earlier hold of this machine, which keeps its purpose."""
+        """Acquire the lock, or raise like `hold`. Return this machine's earlier hold, if any, whose purpose is kept."""
         current, etag = self.read()
-        own = current is not None and current.holder == self._holder
-        # A hold that this machine meant to release is not continued.
-        mine = current if own and current is not None and current.nonce != self._left_behind else None
-        if current is not None and current.holder and not own and not self._abandoned(current, etag):
+        held_by_self = current is not None and current.holder == self._holder
+        # Do not continue a hold that this machine failed to release.
+        earlier_hold = current if held_by_self and current is not None and current.nonce != self._left_behind else None
+        if current is not None and current.holder and not held_by_self and not self._abandoned(current, etag):
             raise LockedError(f"{current.holder} holds the cluster's lock: {current.purpose}")
-        wanted = Lock(
+        new_lock = Lock(
             holder=self._holder,
-            purpose=mine.purpose if mine else purpose,
+            purpose=earlier_hold.purpose if earlier_hold else purpose,
             nonce=secrets.token_hex(8),
-            seconds=max(seconds, mine.seconds) if mine else seconds,
+            seconds=max(seconds, earlier_hold.seconds) if earlier_hold else seconds,
         )
         try:
-            self._etag = self._put(wanted, etag)
+            self._etag = self._put(new_lock, etag)
         except ConflictError:
             raise LockedError("another machine took the cluster's lock first") from None
-        self._held = wanted
-        return mine
+        self._held = new_lock
+        return earlier_hold
 
     def confirm(self) -> None:
-        """Renew the lock before doing something that needs it.
+        """Renew the lock before an action that requires it.
 
         Raises:
-            LockLostError: it was taken over, or never held.
+            LockLostError: The lock was taken over or was never held.
         """
         if self._held is None or self._etag is None:
             raise LockLostError("the cluster's lock is not held")
@@ -125,7 +128,7 @@ class ClusterLock:
         self._held = renewed
 
     def release(self) -> None:
-        """Free the lock if this machine holds it."""
+        """Release the lock if this machine holds it."""
         if self._held is None or self._etag is None:
             return
         held, self._held = self._held, None
@@ -137,20 +140,22 @@ class ClusterLock:
         self._left_behind = None
 
     def forget(self, spared: str) -> None:
-        """Free what this machine left behind, and what an earlier incarnation of it held when it ended, unless that was
-        for `spared`: nobody goes on with it, and the others would wait until its time is over. Raises `CloudError`.
+        """Release a stale hold, so that other machines need not wait for it to expire. Raises `CloudError`.
+
+        A hold is stale if its release failed, or if an earlier agent with this machine's name acquired it for any
+        purpose except `keep_purpose`.
         """
         current, etag = self.read()
         if self._held is not None or current is None or current.holder != self._holder:
             return
         if current.nonce == self._left_behind or current.purpose != spared:
-            # If this fails, somebody has overtaken it.
+            # A conflict means that another machine has taken over the lock.
             with suppress(ConflictError):
                 self._put(_free(current), etag)
         self._left_behind = None
 
     def read(self) -> tuple[Lock | None, str | None]:
-        """The stored lock, with its etag; None if the lock was never held."""
+        """Return the stored lock and its ETag, or `(None, None)` if the lock was never held."""
         try:
             content, etag = self._store.get(self._key)
         except NotFoundError:

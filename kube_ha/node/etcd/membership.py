@@ -1,11 +1,11 @@
-"""Which member of which cluster a machine becomes: the decision table that prevents split brain. First match wins.
+"""Decision table that determines how a machine joins etcd without causing a split brain. The first match wins.
 
-Pure: what is known goes in as a `Situation`, what to do comes out as a `Decision`. Two rules carry it:
+`decide` maps a `Situation` to a `Decision` and does no I/O. Two rules apply:
 
-- A member votes in a generation with one history. One with an empty disk may form a cluster only together with all
-  of its members, each with a blank disk that the record knows; else it comes in as a learner, by the consent of a
-  quorum, under a new ID.
-- "Unreadable" is not "absent": nothing is formed, removed or set aside because something did not answer.
+- A member votes with only one history per generation. A member with an empty disk may form a cluster only together with
+  all other members, each with a blank disk that is registered in the cluster record. Otherwise it joins as a learner
+  under a new ID, which requires a quorum.
+- Unreadable does not mean absent. Nothing is formed, removed or set aside because a request failed.
 """
 
 from collections.abc import Callable, Mapping
@@ -16,11 +16,11 @@ from typing import Final
 from kube_ha.node.etcd.record import Record, RestoreOrder, State
 
 NO_QUORUM: Final = "no data, the cluster exists, and no quorum of it answers"
-"""The message of a member with an empty disk, while it waits for the others."""
+"""Status message of a member with an empty disk while it waits for a quorum."""
 
 
 class Unreadable(Enum):
-    """The object store did not answer, or not with what was asked."""
+    """Marker for an object store request that failed or returned invalid data."""
 
     UNREADABLE = "unreadable"
 
@@ -29,18 +29,18 @@ UNREADABLE: Final = Unreadable.UNREADABLE
 
 
 class Mark(Enum):
-    """The object store's record of this member having had data in a generation."""
+    """Whether the object store records that this member had data in a generation."""
 
     NONE = "none"
     OURS = "ours"
-    """It names the folder that is prepared on this volume and that etcd never ran on."""
+    """The mark refers to the directory that is prepared on this volume, and etcd has never run on it."""
     SPENT = "spent"
-    """It names one on a disk that is gone, or that etcd ran on."""
+    """The mark refers to a directory on a lost disk, or to a directory that etcd has run on."""
 
 
 @dataclass(frozen=True)
 class Data:
-    """etcd's data on this member's volume."""
+    """Identity of the etcd data on this member's volume."""
 
     uid: str
     generation: int
@@ -49,50 +49,51 @@ class Data:
 
 @dataclass(frozen=True)
 class Voter:
-    """A member in a quorum's list."""
+    """Entry in etcd's member list, which can also be a learner."""
 
     member_id: int
     peer_url: str
     learner: bool
     healthy: bool
     name: str = ""
-    """Empty for one that has never started."""
+    """Member name, or "" if the member has never started."""
 
 
 @dataclass(frozen=True)
 class Quorum:
-    """A member list that a quorum agreed on just now, of the generation asked for."""
+    """Member list that a quorum of the requested generation has just confirmed."""
 
     members: tuple[Voter, ...]
 
     def has(self, member_id: int) -> bool:
-        """Whether the member with this ID is in the list."""
         return any(member.member_id == member_id for member in self.members)
 
     def at(self, peer_url: str) -> Voter | None:
-        """The member at this peer URL."""
         return next((member for member in self.members if member.peer_url == peer_url), None)
 
     def survives_removal(self, member_id: int) -> bool:
-        """Whether the healthy voters without this member are a majority of the voters without it."""
+        """Return whether the remaining voters still have a healthy majority without this member."""
         rest = [member for member in self.members if not member.learner and member.member_id != member_id]
         return sum(member.healthy for member in rest) >= len(rest) // 2 + 1
 
     def given_up(self, stack: Mapping[str, str]) -> tuple[Voter, ...]:
-        """Members that a stack has no more; `stack` is name → peer URL of those that it has."""
-        return tuple(one for one in self.members if one.name not in stack and one.peer_url not in stack.values())
+        """Return the members that are no longer in `stack`, which maps the desired members' names to peer URLs."""
+        return tuple(
+            member for member in self.members if member.name not in stack and member.peer_url not in stack.values()
+        )
 
     def next_removal(self, stack: Mapping[str, str]) -> Voter | None:
-        """The next member to remove of those that the stack dropped; None if there is none, or if the others
-        would be left without a quorum. First who costs it nothing: learners, then the dead.
+        """Return the next obsolete member that can be removed without losing quorum, or None.
+
+        Learners are removed first and unhealthy members next, because removing them does not reduce availability.
         """
-        ordered = sorted(self.given_up(stack), key=lambda one: (not one.learner, one.healthy))
-        return next((one for one in ordered if one.learner or self.survives_removal(one.member_id)), None)
+        ordered = sorted(self.given_up(stack), key=lambda member: (not member.learner, member.healthy))
+        return next((member for member in ordered if member.learner or self.survives_removal(member.member_id)), None)
 
 
 @dataclass(frozen=True)
 class Situation:
-    """Everything the decision follows from."""
+    """All inputs of a membership decision."""
 
     uid: str
     member: str
@@ -100,25 +101,25 @@ class Situation:
     data: Data | None
     record: Record | Unreadable | None
     joined: Mark
-    """Of the record's generation; counts only where there is a record."""
+    """Mark for the record's generation. It is ignored if there is no record."""
     quorum: Quorum | None
-    """Of the record's generation; None where none answers or there is no record."""
+    """Quorum of the record's generation, or None if no quorum responds or there is no record."""
     order: RestoreOrder | None = None
     restored: Mark = Mark.NONE
-    """Of the order's generation."""
+    """Mark for the restore order's generation."""
     ordered_quorum: Quorum | None = None
-    """Of the order's generation."""
+    """Quorum of the restore order's generation."""
     stack: frozenset[str] | None = None
-    """Names of the members that the stack has, by its program's last word; None where nobody knows."""
+    """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
 
     @property
     def given_up(self) -> bool:
-        """Whether the stack has this member no more."""
+        """Whether this member was removed from the stack."""
         return self.stack is not None and self.member not in self.stack
 
 
 class Action(Enum):
-    """The member's action. Those that say "again" decide anew afterwards."""
+    """Action for a member to take. Some actions are followed by a new decision."""
 
     RESTORE = "restore the ordered snapshot, start"
     SET_ASIDE = "set the data aside, decide again"
@@ -133,7 +134,7 @@ class Action(Enum):
 
 @dataclass(frozen=True)
 class Decision:
-    """A row of the table, chosen."""
+    """The table row that matched, with its action and reason."""
 
     row: int
     action: Action
@@ -141,7 +142,7 @@ class Decision:
 
 
 def decide(situation: Situation) -> Decision:
-    """The first row that matches. Rows are those of the table in the design, 1 to 9."""
+    """Return the decision of the first matching row in `ROWS`."""
     for row in ROWS:
         if decision := row(situation):
             return decision
@@ -149,11 +150,11 @@ def decide(situation: Situation) -> Decision:
 
 
 def overtakes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
-    """Whether an order is newer than this member's data of the cluster `uid`, and no older than the cluster."""
+    """Return whether a restore order is newer than this member's data of cluster `uid` and not older than the record."""
     if isinstance(record, Unreadable):
         return False
-    had = data.generation if data and data.uid == uid else 0
-    return order.generation > had and order.generation >= (record.generation if record else 0)
+    data_generation = data.generation if data and data.uid == uid else 0
+    return order.generation > data_generation and order.generation >= (record.generation if record else 0)
 
 
 def _row_1_restore(now: Situation) -> Decision | None:
@@ -161,16 +162,23 @@ def _row_1_restore(now: Situation) -> Decision | None:
     if order is None or not overtakes(order, now.record, now.data, now.uid):
         return None
     if now.member in order.members and now.restored is not Mark.SPENT and _is_awaited(order, now):
-        return Decision(1, Action.RESTORE, f"generation {order.generation} is ordered from {order.snapshot}")
+        return Decision(
+            1, Action.RESTORE, f"a restore of generation {order.generation} from {order.snapshot} was requested"
+        )
     if now.data is not None:
-        why = "its quorum went on without" if now.ordered_quorum else "this member took part in it, or is not in it"
-        return Decision(1, Action.SET_ASIDE, f"generation {order.generation} replaced the data's, and {why}")
+        reason = (
+            "its quorum continued without this member"
+            if now.ordered_quorum
+            else "this member already restored it or is not part of it"
+        )
+        return Decision(1, Action.SET_ASIDE, f"generation {order.generation} supersedes the local data, and {reason}")
     return None
 
 
 def _is_awaited(order: RestoreOrder, now: Situation) -> bool:
-    """Whether nobody has removed the member that this one would be. One that comes late, and never voted, begins with
-    the log that all of its generation began with, and is brought up to date.
+    """Return whether this member is still in the restored cluster's member list, or no quorum responds yet.
+
+    A late member has never voted, so it can safely start from the same snapshot as the others and catch up.
     """
     return now.ordered_quorum is None or now.ordered_quorum.has(order.member_id(now.member))
 
@@ -179,37 +187,52 @@ def _row_2_unreadable(now: Situation) -> Decision | None:
     if not isinstance(now.record, Unreadable):
         return None
     if now.data is not None and now.data.uid == now.uid:
-        return Decision(2, Action.START, "the record cannot be read, and there is data of this cluster")
-    return Decision(2, Action.WAIT, "the record cannot be read and there is no data of this cluster: nothing is safe")
+        return Decision(
+            2, Action.START, "the cluster record cannot be read, but the local data belongs to this cluster"
+        )
+    return Decision(
+        2,
+        Action.WAIT,
+        "the cluster record cannot be read and there is no local data of this cluster: no action is safe",
+    )
 
 
 def _row_3_outdated(now: Situation) -> Decision | None:
     if now.data is not None and now.data.uid != now.uid:
-        return Decision(3, Action.SET_ASIDE, f"the data is of cluster {now.data.uid}, not of {now.uid}")
+        return Decision(3, Action.SET_ASIDE, f"the data belongs to cluster {now.data.uid}, not to {now.uid}")
     if now.data is None or not isinstance(now.record, Record):
         return None
     if now.data.generation < now.record.generation:
-        why = f"the data is of generation {now.data.generation}, the cluster is at {now.record.generation}"
+        reason = (
+            f"the data is from generation {now.data.generation}, but the cluster is at generation"
+            f" {now.record.generation}"
+        )
         if now.quorum is None:
-            return Decision(3, Action.WAIT, f"{why}, of which no quorum answers: make restore, if none can come back")
-        return Decision(3, Action.SET_ASIDE, why)
+            return Decision(
+                3,
+                Action.WAIT,
+                f"{reason}, which has no reachable quorum. If the quorum cannot recover, run `kube-ha restore`",
+            )
+        return Decision(3, Action.SET_ASIDE, reason)
     if now.quorum is not None and not now.quorum.has(now.data.member_id):
-        return Decision(3, Action.SET_ASIDE, f"a quorum answers and {now.data.member_id:x} is not among its members")
+        return Decision(3, Action.SET_ASIDE, f"a quorum responds and does not list member {now.data.member_id:x}")
     return None
 
 
 def _row_4_data(now: Situation) -> Decision | None:
     if now.data is None:
         return None
-    return Decision(4, Action.START, f"there is data of {now.data.member_id:x}")
+    return Decision(4, Action.START, f"found data of member {now.data.member_id:x}")
 
 
 def _row_9_given_up(now: Situation) -> Decision | None:
-    # One that has put its disk down is waited for by all that form the cluster with it.
-    forms = isinstance(now.record, Record) and now.record.state is State.FORMING and now.joined is Mark.OURS
-    if not now.given_up or forms:
+    # A member that has registered its disk must continue, because the other founding members wait for it.
+    is_forming = isinstance(now.record, Record) and now.record.state is State.FORMING and now.joined is Mark.OURS
+    if not now.given_up or is_forming:
         return None
-    return Decision(9, Action.WAIT, f"no data, and the stack has no {now.member} any more: its machine is to be ended")
+    return Decision(
+        9, Action.WAIT, f"no data, and {now.member} was removed from the stack: waiting for this machine to be deleted"
+    )
 
 
 def _row_5_no_record(now: Situation) -> Decision | None:
@@ -217,10 +240,10 @@ def _row_5_no_record(now: Situation) -> Decision | None:
         return Decision(5, Action.CREATE_RECORD, "no data and no record: a new cluster")
     if isinstance(now.record, Unreadable) or now.record.begun or now.stack is None:
         return None
-    if not (gone := now.record.members.keys() - now.stack):
+    if not (removed := now.record.members.keys() - now.stack):
         return None
-    why = f"the cluster has not begun, and waits for {', '.join(sorted(gone))}, which the stack has no more"
-    return Decision(5, Action.CREATE_RECORD, why)
+    reason = f"the cluster has not started and waits for {', '.join(sorted(removed))}, which the stack no longer has"
+    return Decision(5, Action.CREATE_RECORD, reason)
 
 
 def _row_6_forming(now: Situation) -> Decision | None:
@@ -229,7 +252,7 @@ def _row_6_forming(now: Situation) -> Decision | None:
         return None
     if record.members.get(now.member) != now.peer_url:
         return None
-    return Decision(6, Action.FORM, f"generation {record.generation} is forming, and this member has no data of it")
+    return Decision(6, Action.FORM, f"generation {record.generation} is forming, and this member has no data from it")
 
 
 def _row_7_in_the_list(now: Situation) -> Decision | None:
@@ -239,14 +262,14 @@ def _row_7_in_the_list(now: Situation) -> Decision | None:
     if not now.quorum.survives_removal(old.member_id):
         return Decision(7, Action.WAIT, f"removing {old.member_id:x} would leave the others without quorum")
     return Decision(
-        7, Action.REPLACE, f"a quorum answers and lists this member as {old.member_id:x}, whose disk is gone"
+        7, Action.REPLACE, f"a quorum responds and lists this member as {old.member_id:x}, whose disk was lost"
     )
 
 
 def _row_8_not_in_the_list(now: Situation) -> Decision | None:
     if now.quorum is None:
         return None
-    return Decision(8, Action.JOIN, "a quorum answers and does not list this member")
+    return Decision(8, Action.JOIN, "a quorum responds and does not list this member")
 
 
 def _row_9_refuse(now: Situation) -> Decision | None:

@@ -1,7 +1,7 @@
-"""The passthrough on each master: the API server's one etcd endpoint, 127.0.0.1:2379, that ends connections to a
-dead member at once.
+"""Local etcd proxy on each control plane node, which is the API server's only etcd endpoint (127.0.0.1:2379).
 
-The API server's own etcd client stays on a silent member for up to 40 s. HAProxy's checks find it in under one.
+The API server's etcd client keeps using an unresponsive member for up to 40 s. HAProxy detects the failure in less than
+a second and closes the connections.
 """
 
 from typing import Final
@@ -20,32 +20,32 @@ SOCKET: Final = f"/run/{RUNTIME_FOLDER}/admin.sock"
 BACKEND: Final = "etcd"
 
 CHECK: Final = "/readyz?exclude=linearizable_read&exclude=data_corruption"
-"""Leaves the local read of /livez, and `non_learner`: a learner is live and refuses an API server's requests."""
+"""Health check that covers only a local read and `non_learner`. A learner is live but rejects API server requests."""
 
 
 def order(machine: Machine) -> list[Peer]:
-    """Members as this master prefers them: its own, then its zone's, then the zones after it in the stack's order.
+    """Return the members in order of preference: the local member, the same zone, then the following zones.
 
-    Beginning elsewhere in each zone keeps masters that lost their own member from all taking the same other one.
+    Each zone starts at a different position, so that nodes that lose their member do not all choose the same fallback.
     """
     zones = machine.kubernetes.zones
-    here = zones.index(machine.zone) if machine.zone in zones else 0
+    own_zone = zones.index(machine.zone) if machine.zone in zones else 0
 
     def distance(member: Peer) -> tuple[bool, int]:
-        there = zones.index(member.zone) if member.zone in zones else len(zones)
-        return member.name != machine.name, (there - here) % (len(zones) + 1)
+        member_zone = zones.index(member.zone) if member.zone in zones else len(zones)
+        return member.name != machine.name, (member_zone - own_zone) % (len(zones) + 1)
 
     return sorted(machine.etcd.members, key=distance)
 
 
 def render(machine: Machine) -> str:
-    """A master's passthrough configuration.
+    """Render the HAProxy configuration of the local etcd proxy.
 
-    Health is `CHECK` on the metrics port: all of /readyz and /health fail on every member during an election and would
-    take all of them out (measured: a gap of 2.5 s instead of 1.4 s).
+    The health check is `CHECK` on the metrics port. The full /readyz and /health fail on every member during an
+    election, which would remove all members (measured: an outage of 2.5 s instead of 1.4 s).
 
-    A member marked up ends the connections to those that no check looks after: they were made when no member was up,
-    and would last for hours.
+    When a member comes up, connections to the unchecked backup entries are closed. Those connections were opened while
+    no member was up, and would otherwise last for hours.
     """
     return f"""\
 global
@@ -63,7 +63,6 @@ listen {BACKEND}
 
 
 def service() -> str:
-    """The passthrough's systemd unit."""
     return unit(
         description="kube-ha: local etcd proxy",
         configuration=CONFIGURATION,

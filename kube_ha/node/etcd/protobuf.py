@@ -1,4 +1,4 @@
-"""Protobuf as far as etcd's files and calls need it: the numbers and byte strings of one message."""
+"""Minimal protobuf codec for etcd's files and calls. It supports only varint and length-delimited fields."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -8,29 +8,28 @@ BYTES: Final = 2
 
 
 def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
-    """Number and value of a message's fields. Raises `ValueError` where it is none."""
-    at = 0
-    while at < len(message):
-        tag, at = _varint(message, at)
-        value, at = _varint(message, at)
+    """Yield the number and value of each field. Raise `ValueError` if the message is invalid."""
+    offset = 0
+    while offset < len(message):
+        tag, offset = _varint(message, offset)
+        value, offset = _varint(message, offset)
         if tag & 7 == VARINT:
             yield tag >> 3, value
-        elif tag & 7 == BYTES and at + value <= len(message):
-            yield tag >> 3, message[at : at + value]
-            at += value
+        elif tag & 7 == BYTES and offset + value <= len(message):
+            yield tag >> 3, message[offset : offset + value]
+            offset += value
         else:
-            raise ValueError("a field that ends beyond its message, or of a kind that etcd has none of")
+            raise ValueError("protobuf field is truncated or has an unsupported wire type")
 
 
 def field(number: int, value: int | bytes) -> bytes:
-    """One field of a message; a number is not negative."""
+    """Encode one field. An integer value must not be negative."""
     if isinstance(value, bytes):
         return _number(number << 3 | BYTES) + _number(len(value)) + value
     return _number(number << 3 | VARINT) + _number(value)
 
 
 def _number(value: int) -> bytes:
-    """Seven bits a byte, the lowest first."""
     encoded = bytearray()
     while value > 0x7F:
         encoded.append(value & 0x7F | 0x80)
@@ -40,7 +39,7 @@ def _number(value: int) -> bytes:
 
 
 def _varint(message: bytes, at: int) -> tuple[int, int]:
-    """The number that begins at `at`, and where it ends."""
+    """Decode the varint at `offset`, and return its value and end offset."""
     value = 0
     for shift in range(0, 70, 7):
         if at >= len(message):
@@ -49,4 +48,4 @@ def _varint(message: bytes, at: int) -> tuple[int, int]:
         at += 1
         if message[at - 1] < 0x80:
             return value, at
-    raise ValueError("a number without an end")
+    raise ValueError("protobuf varint is not terminated")

@@ -1,7 +1,7 @@
-"""The objects under `clusters/<uid>/`: the cluster's record, restore orders, the lock.
+"""Objects under `clusters/<uid>/`: the cluster record, the restore order and the lock.
 
-Each object can be deleted at any time without a second cluster coming of it. So what a record or an order means, and
-which members have acted on it, is one object: nobody can delete the one without the other.
+Deleting any of these objects must never cause a second cluster to form. A record or order is therefore stored in the
+same object as the list of members that have acted on it.
 """
 
 import hashlib
@@ -13,142 +13,142 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 PEER_PORT: Final = 2380
 
 REVISIONS: Final = 1_000_000_000
-"""etcd's own advice for restores under Kubernetes: more than there can have been since a snapshot."""
+"""Revision bump that etcd recommends for Kubernetes restores. It exceeds any realistic number of lost writes."""
 
 
 class Stored(BaseModel):
-    """Base of what is stored: immutable. Unknown keys are ignored: an older agent reads what a newer one wrote."""
+    """Base class of stored objects. They are immutable and ignore unknown keys, so older agents can read newer objects."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
     def encode(self) -> bytes:
-        """The object's bytes."""
         return self.model_dump_json().encode()
 
 
 class State(StrEnum):
-    """How far a generation of the cluster has come."""
+    """Bootstrap state of a cluster generation."""
 
     FORMING = "forming"
-    """Members may form it with the blank disks that they put down in it."""
+    """Members may form the cluster with the blank disks that they registered in the record."""
     FORMED = "formed"
-    """Only a quorum lets an empty disk in."""
+    """A member with an empty disk can join only through a quorum."""
 
 
 class Static(Stored):
-    """The initial cluster that etcd computes its identities from."""
+    """Static bootstrap configuration, from which etcd derives member and cluster IDs."""
 
     generation: int = Field(ge=1)
     token: str = Field(min_length=1)
     members: dict[str, str] = Field(min_length=1)
-    """Name → peer URL."""
+    """Peer URL of each member, by name."""
 
     def member_id(self, name: str) -> int:
-        """The ID of an initial member as etcd computes it (membership.computeMemberID of a static bootstrap)."""
+        """Return an initial member's ID, computed like etcd's `membership.computeMemberID`."""
         digest = hashlib.sha1((self.members[name] + self.token).encode(), usedforsecurity=False).digest()
         return int.from_bytes(digest[:8], "big")
 
     @property
     def cluster_id(self) -> int:
-        """The cluster's ID as etcd computes it (RaftCluster.genID of a static bootstrap)."""
+        """Cluster ID, computed like etcd's `RaftCluster.genID`."""
         identities = sorted(self.member_id(name) for name in self.members)
         packed = b"".join(identity.to_bytes(8, "big") for identity in identities)
         return int.from_bytes(hashlib.sha1(packed, usedforsecurity=False).digest()[:8], "big")
 
     @property
     def initial_cluster(self) -> str:
-        """etcd's `initial-cluster`."""
         return ",".join(f"{name}={url}" for name, url in sorted(self.members.items()))
 
 
 class Record(Static):
-    """`record.json`: which cluster this is. Members that have data write it again where it is lost."""
+    """Identity of the cluster, stored as `record.json`. Members with data recreate the record if it is lost."""
 
     state: State
     joined: dict[str, str] | None = None
-    """Member → nonce of the blank disk with which it begins. The cluster begins when all are here: a member that has
-    data of another one never puts itself down. None where it began otherwise."""
+    """Nonce of each member's blank disk, or None if the cluster did not start from blank disks.
+
+    The cluster starts once all members have registered. A member with data of another cluster never registers.
+    """
     cluster: int = 0
-    """The cluster's ID, where members that have its data wrote the record again: `token` is not the one that it began
-    with."""
+    """Cluster ID of a recreated record, whose `token` differs from the original token. Otherwise 0."""
 
     @property
     def cluster_id(self) -> int:
-        """The cluster's ID in etcd."""
         return self.cluster or super().cluster_id
 
     @property
     def begun(self) -> bool:
-        """Whether a member may have data of it."""
+        """Whether any member may already have data of this cluster."""
         return self.state is State.FORMED or self.joined is None or not self.missing
 
     @property
     def missing(self) -> tuple[str, ...]:
-        """Members that have not said that their disk is blank."""
+        """Members that have not registered a blank disk."""
         return tuple(sorted(self.members.keys() - (self.joined or {}).keys()))
 
 
 class RestoreOrder(Static):
-    """`restore.json`: become a new generation from this snapshot."""
+    """Request to start a new generation from a snapshot, stored as `restore.json`."""
 
     snapshot: str = Field(min_length=1)
     """Key of the snapshot in the bucket."""
     sha256: str
     begins_at: int = 0
-    """Revision of the new history's first write; beyond every revision that any history before it came to."""
+    """Revision of the first write after the restore. It is higher than all revisions of earlier generations."""
     bump: int = REVISIONS
-    """The number added to the snapshot's revision for that."""
+    """Amount added to the snapshot's revision to reach `begins_at`."""
     masters: tuple[str, ...] = ()
-    """Masters whose API servers stop first."""
+    """Control plane nodes whose API servers must stop first."""
     time: float = 0
-    """Unix time of the order, by the clock of whoever gave it; for people."""
+    """Unix time of the request on the requester's clock. It is informational only."""
     withdrawn: str = ""
-    """Why nobody has to obey it any more: no majority could restore the snapshot. Empty while it holds."""
+    """Reason why the order was cancelled because no majority could restore the snapshot. Empty while it is active."""
     restored: dict[str, str] = {}
-    """Member → nonce of the folder that it has, or may have, restored the snapshot to. Nobody does so twice."""
+    """Nonce of the directory into which each member has, or may have, restored the snapshot. No member restores twice.
+    """
     finished: bool = False
-    """Whether the new generation has served."""
+    """Whether the new generation has served requests."""
 
     def record(self) -> Record:
-        """The record of the ordered generation.
+        """Return the record of the restored generation.
 
-        It is formed from the start: an empty disk that took part in the static initial cluster would be taken for one
-        that has the snapshot, since the restored members' logs begin after it.
+        Its state is FORMED from the start. Otherwise a member with an empty disk could join the initial cluster and
+        never receive the snapshot's data, because the restored members' logs begin after the snapshot.
         """
         return Record(generation=self.generation, token=self.token, members=self.members, state=State.FORMED)
 
 
 class Encrypted(Stored):
-    """`encrypted.json`: all that is encrypted in etcd was written with one key. If this is not known, API servers
-    read with every key that there ever was."""
+    """Proof that one key encrypts all encrypted data in etcd, stored as `encrypted.json`.
+
+    Without this object, API servers keep all retired keys for reading.
+    """
 
     key: str
-    """Its name."""
     generation: int
-    """Of the restore before that; 0 where there was none."""
+    """Generation of the last restore before this object was written, or 0 if there was none."""
 
 
 class Lock(Stored):
-    """`lock.json`."""
+    """State of a lock, stored as `lock.json`."""
 
     holder: str
-    """Name of the machine, over its incarnations; empty when free."""
+    """Name of the machine that holds the lock, or "" if the lock is free. A replacement machine has the same name."""
     purpose: str
     nonce: str
-    """New with every write, so that a watcher sees a renewal."""
+    """Random value that changes with every write, so that contenders can see renewals."""
     seconds: float = Field(gt=0)
-    """Without a renewal for this long, by the watcher's own clock, it may be taken over."""
+    """Time without a renewal after which a contender may take over, measured on the contender's clock."""
 
     @model_validator(mode="after")
     def free_has_no_purpose(self) -> Self:
-        """A free lock is for nothing."""
+        """Reject a free lock that has a purpose."""
         if not self.holder and self.purpose:
             raise ValueError("a lock without a holder has no purpose")
         return self
 
 
 class Keys:
-    """Keys of one cluster's objects."""
+    """Bucket keys of a cluster's objects."""
 
     def __init__(self, uid: str) -> None:
         self._prefix = f"clusters/{uid}"
@@ -160,22 +160,21 @@ class Keys:
         self.all_settings: Final = f"{self._prefix}/settings/"
 
     def restored(self, generation: int, member: str) -> str:
-        """The key under which older agents record the content of `RestoreOrder.restored`."""
+        """Return the key that older agents use instead of `RestoreOrder.restored`."""
         return f"{self._prefix}/restored/{generation}/{member}"
 
     def presence(self, machine: str) -> str:
-        """The key of a machine's own record."""
+        """Return the key of the record that a machine writes about itself."""
         return f"{self._prefix}/machines/{machine}.json"
 
     def settings(self, machine: str) -> str:
-        """The key of the settings that a machine's components run with (`agent/health/settings_in_force.py`)."""
+        """Return the key of the settings that a machine's components currently use."""
         return f"{self.all_settings}{machine}.json"
 
     def healed(self, machine: str) -> str:
-        """When a machine was last replaced for its health, and why."""
+        """Return the key that records when and why an unhealthy machine was last replaced."""
         return f"{self._prefix}/healed/{machine}.json"
 
 
 def peer_url(address: str) -> str:
-    """A member's peer URL."""
     return f"https://{address}:{PEER_PORT}"

@@ -1,14 +1,14 @@
-"""A restore as the machines carry it out: what each of them has done, and when the next thing may happen. Pure.
+"""Progress of a restore across machines. This module does no I/O.
 
-    1. every member fetches and restores the snapshot beside its data           prepared/<member>
-       nothing has been stopped yet: a snapshot that is damaged costs nothing
-    2. a majority is prepared: masters stop API servers and what writes through them   stopped/<master>
-    3. they are stopped: members say where the old history ends, exchange the data     left/<member>
-    4. the new generation has a quorum: a member tidies what the snapshot holds        finished
-    5. masters start again
+1. Each member downloads the snapshot and restores it next to its data (`prepared/<member>`). Nothing has stopped yet,
+so a corrupt snapshot causes no outage.
+2. Once a majority is prepared, control plane nodes stop their API servers and controllers (`stopped/<master>`).
+3. Members record their last revision and switch to the restored data (`left/<member>`).
+4. Once the new generation has quorum, one member cleans up the restored data (`finished`).
+5. The control plane nodes start again.
 
-All objects are under `clusters/<uid>/restores/<generation>/`. None of them protects data: that is what the marks
-`restored/…` and row 1 of the membership table do. They keep the order of things, and tell people how far it is.
+These objects are under `clusters/<uid>/restores/<generation>/`. They only order the steps and show progress. Data is
+protected by the `restored` marks and by row 1 of the membership table.
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,107 +18,109 @@ from typing import Final, Self
 from kube_ha.node.etcd.record import RestoreOrder, Stored
 
 STOP_SECONDS: Final = 30.0
-"""How long members wait for masters once a majority is prepared. One that is dead or cut off from the object store
-cannot say that it stopped; it cannot do harm either: revisions are bumped, so its caches are void."""
+"""Time that members wait for control plane nodes to stop once a majority is prepared.
+
+A node that is down or cannot reach the object store cannot confirm that it stopped. Such a node is harmless, because
+the revision bump invalidates its caches.
+"""
 
 
 class Preparation(Stored):
-    """`prepared/<member>`."""
+    """Result of a member's preparation, stored as `prepared/<member>`."""
 
     error: str = ""
-    """Why this member cannot restore that snapshot, whatever it tries; empty when it has."""
+    """Permanent error that prevents this member from restoring the snapshot. Empty on success."""
 
 
 class Ended(Stored):
-    """`left/<member>`: the end of the old history, as this member has it."""
+    """A member's last revision before the restore, stored as `left/<member>`."""
 
     revision: int
-    """0 where it had no data or etcd did not answer."""
+    """Last revision, or 0 if the member had no data or etcd did not respond."""
 
 
 class Finished(Stored):
-    """`finished`."""
+    """Marker of a completed restore, stored as `finished`."""
 
     member: str
 
 
 class RestoreKeys:
-    """Keys of one restore's objects."""
+    """Bucket keys of one restore."""
 
     def __init__(self, uid: str, generation: int) -> None:
         self.prefix: Final = f"clusters/{uid}/restores/{generation}/"
         self.finished: Final = f"{self.prefix}finished"
 
     def prepared(self, member: str) -> str:
-        """`Preparation`."""
         return f"{self.prefix}prepared/{member}"
 
     def stopped(self, master: str) -> str:
-        """This master's API server is stopped."""
+        """Return the key that marks this node's API server as stopped."""
         return f"{self.prefix}stopped/{master}"
 
     def left(self, member: str) -> str:
-        """`Ended`."""
         return f"{self.prefix}left/{member}"
 
 
 @dataclass(frozen=True)
 class Progress:
-    """How far a restore is."""
-
     order: RestoreOrder
     prepared: frozenset[str] = frozenset()
     failed: Mapping[str, str] = field(default_factory=dict)
-    """Member → why it cannot."""
+    """Error message of each member that cannot restore the snapshot."""
     stopped: frozenset[str] = frozenset()
     left: Mapping[str, int] = field(default_factory=dict)
-    """Member → revision at which the old history ends for it."""
+    """Last revision of each member before the restore."""
     finished: bool = False
 
     @classmethod
     def read(cls, order: RestoreOrder, uid: str, objects: Mapping[str, bytes]) -> Self:
-        """From the objects under the restore's prefix: key → content; that of `stopped/…` is not looked at."""
+        """Parse the objects under the restore's prefix, given by key. The content of `stopped/` objects is ignored."""
         keys = RestoreKeys(uid, order.generation)
-        said = {key.removeprefix(keys.prefix): content for key, content in objects.items()}
+        by_name = {key.removeprefix(keys.prefix): content for key, content in objects.items()}
         preparations = {
-            name: Preparation.model_validate_json(content) for name, content in _below("prepared/", said).items()
+            name: Preparation.model_validate_json(content) for name, content in _below("prepared/", by_name).items()
         }
         return cls(
             order=order,
-            prepared=frozenset(name for name, one in preparations.items() if not one.error),
-            failed={name: one.error for name, one in sorted(preparations.items()) if one.error},
-            stopped=frozenset(_below("stopped/", said)),
-            left={name: Ended.model_validate_json(one).revision for name, one in sorted(_below("left/", said).items())},
-            finished="finished" in said,
+            prepared=frozenset(name for name, entry in preparations.items() if not entry.error),
+            failed={name: entry.error for name, entry in sorted(preparations.items()) if entry.error},
+            stopped=frozenset(_below("stopped/", by_name)),
+            left={
+                name: Ended.model_validate_json(entry).revision
+                for name, entry in sorted(_below("left/", by_name).items())
+            },
+            finished="finished" in by_name,
         )
 
     @property
     def majority(self) -> int:
-        """How many members have to be prepared."""
+        """Number of members that must be prepared."""
         return len(self.order.members) // 2 + 1
 
     @property
     def is_prepared(self) -> bool:
-        """Whether enough members have the snapshot to form the new generation: from here on it goes through."""
+        """Whether enough members have the snapshot to form the new generation. The restore then always continues."""
         return len(self.prepared & self.order.members.keys()) >= self.majority
 
     @property
     def is_impossible(self) -> bool:
-        """Whether so many members cannot restore the snapshot that no majority of the others is left."""
+        """Whether so many members have failed that a majority is impossible."""
         return len(self.order.members) - len(self.failed.keys() & self.order.members.keys()) < self.majority
 
     @property
     def running_masters(self) -> tuple[str, ...]:
-        """Masters that have not said that they stopped."""
+        """Control plane nodes that have not confirmed that they stopped."""
         return tuple(sorted(set(self.order.masters) - self.stopped))
 
     @property
     def ended_at(self) -> int | None:
-        """The last revision of the old history; None where nobody could tell."""
+        """Last revision before the restore, or None if no member reported one."""
         return max(self.left.values(), default=0) or None
 
     def stage(self) -> str:
-        """The current stage, in words."""
+        """Describe the current stage."""
         if self.finished:
             return "finished"
         if self.is_impossible:
@@ -129,9 +131,9 @@ class Progress:
                 f"{len(self.prepared)} of {self.majority} members have the snapshot, waiting for {', '.join(missing)}"
             )
         if self.running_masters and not self.left:
-            return f"stopping the control plane of {', '.join(self.running_masters)}"
+            return f"stopping the control plane on {', '.join(self.running_masters)}"
         counted = f"{len(self.left)} of {len(self.order.members)}"
-        return f"{counted} members have left the old history; the new one has no quorum yet"
+        return f"{counted} members have switched to the restored data; waiting for quorum"
 
 
 def _below(folder: str, said: Mapping[str, bytes]) -> dict[str, bytes]:
@@ -139,5 +141,5 @@ def _below(folder: str, said: Mapping[str, bytes]) -> dict[str, bytes]:
 
 
 def masters(presences: Iterable[Mapping[str, str]]) -> tuple[str, ...]:
-    """Names of the masters among what machines said about themselves (`machines/<machine>.json`)."""
-    return tuple(sorted(one["machine"] for one in presences if one.get("role") == "master"))
+    """Return the names of the control plane nodes, given the machines' records (`machines/<machine>.json`)."""
+    return tuple(sorted(record["machine"] for record in presences if record.get("role") == "master"))

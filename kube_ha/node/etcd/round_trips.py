@@ -1,7 +1,7 @@
-"""How long it takes from a member to the others and back, and when it is its own link that makes it long. Pure.
+"""Detect a slow network link from the round-trip times between etcd members. This module does no I/O.
 
-etcd measures this twice a minute. The kernel does with each acknowledgement, on connections that etcd has anyway, and
-it is the other side's kernel that acknowledges, however busy its processors are.
+etcd measures round-trip times only twice a minute. The kernel measures them with every ACK on etcd's existing
+connections, and the peer's CPU load does not delay its kernel's ACKs.
 """
 
 from collections.abc import Mapping
@@ -9,66 +9,70 @@ from dataclasses import dataclass
 from typing import Final
 
 NEAR_SECONDS: Final = 0.05
-"""A kernel may keep an acknowledgement back for 0.04 s. Zones of a region are under 2 ms apart, and beside 24 programs
-that want two processors the longest way took 5 ms (measured)."""
+"""Lowest round-trip threshold, because a kernel may delay an ACK by 0.04 s.
+
+Zones of a region are less than 2 ms apart. With 24 busy processes on two CPUs, the maximum is 5 ms (measured).
+"""
 
 CONFIRM_SECONDS: Final = 1.0
-"""How long every way has to be slow."""
+"""Time for which all round trips must be slow before the link counts as slow."""
 
 
 @dataclass(frozen=True)
 class Stream:
-    """A connection over which this member writes to another one."""
+    """TCP connection on which this member sends to a peer."""
 
     peer: str
     segments: int
-    """Sent since it was made."""
+    """Number of TCP segments sent since the connection was opened."""
     round_trip_seconds: float
-    """Smoothed by the kernel over the last eight or so."""
+    """Round-trip time, smoothed by the kernel over roughly the last eight samples."""
 
 
 def trips(before: Mapping[bytes, Stream], after: Mapping[bytes, Stream]) -> dict[str, float]:
-    """Seconds to other members and back, of those that were written to between two looks; by the connection that was
-    used most. The kernel's figures for others are stale."""
-    used: dict[str, tuple[int, float]] = {}
+    """Return the round-trip time to each peer, from the busiest connection between two samples.
+
+    Peers without traffic are omitted, because the kernel's values for them are stale.
+    """
+    busiest: dict[str, tuple[int, float]] = {}
     for identity, stream in after.items():
         sent = stream.segments - (before[identity].segments if identity in before else 0)
         if sent:
-            used[stream.peer] = max(used.get(stream.peer, (0, 0.0)), (sent, stream.round_trip_seconds))
-    return {peer: seconds for peer, (_, seconds) in used.items()}
+            busiest[stream.peer] = max(busiest.get(stream.peer, (0, 0.0)), (sent, stream.round_trip_seconds))
+    return {peer: seconds for peer, (_, seconds) in busiest.items()}
 
 
 def near_seconds(heartbeat_seconds: float) -> float:
-    """How long a way there and back may take: no longer than a heartbeat's interval, say etcd's documents."""
+    """Return the longest acceptable round trip. etcd's documentation recommends at most one heartbeat interval."""
     return max(heartbeat_seconds, NEAR_SECONDS)
 
 
 @dataclass
 class Link:
-    """The path that several connections share, from looks at them. Times are monotonic.
+    """State of this machine's network link, estimated from samples of its connections. Times are monotonic.
 
-    A slow path to one machine may be that machine's fault. To all others, for as long as it takes to be sure, it is
-    what they share: of a member it is known only while it leads, since it alone writes to all others.
+    A slow round trip to one peer may be that peer's fault. Slow round trips to all peers point to the local link. A
+    member can detect this only while it is the leader, because only the leader sends to all peers.
     """
 
     near_seconds: float
-    """See the function."""
+    """Longest acceptable round trip."""
     fewest: int = 2
-    """To how many machines it has to be slow."""
+    """Minimum number of peers that must be slow."""
     before: Mapping[bytes, Stream] | None = None
     known: bool = False
-    """Whether so many were written to before the last look."""
+    """Whether enough peers had traffic in the last sample."""
     way_seconds: float = 0.0
-    """The shortest way at that look."""
+    """Shortest round trip in the last sample."""
     since: float | None = None
-    """When every way was found slow first; None where one was not."""
+    """Time since which all round trips have been slow, or None if any is fast."""
 
     def look(self, now: float, streams: Mapping[bytes, Stream]) -> bool:
-        """Take a look; whether every way was slow for a while."""
-        ways = trips(self.before, streams) if self.before is not None else {}
+        """Record a sample, and return whether all round trips have been slow for `CONFIRM_SECONDS`."""
+        round_trips = trips(self.before, streams) if self.before is not None else {}
         self.before = streams
-        self.known = len(ways) >= self.fewest
-        self.way_seconds = min(ways.values(), default=0.0)
+        self.known = len(round_trips) >= self.fewest
+        self.way_seconds = min(round_trips.values(), default=0.0)
         if not self.known or self.way_seconds <= self.near_seconds:
             self.since = None
             return False

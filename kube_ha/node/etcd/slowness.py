@@ -1,29 +1,30 @@
-"""Since when a member is slow, how long it is taken for slow, and how often leadership leaves it for that. Pure.
+"""Track whether an etcd member is slow, and limit how often leadership moves away from it. This module does no I/O.
 
-What is slow may be its disk (`sync_times`) or its link (`round_trips`).
+The cause can be the member's disk (`sync_times`) or its network link (`round_trips`).
 """
 
 from dataclasses import dataclass
 from typing import Final
 
 HAND_OVER_SECONDS: Final = 30.0
-"""Between two moves of leadership away from one machine: slowness that comes and goes must not become elections. It is
-given to who is quick, and seldom comes back by itself."""
+"""Minimum time between leadership transfers away from one machine, so that intermittent slowness cannot cause repeated
+elections. Leadership goes to a fast member and rarely returns by itself.
+"""
 
 WELL_SECONDS: Final = 10.0
-"""How long what was slow has to be well until it is taken for well."""
+"""Time for which a slow member must be fast before it counts as healthy again."""
 
 
 @dataclass
 class Judgement:
-    """The verdict on one member, and when leadership was moved away from it last. Times are monotonic."""
+    """Slowness state of one member, and the time of its last leadership transfer. Times are monotonic."""
 
     slow_at: float | None = None
-    """When it was slow last; None while it counts as well."""
+    """Time at which the member was last slow, or None while it counts as healthy."""
     moved_at: float | None = None
 
     def found(self, now: float, *, slow: bool) -> bool:
-        """Take note of a window; whether the member counts as slow."""
+        """Record the result of a sampling window, and return whether the member counts as slow."""
         if slow:
             self.slow_at = now
         elif self.slow_at is not None and now - self.slow_at >= WELL_SECONDS:
@@ -31,5 +32,5 @@ class Judgement:
         return self.slow_at is not None
 
     def may_move(self, now: float) -> bool:
-        """Whether leadership may be moved, by when it was last."""
+        """Return whether enough time has passed since the last leadership transfer."""
         return self.moved_at is None or now - self.moved_at >= HAND_OVER_SECONDS

@@ -1,16 +1,18 @@
-"""etcd's snapshots in the object store: how they are named, what is known of each, when one is due, which are kept.
+"""Names, metadata, schedule and retention of etcd snapshots in the object store.
 
-clusters/<uid>/snapshots/<time>-<revision>/snapshot.db      as `etcdctl snapshot save` writes it
-clusters/<uid>/snapshots/<time>-<revision>/metadata.json    written last: without it there is no snapshot
-clusters/<uid>/snapshots/<time>-<revision>/proof.json       what the last restore drill of it found
-clusters/<uid>/snapshots/lock.json                          held by whoever takes one
-clusters/<uid>/brought/<sha256>.db                          of another cluster or of any second, for a restore
-clusters/<uid>/requests/<kind>.json, <kind>-answer.json     a person asks, a machine answers
-clusters/<uid>/keys/<month>/<fingerprint>.wrapped           the keys that reading a snapshot takes
-clusters/<uid>/inventory/<day>/<file>.yaml                  what a person wants to see, diffable from day to day
-clusters/<uid>/clocks/<machine>                             written to learn what time it is by the store
+Keys under `clusters/<uid>/`:
 
-Times are the object store's: a machine whose clock is wrong dates, locks and deletes nothing by it.
+    snapshots/<time>-<revision>/snapshot.db      output of `etcdctl snapshot save`
+    snapshots/<time>-<revision>/metadata.json    written last; marks the snapshot as complete
+    snapshots/<time>-<revision>/proof.json       result of the last restore drill
+    snapshots/lock.json                          held while a snapshot is taken
+    brought/<sha256>.db                          imported or point-in-time snapshot for a restore
+    requests/<kind>.json, <kind>-answer.json     an operator's request and a machine's response
+    keys/<month>/<fingerprint>.wrapped           recovery keys needed to read snapshots
+    inventory/<day>/<file>.yaml                  daily inventory of the cluster, suitable for diffs
+    clocks/<machine>                             written to read the object store's clock
+
+All times come from the object store, so a machine's wrong clock cannot affect dates, locks or deletions.
 """
 
 import re
@@ -27,10 +29,10 @@ _TIME_FORMAT: Final = "%Y%m%dT%H%M%SZ"
 _NAME: Final = re.compile(r"(?P<time>[0-9]{8}T[0-9]{6}Z)-(?P<revision>[0-9]+)")
 
 YOUNG_SECONDS: Final = 60.0
-"""From a cluster's first snapshot to its second."""
+"""Time between a cluster's first and second snapshot."""
 
 LEFTOVER_SECONDS: Final = 6 * 3600.0
-"""An upload without metadata that is older than this has no machine behind it any more."""
+"""Age at which an upload without metadata is considered abandoned."""
 
 
 class Reason(StrEnum):
@@ -39,49 +41,49 @@ class Reason(StrEnum):
     SCHEDULE = "schedule"
     REQUEST = "request"
     CHANGE = "change"
-    """Before a membership change, or before this machine's replacement."""
+    """Before a membership change or this machine's replacement."""
     SURVIVOR = "survivor"
-    """From the disk of a member that is left without a quorum."""
+    """From the disk of a member that has lost quorum."""
 
 
 class Metadata(Stored):
-    """`metadata.json`."""
+    """Description of a snapshot, stored as `metadata.json`."""
 
     uid: str
-    """The cluster that it is of."""
+    """ID of the cluster that the snapshot was taken from."""
     generation: int
     time: float
     """Unix time."""
     revision: int
     keys: int
-    """Keys in it that are not deleted."""
+    """Number of keys in the snapshot, excluding deleted keys."""
     bytes: int
     sha256: str
     etcd: str
-    """Version of etcd's storage: an older etcd cannot read it."""
+    """etcd storage version. An older etcd cannot read the snapshot."""
     kubernetes: str
     member: str
     reason: Reason
     retain_until: float = 0
-    """Unix time until which the store refuses to delete it; 0 where it is not locked."""
+    """Unix time until which the snapshot is locked against deletion, or 0 if it is not locked."""
 
 
 class Proof(Stored):
-    """`proof.json`: whether the snapshot was restored and read."""
+    """Result of verifying a snapshot by restoring and reading it, stored as `proof.json`."""
 
     time: float
     """Unix time."""
     machine: str
     proven: bool
     message: str
-    """The comparison or the problem, in words."""
+    """Summary of the comparison, or the error."""
     seconds: float
     changes: str = ""
-    """The fault in the changes that lead to it; empty if they are good, or if there are none."""
+    """Error in the change log that leads to this snapshot. Empty if the log is valid or does not exist."""
 
 
 class RequestKind(StrEnum):
-    """The kinds of operators' requests to the machines."""
+    """Type of an operator's request to the machines."""
 
     SNAPSHOT = "snapshot"
     DRILL = "drill"
@@ -90,57 +92,57 @@ class RequestKind(StrEnum):
 
 
 class Request(Stored):
-    """`requests/<kind>.json`."""
+    """An operator's request, stored as `requests/<kind>.json`."""
 
     id: str
-    """Random: the answer bears it."""
+    """Random ID that the response repeats."""
     snapshot: str | None = None
-    """Of a drill, and of what comes back: which one, else the newest."""
+    """Snapshot to verify or to recover objects from. None means the newest."""
     namespace: str = ""
-    """Whose deleted objects come back."""
+    """Namespace whose deleted objects are recovered."""
     object: str = ""
-    """Which one, as kind/name; empty: all."""
+    """Object to recover, as kind/name. Empty means all objects."""
     carry_out: bool = False
-    """Whether they are created, and not only counted."""
+    """Whether to create the objects. If false, they are only counted."""
     overwrite: bool = False
-    """Whether objects that are there become what they were, too."""
+    """Whether to also revert objects that still exist."""
     revision: int = 0
-    """Writes after the snapshot count up to this revision; 0: none."""
+    """Last revision of the change log to apply on top of the snapshot, or 0 to apply none."""
     revisions: tuple[int, ...] = ()
-    """At which an object is compared with itself."""
+    """Revisions at which the object's versions are compared."""
 
 
 class Response(Stored):
-    """`requests/<kind>-answer.json`."""
+    """A machine's response, stored as `requests/<kind>-answer.json`."""
 
     id: str
     snapshot: str | None = None
-    """Name of the snapshot that was taken, or drilled."""
+    """Name of the snapshot that was taken or verified."""
     error: str | None = None
     report: tuple[str, ...] = ()
-    """The objects that came back, or would, in words."""
+    """Lines that describe the objects that were or would be recovered."""
     revision: int = 0
-    """As `Request.revision`; 0 also where an agent of an earlier version answers, which knows snapshots only."""
+    """Same as `Request.revision`. Older agents that do not support the change log return 0."""
 
 
 @dataclass(frozen=True, order=True)
 class Snapshot:
-    """A snapshot as a listing tells it."""
+    """Time and revision of a snapshot, as encoded in its name."""
 
     time: int
-    """Unix time, whole seconds."""
+    """Unix time in whole seconds."""
     revision: int
     retain_until: float = 0
-    """As `Metadata`; a listing does not tell it."""
+    """Same as `Metadata.retain_until`. It is not available from a listing."""
 
     @property
     def name(self) -> str:
-        """Unique in a cluster, and in order of time."""
+        """Name that is unique within a cluster and sorts by time."""
         return f"{stamp(self.time)}-{self.revision}"
 
     @classmethod
     def parse(cls, name: str) -> Self | None:
-        """The snapshot of this name; None for what is no name of one."""
+        """Parse a snapshot name, or return None if the name is invalid."""
         match = _NAME.fullmatch(name)
         if match is None or (time := time_of(match["time"])) is None:
             return None
@@ -148,12 +150,12 @@ class Snapshot:
 
 
 def stamp(time: int) -> str:
-    """A Unix time as names have it."""
+    """Format a Unix time for use in a name."""
     return datetime.fromtimestamp(time, UTC).strftime(_TIME_FORMAT)
 
 
 def time_of(stamp: str) -> int | None:
-    """The Unix time that a name has; None for a day or an hour that there is not."""
+    """Parse the timestamp in a name as Unix time, or return None if the date is invalid."""
     try:
         return int(datetime.strptime(stamp, _TIME_FORMAT).replace(tzinfo=UTC).timestamp())
     except ValueError:
@@ -161,7 +163,7 @@ def time_of(stamp: str) -> int | None:
 
 
 class SnapshotKeys:
-    """Keys of one cluster's snapshots and of what belongs to them."""
+    """Bucket keys of a cluster's snapshots and related objects."""
 
     def __init__(self, uid: str) -> None:
         self._cluster = f"clusters/{uid}"
@@ -173,72 +175,72 @@ class SnapshotKeys:
         self.drill_lock: Final = f"{self.prefix}drill-lock.json"
 
     def database(self, name: str) -> str:
-        """The key of the file for `etcdutl snapshot restore`."""
         return f"{self.prefix}{name}/snapshot.db"
 
     def metadata(self, name: str) -> str:
-        """`Metadata`."""
         return f"{self.prefix}{name}/metadata.json"
 
     def proof(self, name: str) -> str:
-        """`Proof`."""
         return f"{self.prefix}{name}/proof.json"
 
     def brought(self, sha256: str) -> str:
-        """A snapshot that somebody brought: nobody thins it while members restore it."""
+        """Return the key of an imported snapshot. Retention does not apply there, so it cannot disappear during a
+        restore.
+        """
         return f"{self.all_brought}{sha256}.db"
 
     def request(self, kind: RequestKind) -> str:
-        """`Request`."""
         return f"{self._cluster}/requests/{kind}.json"
 
     def response(self, kind: RequestKind) -> str:
-        """`Response`."""
         return f"{self._cluster}/requests/{kind}-answer.json"
 
     def clock(self, machine: str) -> str:
-        """Only the time at which it was written counts, not its content."""
+        """Return the key of an object whose modification time is used to read the object store's clock."""
         return f"{self._cluster}/clocks/{machine}"
 
     def inventory(self, day: str, file: str) -> str:
-        """A file of the cluster's inventory of a day such as 2026-11-22."""
+        """Return the key of an inventory file for a day such as 2026-11-22."""
         return f"{self.inventories}{day}/{file}.yaml"
 
     def recovery_keys(self, month: str, fingerprint: str) -> str:
-        """Keys without which a snapshot cannot be read, wrapped by the cloud: one object per version of them and month
-        such as 2026-11, so that each can be locked for as long as the snapshots of that month are.
+        """Return the key of the recovery keys, which the cloud encrypts and which are needed to read snapshots.
+
+        There is one object per key version and month, such as 2026-11, so that each object can be locked for as long as
+        that month's snapshots.
         """
         return f"{self.recovery}{month}/{fingerprint}.wrapped"
 
 
 @dataclass(frozen=True)
 class Catalogue:
-    """The objects under a cluster's `snapshots/`."""
+    """Parsed listing of a cluster's `snapshots/` prefix."""
 
     snapshots: tuple[Snapshot, ...]
-    """Complete ones, oldest first."""
+    """Complete snapshots, oldest first."""
     sizes: Mapping[str, int]
-    """Name → bytes."""
+    """Size of each snapshot in bytes, by name."""
     proofs: frozenset[str]
-    """Names of those that have a proof."""
+    """Names of the snapshots that have a verification result."""
     leftovers: tuple[str, ...]
-    """Names of uploads that never became a snapshot."""
+    """Names of incomplete uploads."""
 
     @property
     def newest(self) -> Snapshot | None:
-        """The newest snapshot."""
         return self.snapshots[-1] if self.snapshots else None
 
 
 def catalogue(listing: Mapping[str, int], uid: str) -> Catalogue:
-    """Read a listing of `SnapshotKeys(uid).prefix`: key → bytes."""
+    """Parse a listing of `SnapshotKeys(uid).prefix`, given as the size of each key."""
     prefix = SnapshotKeys(uid).prefix
     files: dict[Snapshot, dict[str, int]] = {}
     for key, size in listing.items():
         name, _, file = key.removeprefix(prefix).partition("/")
         if (snapshot := Snapshot.parse(name)) is not None:
             files.setdefault(snapshot, {})[file] = size
-    complete = {snapshot for snapshot, found in files.items() if {"snapshot.db", "metadata.json"} <= found.keys()}
+    complete = {
+        snapshot for snapshot, file_sizes in files.items() if {"snapshot.db", "metadata.json"} <= file_sizes.keys()
+    }
     return Catalogue(
         snapshots=tuple(sorted(complete)),
         sizes={snapshot.name: files[snapshot]["snapshot.db"] for snapshot in complete},
@@ -248,10 +250,10 @@ def catalogue(listing: Mapping[str, int], uid: str) -> Catalogue:
 
 
 def due(known: Sequence[Snapshot], interval: float, now: float) -> bool:
-    """Whether it is time for the next one after those that are `known`, oldest first.
+    """Return whether a new snapshot is due. `known` must be sorted oldest first.
 
-    A young cluster is set up in its first minutes: until the interval is reached, the time to the next one doubles.
-    One from the future says that a clock is wrong, not that all is well.
+    A new cluster changes quickly, so the gap starts at `YOUNG_SECONDS` and doubles until it reaches `interval`. A
+    snapshot dated in the future indicates a wrong clock and does not postpone snapshots indefinitely.
     """
     if not known:
         return True
@@ -260,44 +262,48 @@ def due(known: Sequence[Snapshot], interval: float, now: float) -> bool:
 
 
 def surplus(snapshots: Collection[Snapshot], keep: Sequence[Retention], now: float) -> list[Snapshot]:
-    """Which snapshots may be deleted, oldest first.
+    """Return the snapshots that may be deleted, oldest first.
 
-    Kept are the newest, all that are younger than the first tier keeps (what a person asked for lives as long as
-    what was scheduled), of every later tier the oldest of each slot of its pace while it is young enough, and what
-    is locked.
+    These snapshots are kept:
+
+    - the newest snapshot and all locked snapshots
+    - all scheduled and manual snapshots within the first tier's retention
+    - for each later tier, the oldest snapshot of each interval within that tier's retention
     """
     kept = {max(snapshots)} if snapshots else set()
-    kept |= {one for one in snapshots if one.retain_until > now}
+    kept |= {snapshot for snapshot in snapshots if snapshot.retain_until > now}
     for index, tier in enumerate(keep):
-        young = [one for one in snapshots if now - one.time < tier.for_seconds]
+        young = [snapshot for snapshot in snapshots if now - snapshot.time < tier.for_seconds]
         kept |= set(young) if index == 0 else first_of_slots(snapshots, tier).intersection(young)
     return sorted(set(snapshots) - kept)
 
 
 def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapshot]:
-    """The oldest snapshot of each slot of a tier's pace: one that later ones do not push out."""
+    """Return the oldest snapshot in each of the tier's intervals. Later snapshots never change this choice."""
     first: dict[int, Snapshot] = {}
-    for one in sorted(snapshots, reverse=True):
-        first[one.time // tier.every_seconds] = one
+    for snapshot in sorted(snapshots, reverse=True):
+        first[snapshot.time // tier.every_seconds] = snapshot
     return set(first.values())
 
 
 def life_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[Retention]) -> float:
-    """How long `surplus` will keep a snapshot that is taken now beside `others`, seconds."""
+    """Return how long `surplus` will keep a new snapshot, given the existing snapshots."""
     present = {*others, new}
-    lives = [tier.for_seconds for index, tier in enumerate(keep) if index == 0 or new in first_of_slots(present, tier)]
-    return float(max(lives, default=0))
+    retentions = [
+        tier.for_seconds for index, tier in enumerate(keep) if index == 0 or new in first_of_slots(present, tier)
+    ]
+    return float(max(retentions, default=0))
 
 
 def drill_due(proofs: Collection[float], snapshots: Sequence[Snapshot], every: float, first: float, now: float) -> bool:
-    """Whether it is time for a restore drill.
+    """Return whether a restore drill is due.
 
     Args:
-        proofs: times of the drills that are known.
-        snapshots: those that could be drilled.
-        every: seconds between two drills.
-        first: seconds from the first snapshot to the first drill.
-        now: Unix time.
+        proofs: Unix times of earlier drills.
+        snapshots: Snapshots that can be verified.
+        every: Seconds between drills.
+        first: Seconds from the first snapshot to the first drill.
+        now: Current Unix time.
     """
     if not snapshots:
         return False

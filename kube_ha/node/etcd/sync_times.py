@@ -1,7 +1,7 @@
-"""How long a member's log takes to reach its disk, from two looks at etcd's metrics, and when that is too long. Pure.
+"""Detect a slow disk from etcd's WAL fsync metrics. This module does no I/O.
 
-A leader writes an entry to its own log before it takes the next one, so that everybody waits for its disk; a follower
-that is as slow holds up only who asks it.
+A leader writes each entry to its own log before it accepts the next, so a slow leader delays every client. A slow
+follower delays only its own clients.
 """
 
 from collections.abc import Mapping
@@ -9,44 +9,47 @@ from dataclasses import dataclass
 from typing import Final, Self
 
 QUICK: Final = "0.016"
-"""Seconds, a bound of etcd's histogram. Its documents want the 99th percentile below 0.01."""
+"""Histogram bucket, in seconds, for a fast fsync. etcd recommends a 99th percentile below 0.01 s."""
 
 BEARABLE: Final = "0.064"
-"""Four times as long. Beyond it heartbeats come late (measured: syncs of 0.2 s delay every client)."""
+"""Histogram bucket above which heartbeats are late (measured: fsyncs of 0.2 s delay every client)."""
 
 FEWEST: Final = 2
-"""Syncs in a window, below which nothing is said of it: half a second holds two of 0.2 s, which is what a leader needs
-for each where its disk takes 20 writes a second (measured); its followers sync no oftener than it does."""
+"""Minimum number of fsyncs in a window for a result.
+
+A 0.5 s window holds two fsyncs of 0.2 s, which is a leader's rate on a disk with 20 IOPS (measured). Followers do not
+sync more often than the leader.
+"""
 
 
 @dataclass(frozen=True)
 class Syncs:
-    """How many syncs of the log there were, and how many of them took no longer than the two bounds."""
+    """Number of WAL fsyncs in each of the two histogram buckets, and in total."""
 
     quick: float
     bearable: float
     total: float
 
     def since(self, before: Self) -> "Syncs":
-        """Those of the window between two looks; none where etcd was started in it."""
+        """Return the counts since an earlier sample, or zeros if etcd restarted in between."""
         if self.total < before.total:
             return Syncs(0, 0, 0)
         return Syncs(self.quick - before.quick, self.bearable - before.bearable, self.total - before.total)
 
     @property
     def are_slow(self) -> bool:
-        """Whether the median is above `BEARABLE`."""
+        """Whether the median is above `SLOW_BUCKET`."""
         return self.total >= FEWEST and self.bearable < self.total / 2
 
     @property
     def are_quick(self) -> bool:
-        """Whether the median is at most `QUICK`."""
+        """Whether the median is at most `FAST_BUCKET`."""
         return self.total >= FEWEST and self.quick >= self.total / 2
 
 
 @dataclass(frozen=True)
 class Look:
-    """A member's metrics at one moment."""
+    """Sample of a member's metrics."""
 
     member_id: int
     leads: bool
@@ -55,11 +58,7 @@ class Look:
 
 
 def parse(metrics: str) -> Look:
-    """Read a look out of etcd's metrics.
-
-    Raises:
-        ValueError: they lack one of the figures.
-    """
+    """Parse etcd's metrics, or raise `ValueError` if a required metric is missing."""
     syncs = "etcd_disk_wal_fsync_duration_seconds"
     return Look(
         member_id=int(_after(metrics, 'etcd_server_id{server_id="', '"'), 16),
@@ -74,18 +73,18 @@ def parse(metrics: str) -> Look:
 
 
 def quicker(before: Mapping[str, Look], after: Mapping[str, Look]) -> dict[str, Look]:
-    """The voters whose disk was quick between two looks at each, by name."""
+    """Return the voting members whose disk was fast between two samples, by name."""
     return {
-        name: look
-        for name, look in after.items()
-        if look.votes and name in before and look.syncs.since(before[name].syncs).are_quick
+        name: sample
+        for name, sample in after.items()
+        if sample.votes and name in before and sample.syncs.since(before[name].syncs).are_quick
     }
 
 
 def _after(metrics: str, start: str, end: str = "\n") -> str:
-    # The text is 200 kB: it is searched, not split. "# TYPE etcd_server_is_leader gauge" must not be found.
+    # The text is 200 kB, so it is searched instead of split. The newline skips "# TYPE" lines with the same name.
     begin = metrics.find(f"\n{start}")
     if begin < 0:
-        raise ValueError(f"etcd's metrics have no {start.strip()}")
+        raise ValueError(f"etcd's metrics do not include {start.strip()}")
     begin += 1 + len(start)
     return metrics[begin : metrics.index(end, begin)]

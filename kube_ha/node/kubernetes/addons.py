@@ -1,4 +1,4 @@
-"""The cluster's add-ons: CoreDNS's placement, its disruption budget, and who installs it."""
+"""CoreDNS placement and disruption budget, and the rule for which node installs the add-ons."""
 
 from collections.abc import Iterable
 from typing import Any, Final
@@ -7,51 +7,53 @@ from kube_ha.node.boot.machine import Kubernetes
 
 NAMESPACE: Final = "kube-system"
 MARKER: Final = "kube-ha-addons"
-"""ConfigMap that says which version installed the addons, and from which inputs."""
+"""ConfigMap that records the Kubernetes version and input hash of the installed add-ons."""
 
 DNS_READINESS_PROBE: Final = {"periodSeconds": 1, "failureThreshold": 30}
-"""kubeadm has it asked every 10 s, and a kubelet that has just started waits for up to as long before it asks at all:
-on a machine that is back, one that serves is Ready so much later. After 30 s without an answer it is out of service, as
-there."""
+"""CoreDNS readiness probe with a 1 s period.
+
+With kubeadm's 10 s period, a restarted kubelet waits up to 10 s before its first probe. As with kubeadm's probe, a pod
+becomes unready after 30 s of failures.
+"""
 
 _DNS_LABELS: Final = {"k8s-app": "kube-dns"}
 
 
 class VersionError(ValueError):
-    """Not a Kubernetes version."""
+    """A string is not a valid Kubernetes version."""
 
 
 def replicas(kubernetes: Kubernetes) -> int:
-    """Two, where there is more than one machine to run them on."""
+    """Return the number of CoreDNS replicas."""
     return 2 if kubernetes.masters > 1 else 1
 
 
 def dns_patch(kubernetes: Kubernetes) -> dict[str, Any]:
-    """CoreDNS's Deployment beyond kubeadm's own (kubeadm's patch target `corednsdeployment`).
+    """Return the patch for kubeadm's `corednsdeployment` target.
 
-    Replicas are in different zones by requirement wherever a third zone is left to move to. As a preference it would
-    not hold: the first master that is up gets both.
+    Zone anti-affinity is required if a spare zone exists for rescheduling. A preference is not enough, because the
+    first node to start would get both replicas.
     """
-    wanted = replicas(kubernetes)
+    count = replicas(kubernetes)
     pod: dict[str, Any] = {"containers": [{"name": "coredns", "readinessProbe": DNS_READINESS_PROBE}]}
-    if len(kubernetes.zones) > wanted:
-        apart = {
+    if len(kubernetes.zones) > count:
+        anti_affinity = {
             "labelSelector": {"matchLabels": _DNS_LABELS},
             "topologyKey": "topology.kubernetes.io/zone",
         }
-        pod["affinity"] = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
-    return {"spec": {"replicas": wanted, "template": {"spec": pod}}}
+        pod["affinity"] = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [anti_affinity]}}
+    return {"spec": {"replicas": count, "template": {"spec": pod}}}
 
 
 def manifests(kubernetes: Kubernetes) -> list[dict[str, Any]]:
-    """Objects beyond kubeadm's addons."""
+    """Return the objects to install in addition to kubeadm's add-ons."""
     return [
         {
             "apiVersion": "policy/v1",
             "kind": "PodDisruptionBudget",
             "metadata": {"name": "coredns", "namespace": NAMESPACE},
             "spec": {
-                # One at a time. "At least one" would keep the only replica of development from ever being drained.
+                # `minAvailable: 1` would prevent draining the only replica of a development cluster.
                 "maxUnavailable": 1,
                 "selector": {"matchLabels": _DNS_LABELS},
             },
@@ -60,7 +62,7 @@ def manifests(kubernetes: Kubernetes) -> list[dict[str, Any]]:
 
 
 def marker(version: str, fingerprint: str) -> dict[str, Any]:
-    """The ConfigMap that is written last."""
+    """Return the marker ConfigMap, which is written last during installation."""
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -70,11 +72,7 @@ def marker(version: str, fingerprint: str) -> dict[str, Any]:
 
 
 def parse_version(version: str) -> tuple[int, int, int]:
-    """`v1.37.2` as numbers to compare.
-
-    Raises:
-        VersionError: it is something else.
-    """
+    """Parse a version such as `v1.37.2`, or raise `VersionError`."""
     try:
         major, minor, patch = (int(part) for part in version.removeprefix("v").partition("-")[0].split("."))
     except ValueError:
@@ -83,10 +81,10 @@ def parse_version(version: str) -> tuple[int, int, int]:
 
 
 def may_install(version: str, masters: Iterable[str]) -> bool:
-    """Whether a master of `version` may install addons: no master is older.
+    """Return whether a node of this version may install the add-ons, which requires that no other node is older.
 
-    kube-proxy may not be newer than any API server. So the last master that rolls brings the next version, and the
-    first one that goes back the one before.
+    kube-proxy must not be newer than any API server. The last node of an upgrade therefore installs the new add-ons,
+    and the first node of a downgrade installs the old ones.
     """
-    mine = parse_version(version)
-    return all(parse_version(master) >= mine for master in masters)
+    own_version = parse_version(version)
+    return all(parse_version(master) >= own_version for master in masters)

@@ -1,4 +1,4 @@
-"""Mutations of new objects by the API server itself: no webhook has to run, or can be dead. Pure."""
+"""Builders for MutatingAdmissionPolicies. They run inside the API server, so there is no webhook that can fail."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -9,14 +9,14 @@ GROUP: Final = "admissionregistration.k8s.io"
 
 
 def objects(name: str, *, binding: Document | None = None, **policy: Any) -> list[Document]:
-    """A MutatingAdmissionPolicy that holds everywhere; `binding` says more of where its parameters are."""
+    """Return a cluster-wide MutatingAdmissionPolicy and its binding. `binding` adds fields such as `paramRef`."""
     metadata = {"name": name}
     return [
         {
             "apiVersion": f"{GROUP}/v1",
             "kind": "MutatingAdmissionPolicy",
             "metadata": metadata,
-            # Without what it writes, an object would seem to work, and fail later.
+            # An object without the mutation would appear to work and fail later.
             "spec": {"failurePolicy": "Fail", "reinvocationPolicy": "Never", **policy},
         },
         {
@@ -29,21 +29,21 @@ def objects(name: str, *, binding: Document | None = None, **policy: Any) -> lis
 
 
 def matched(resource: str, *operations: str) -> Document:
-    """`matchConstraints` of one kind of Kubernetes' own objects."""
+    """Return `matchConstraints` for one resource of the core API group."""
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": list(operations), "resources": [resource]}
     return {"resourceRules": [rule]}
 
 
 def conditions(expressions: Mapping[str, str]) -> list[Document]:
-    """`matchConditions`, by their names."""
+    """Return `matchConditions` for the named CEL expressions."""
     return [{"name": name, "expression": expression} for name, expression in expressions.items()]
 
 
 def applied(expression: str) -> Document:
-    """A mutation that merges."""
+    """Return an ApplyConfiguration mutation, which merges fields."""
     return {"patchType": "ApplyConfiguration", "applyConfiguration": {"expression": expression}}
 
 
 def patched(expression: str) -> Document:
-    """A mutation by JSON patch, which may also write lists that cannot be merged."""
+    """Return a JSONPatch mutation, which can also write lists that cannot be merged."""
     return {"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}
