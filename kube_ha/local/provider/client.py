@@ -167,7 +167,7 @@ class Client:
         return True
 
     def _replace_outdated(self) -> None:
-        """Restart a supervisor that runs outdated code. The machines keep running, and the new supervisor adopts them."""
+        """Restart a supervisor that runs outdated code. The new supervisor adopts the running machines."""
         try:
             outdated = bool(self._request("GET", "/v1/supervisor", None)["outdated"])
         except CloudRefusalError:

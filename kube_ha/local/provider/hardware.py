@@ -30,7 +30,7 @@ class MissingError(Exception):
 
 
 class Hardware:
-    """The networks, machines, volumes and buckets that exist on the host. The caller owns the desired state in `state`."""
+    """The networks, machines, volumes and buckets on the host. The caller owns the desired state, `state`."""
 
     def __init__(self, root: Path, state: State, lock: threading.Condition, save: Callable[[], None]) -> None:
         self.root = root

@@ -1,24 +1,39 @@
-"""The machine API: what machines ask of their cloud, plain HTTP at 169.254.169.254 inside their network's router.
+"""The machine API: plain HTTP that each network's router serves to its machines at 169.254.169.254.
 
-The caller is known by its source address, and reaches this only while nothing cuts it from the router.
+The source address identifies the caller. A machine cannot reach this API during a network cut.
 
-    GET    /v1/instance                {"id", "group", "machine", "zone", "address", "template", "desired_template"}:
-                                       the template that it booted from, and the one that its group has now
-    PUT    /v1/instance/status         {"ready", "phase", "message"}: for `Readiness` and `make machines`
-    POST   /v1/instance/replace        {"reason"}: this machine is replaced from the group's template; 202
-    POST   /v1/instance/volume         attaches its volume: {"device"}; 404 where it has none
-    GET, PUT /v1/secrets/<name>        bytes; 403 for a role that may not read it, or not write it
-    GET    /v1/machines                [{"machine", "id"}]: those that there are in the network; for masters
-    POST   /v1/machines/<id>/replace   this worker is replaced from its group's template; 202; for masters
-    GET    /v1/buckets/<bucket>/objects?prefix=       [{"key", "size", "etag", "modified"}], by key
-    GET, PUT, DELETE /v1/buckets/<bucket>/objects/<key>   bytes, with an ETag. PUT takes If-None-Match: * or If-Match,
-                                       else 412, and X-Retain-Until: until then it is neither deleted nor overwritten
-    POST   /v1/wrap                    the body, encrypted by a key that no machine can decrypt with
-    GET, PUT, DELETE /v1/routes        {"cidr", "via"}: where the network sends pods' packets; for masters
-    PUT /v1/blackholes                 {"cidr"}: what has no such route is dropped, and not sent outside; for masters
+    GET /v1/instance
+        Return {"id", "group", "machine", "zone", "address", "template", "desired_template"}.
+        The machine booted from `template`. `desired_template` is the group's current template.
+    PUT /v1/instance/status
+        Report {"ready", "phase", "message"} for `Readiness` and `kube-ha machines`.
+    POST /v1/instance/replace
+        Replace the caller from its group's template. Takes {"reason"} and returns 202.
+    POST /v1/instance/volume
+        Attach the caller's volume. Returns {"device"}, or 404 if the machine has no volume.
+    GET, PUT /v1/secrets/<name>
+        Read or write a secret as bytes. Returns 403 if the caller's role lacks the permission.
+    GET /v1/buckets/<bucket>/objects?prefix=
+        Return [{"key", "size", "etag", "modified"}], sorted by key.
+    GET, PUT, DELETE /v1/buckets/<bucket>/objects/<key>
+        Access an object as bytes, with an ETag. PUT accepts If-None-Match: * or If-Match (412 on failure).
+        X-Retain-Until protects the object from deletion and overwriting until that time.
+    POST /v1/wrap
+        Encrypt the body. Machines cannot decrypt the result.
 
-Workers reach no object, balancers only those of `bucket_access`: 403.
-Errors are {"error"}. A body needs a Content-Length, else 411.
+Only for control plane nodes:
+
+    GET /v1/machines
+        Return [{"machine", "id"}] for the network's machines.
+    POST /v1/machines/<id>/replace
+        Replace a worker from its group's template. Returns 202.
+    GET, PUT, DELETE /v1/routes
+        Manage the routes {"cidr", "via"} for pod traffic.
+    PUT /v1/blackholes
+        Drop packets to {"cidr"} that match no pod route, so that they do not leave the network.
+
+Workers cannot access objects, and load balancers only those listed in `bucket_access` (otherwise 403). Errors are
+{"error"}. A request body needs a Content-Length (otherwise 411).
 """
 
 import socket
@@ -51,27 +66,26 @@ class Surroundings(Protocol):
     wrapping: Wrapping
 
     def write_secret(self, name: str, secret: str, value: str) -> None:
-        """Put a value in the place of the one that a secret of a network has."""
+        """Overwrite the value of a secret in the network `name`."""
 
     def addresses(self, name: str) -> Addresses:
-        """Of a network."""
+        """Return the addresses of the network `name`."""
 
     def groups(self, name: str) -> list[MachineGroup]:
-        """Of a network."""
+        """Return the machine groups of the network `name`."""
 
 
 class MachineApi:
-    """Serves one network."""
+    """Machine API server for one network."""
 
     def __init__(self, surroundings: Surroundings, name: str) -> None:
         self._cloud = surroundings
         self._name = name
-        listening = netns.inside(surroundings.addresses(name).router_namespace, _listen)
-        self._server = Server(listening, self._routes(), STATUSES)
+        listener = netns.inside(surroundings.addresses(name).router_namespace, _listen)
+        self._server = Server(listener, self._routes(), STATUSES)
         threading.Thread(target=self._server.serve_forever, name=f"machine API of {name}", daemon=True).start()
 
     def close(self) -> None:
-        """Stop serving."""
         self._server.shutdown()
         self._server.server_close()
 
@@ -96,7 +110,7 @@ class MachineApi:
     # -- the caller ----------------------------------------------------------------------------------------------
 
     def _there(self) -> Iterator[tuple[MachineGroup, Slot, Keeper]]:
-        """The network's machines that there are."""
+        """Yield the network's machines that have booted at least once."""
         for group in self._cloud.groups(self._name):
             for slot in group.slots:
                 keeper = self._cloud.keepers.get((self._name, slot.machine))
@@ -107,7 +121,7 @@ class MachineApi:
         for group, slot, keeper in self._there():
             if str(slot.address) == request.client:
                 return group, slot, keeper
-        raise RefusalError(403, f"{request.client} is no machine of network {self._name!r}")
+        raise RefusalError(403, f"{request.client} is not a machine of network {self._name!r}")
 
     def _instance(self, request: Request) -> Answer:
         group, slot, keeper = self._caller(request)
@@ -132,7 +146,7 @@ class MachineApi:
     def _replace(self, request: Request) -> Answer:
         _, slot, keeper = self._caller(request)
         reason = _text(request.json(), "reason")
-        print(f"{slot.machine} asks for its replacement: {reason}", flush=True)
+        print(f"{slot.machine} requested its own replacement: {reason}", flush=True)
         keeper.order(Order.REPLACE)
         return Response(status=202)
 
@@ -147,8 +161,8 @@ class MachineApi:
 
     def _list_routes(self, request: Request) -> Answer:
         self._master(request)
-        found = network.routes(self._cloud.addresses(self._name))
-        return Response([{"cidr": str(cidr), "via": str(via)} for cidr, via in sorted(found.items())])
+        routes = network.routes(self._cloud.addresses(self._name))
+        return Response([{"cidr": str(cidr), "via": str(via)} for cidr, via in sorted(routes.items())])
 
     def _route(self, request: Request) -> Answer:
         body = request.json()
@@ -164,9 +178,9 @@ class MachineApi:
         return Response()
 
     def _pods(self, body: object) -> IPv4Network:
-        cidr, own = IPv4Network(_text(body, "cidr")), self._cloud.addresses(self._name).cidr
-        if cidr.overlaps(own):
-            raise RefusalError(400, f"{cidr} overlaps the network's own {own}")
+        cidr, network_cidr = IPv4Network(_text(body, "cidr")), self._cloud.addresses(self._name).cidr
+        if cidr.overlaps(network_cidr):
+            raise RefusalError(400, f"{cidr} overlaps the network's range {network_cidr}")
         return cidr
 
     def _unroute(self, request: Request) -> Answer:
@@ -178,7 +192,7 @@ class MachineApi:
     def _master(self, request: Request) -> Slot:
         group, slot, _ = self._caller(request)
         if group.role != MASTER:
-            raise RefusalError(403, f"this is not for the role {group.role!r}")
+            raise RefusalError(403, f"this request is not allowed for the role {group.role!r}")
         return slot
 
     def _slot_at(self, address: IPv4Address) -> Slot:
@@ -190,18 +204,26 @@ class MachineApi:
 
     def _machines(self, request: Request) -> Answer:
         self._master(request)
-        # The records, not the keepers: those are not all there while a new supervisor takes over.
-        found = {label.partition("/"): one.id for label, one in list(self._cloud.state.incarnations.items())}
-        return Response([{"machine": name, "id": one} for (of, _, name), one in found.items() if of == self._name])
+        # Use the saved state, because some keepers are missing while a new supervisor starts.
+        instance_ids = {
+            label.partition("/"): instance.id for label, instance in list(self._cloud.state.incarnations.items())
+        }
+        return Response(
+            [
+                {"machine": name, "id": instance}
+                for (network_name, _, name), instance in instance_ids.items()
+                if network_name == self._name
+            ]
+        )
 
     def _replace_worker(self, request: Request, instance: str) -> Answer:
         caller = self._master(request)
         for group, slot, keeper in self._there():
             if group.role == WORKER and keeper.incarnation and keeper.incarnation.id == instance:
-                print(f"{caller.machine} asks for the replacement of {slot.machine}", flush=True)
+                print(f"{caller.machine} requested the replacement of {slot.machine}", flush=True)
                 keeper.order(Order.REPLACE)
                 return Response(status=202)
-        raise RefusalError(404, f"no worker of network {self._name!r} is {instance!r}")
+        raise RefusalError(404, f"worker {instance!r} not found in network {self._name!r}")
 
     # -- stores --------------------------------------------------------------------------------------------------
 
@@ -209,7 +231,7 @@ class MachineApi:
         group, _, _ = self._caller(request)
         secret = self._secret_called(name)
         if group.role not in secret.readers:
-            raise RefusalError(403, f"secret {name!r} is not for the role {group.role!r}")
+            raise RefusalError(403, f"the role {group.role!r} is not allowed to read secret {name!r}")
         value = self._cloud.state.written.get(f"{self._name}/{name}", secret.value)
         if not value:
             raise RefusalError(404, f"secret {name!r} has no value yet")
@@ -218,7 +240,7 @@ class MachineApi:
     def _write_secret(self, request: Request, name: str) -> Answer:
         group, _, _ = self._caller(request)
         if group.role not in (self._secret_called(name).writers or ()):
-            raise RefusalError(403, f"secret {name!r} is not written by the role {group.role!r}")
+            raise RefusalError(403, f"the role {group.role!r} is not allowed to write secret {name!r}")
         self._cloud.write_secret(self._name, name, request.body.read(request.length).decode())
         return Response()
 
@@ -227,7 +249,7 @@ class MachineApi:
             spec = resource.spec
             if isinstance(spec, specs.Secret) and (spec.network, spec.name) == (self._name, name):
                 return spec
-        raise RefusalError(404, f"no secret {name!r}")
+        raise RefusalError(404, f"secret {name!r} not found")
 
     def _wrap(self, request: Request) -> Answer:
         self._no_worker(request)
@@ -236,12 +258,12 @@ class MachineApi:
     def _no_worker(self, request: Request) -> None:
         group, slot, _ = self._caller(request)
         if group.role == WORKER:
-            raise RefusalError(403, f"{slot.machine} is a worker: this is for machines of the control plane")
+            raise RefusalError(403, f"{slot.machine} is a worker. Only control plane machines may make this request")
 
     def _permit(self, request: Request, action: Action, key: str) -> None:
         group, slot, _ = self._caller(request)
         if group.role == BALANCER and not balancer_may(slot.machine, action, key):
-            raise RefusalError(403, f"{slot.machine} is a load balancer: it may not {action} {key!r}")
+            raise RefusalError(403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r}")
 
     def _bucket(self, request: Request, name: str) -> Bucket:
         self._no_worker(request)
@@ -252,7 +274,7 @@ class MachineApi:
                 and resource.spec.name == name
             ):
                 return self._cloud.buckets[name]
-        raise RefusalError(404, f"no bucket {name!r}")
+        raise RefusalError(404, f"bucket {name!r} not found")
 
 
 def _listen() -> socket.socket:
@@ -262,4 +284,4 @@ def _listen() -> socket.socket:
 def _text(body: object, name: str) -> str:
     if isinstance(body, dict) and isinstance(body.get(name), str):
         return str(body[name])
-    raise RefusalError(400, f'the body lacks "{name}"; accepted: {{"{name}": "…"}}')
+    raise RefusalError(400, f'the request body has no "{name}": expected {{"{name}": "…"}}')

@@ -1,4 +1,4 @@
-"""Booting and ending machines: systemd-nspawn with a real init, in namespaces and cgroups of its own."""
+"""Boot and stop machines. A machine is a systemd-nspawn container with a real init and its own namespaces and cgroups."""
 
 import contextlib
 import os
@@ -24,10 +24,11 @@ from kube_ha.node.kubernetes import local_storage
 
 NSPAWN_RUN = Path("/run/systemd/nspawn")
 INIT_TIMEOUT = 20.0
-"""Seconds that nspawn has to start the machine's init; it takes 0.1 on an idle host."""
+"""Seconds to wait for nspawn to start the machine's init. This takes 0.1 s on an idle host."""
 INIT_YIELDS = 4.0
-"""Seconds after which a machine whose init has not started takes its share of the processors: where others leave none
-idle it would never start."""
+"""Seconds after which a machine whose init has not started gets normal CPU priority. With idle priority, init would
+never start on a busy host.
+"""
 
 
 class BootError(Exception):
@@ -35,20 +36,20 @@ class BootError(Exception):
 
 
 class Incarnation(BaseModel):
-    """One machine in the life of a slot."""
+    """One boot of a slot's machine. Each replacement is a new incarnation."""
 
     model_config = ConfigDict(frozen=True)
 
     id: str
     number: int
-    """From 1, counted over the life of the slot."""
+    """Sequence number within the slot, starting at 1."""
     template: str
     booted: float
     """Unix time."""
     container: Process
-    """systemd-nspawn, in the host's namespaces."""
+    """The systemd-nspawn process, which runs in the host's namespaces."""
     init: Process
-    """The machine's PID 1, seen from the host."""
+    """The machine's PID 1, as seen from the host."""
 
 
 @dataclass(frozen=True)
@@ -61,29 +62,29 @@ class Place:
 
     @property
     def label(self) -> str:
-        """The name of its container and its cgroups."""
+        """Name of the machine's container and cgroups."""
         return f"kha-{self.addresses.name}.{self.slot.machine}"
 
 
 def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
-    """Boot a fresh machine; its network must be plugged in.
+    """Boot a new machine. Its network namespace must already be connected.
 
     Raises:
-        BootError: its init did not start; the message has the end of its console.
-        CommandError: its disk could not be made.
-        OSError: the host's kernel lacks a module or a cgroup controller.
+        BootError: Init did not start. The message includes the end of the console log.
+        CommandError: The disk could not be created.
+        OSError: The host's kernel lacks a module or a cgroup controller.
     """
     host_kernel.prepare()
-    identity = f"i-{secrets.token_hex(6)}"
+    instance_id = f"i-{secrets.token_hex(6)}"
     slot, gateway = place.slot, place.addresses.segment(place.slot).gateway
-    place.disk.prepare(Path(group.image), seed(slot, identity, str(gateway), group.user_data))
+    place.disk.prepare(Path(group.image), seed(slot, instance_id, str(gateway), group.user_data))
     place.disk.volumes.mkdir(exist_ok=True)
-    joins = [str(file) for file in cgroups.make(place.label, group.memory_mb)]
+    procs_files = [str(file) for file in cgroups.make(place.label, group.memory_mb)]
     with place.disk.console.open("ab") as console:
-        console.write(f"--- {slot.machine}, incarnation {number}, {identity} ---\n".encode())
+        console.write(f"--- {slot.machine}, incarnation {number}, {instance_id} ---\n".encode())
         console.flush()
         started = subprocess.Popen(
-            ["sh", "-c", cgroups.JOIN, "sh", *joins, "--", *_nspawn(place)],
+            ["sh", "-c", cgroups.JOIN, "sh", *procs_files, "--", *_nspawn(place)],
             stdin=subprocess.DEVNULL,
             stdout=console,
             stderr=subprocess.STDOUT,
@@ -91,7 +92,7 @@ def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
         )
     container = process(started.pid)
     return Incarnation(
-        id=identity,
+        id=instance_id,
         number=number,
         template=group.template,
         booted=time.time(),
@@ -111,25 +112,25 @@ def _nspawn(place: Place) -> Iterator[str]:
     if place.disk.containerd.is_dir():
         yield f"--bind={place.disk.containerd}:/var/lib/containerd"
     yield f"--bind={place.disk.volumes}:{local_storage.FOLDER}"
-    # Arguments of init, where systemd in a container looks for the kernel's command line: the journal on the console.
+    # In a container, systemd reads the kernel command line from its arguments. Forward the journal to the console.
     yield from ("systemd.journald.forward_to_console=1", "systemd.journald.max_level_console=info")
 
 
 def _init(place: Place, container: Process) -> Process:
-    begun = time.monotonic()
-    while container.alive() and time.monotonic() < begun + extended(INIT_TIMEOUT):
-        if time.monotonic() > begun + INIT_YIELDS:
+    start_time = time.monotonic()
+    while container.alive() and time.monotonic() < start_time + extended(INIT_TIMEOUT):
+        if time.monotonic() > start_time + INIT_YIELDS:
             cgroups.yielding(place.label, only_idle=False)
         for pid in children(container.pid):
-            # The first child sets the machine up in nspawn's own name; PID 1 has another.
-            words = arguments(pid)
-            if words and not words[0].endswith("systemd-nspawn") and _is_pid_one(pid):
+            # The first child sets up the machine and is still named systemd-nspawn. PID 1 has a different name.
+            argv = arguments(pid)
+            if argv and not argv[0].endswith("systemd-nspawn") and _is_pid_one(pid):
                 return process(pid)
         time.sleep(0.02)
     container.send(signal.SIGKILL)
     container.wait(5)
     console = "\n".join(place.disk.last_lines(20))
-    raise BootError(f"{place.slot.machine}: its init did not start. The end of its console:\n{console}")
+    raise BootError(f"{place.slot.machine}: init did not start. Last lines of the console:\n{console}")
 
 
 def _is_pid_one(pid: int) -> bool:
@@ -142,14 +143,14 @@ def _is_pid_one(pid: int) -> bool:
 
 
 def power_off(incarnation: Incarnation, seconds: float) -> None:
-    """Ask a machine to shut down gracefully and wait for it; after `seconds` it is killed."""
+    """Shut down a machine gracefully, and kill it if it still runs after `seconds`."""
     incarnation.init.send(POWER_OFF_SIGNAL)
     if not incarnation.container.wait(seconds):
         kill(incarnation)
 
 
 def kill(incarnation: Incarnation) -> None:
-    """End a machine as a power failure would."""
+    """Kill a machine to simulate a power failure."""
     incarnation.init.send(signal.SIGKILL)
     if not incarnation.container.wait(10):
         incarnation.container.send(signal.SIGKILL)
@@ -157,7 +158,7 @@ def kill(incarnation: Incarnation) -> None:
 
 
 def forget(place: Place) -> None:
-    """Remove what nspawn leaves in /run when its machine is killed; the machine's root must still be mounted."""
+    """Remove the files that nspawn leaves in /run after a kill. The machine's root must still be mounted."""
     with contextlib.suppress(FileNotFoundError):
         (NSPAWN_RUN / "propagate" / place.label).rmdir()
     # systemd 256 and newer refuses to start a machine while this mount point exists. Its path depends on the version.
@@ -172,10 +173,10 @@ def forget(place: Place) -> None:
 
 
 def sweep(label: str) -> None:
-    """Kill every machine whose container's name starts with `label`, known or not."""
+    """Kill every machine whose container name starts with `label`, including machines missing from the state."""
     for pid in [int(folder.name) for folder in Path("/proc").iterdir() if folder.name.isdigit()]:
-        words = arguments(pid)
-        if words and words[0].endswith("systemd-nspawn") and any(w.startswith(f"--machine={label}") for w in words):
+        argv = arguments(pid)
+        if argv and argv[0].endswith("systemd-nspawn") and any(w.startswith(f"--machine={label}") for w in argv):
             for child in children(pid):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(child, signal.SIGKILL)

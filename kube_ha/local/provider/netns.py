@@ -1,4 +1,4 @@
-"""Network namespaces: making, removing, and opening a socket inside one."""
+"""Create and remove network namespaces, and run code inside them."""
 
 import ctypes
 import os
@@ -12,39 +12,38 @@ from kube_ha.local.provider.commands import run
 FOLDER = Path("/run/netns")
 CLONE_NEWNET = 0x40000000
 CONNECTIONS = 16384
-"""Places in a machine's table of connections: as many as a machine with 2 GiB of memory has. Its agent reads all of
-them several times a second, and the host's own table has sixteen times as many."""
+"""Size of a machine's TCP hash table, as on a real machine with 2 GiB of memory. The agent scans the whole table
+several times a second, and the host's table is sixteen times larger.
+"""
 
 T = TypeVar("T")
 
 
 def names(prefix: str) -> list[str]:
-    """Names of all namespaces that start with `prefix`."""
     return sorted(path.name for path in FOLDER.glob(f"{prefix}*")) if FOLDER.is_dir() else []
 
 
 def path(name: str) -> Path:
-    """The file that holds a namespace."""
     return FOLDER / name
 
 
 def add(name: str) -> None:
-    """Make a namespace whose loopback is up. Since Linux 6.2 it has a table of connections of its own."""
-    # A namespace takes that from the one in which it was made, which is none of the host's.
+    """Create a namespace with its loopback interface up. On Linux 6.2 or newer, it gets its own TCP hash table."""
+    # A namespace inherits this setting from its creator. A temporary namespace leaves the host's setting unchanged.
     own_table = f"sysctl -qw net.ipv4.tcp_child_ehash_entries={CONNECTIONS}"
     run("unshare", "--net", "sh", "-c", f"{own_table}; exec ip netns add {name}")
     run("ip", "-n", name, "link", "set", "lo", "up")
 
 
 def remove(name: str) -> None:
-    """Remove a namespace, if it is there, and with it every interface inside."""
+    """Remove a namespace and all its interfaces, if the namespace exists."""
     if path(name).exists():
         run("ip", "netns", "delete", name)
 
 
 def inside(name: str, call: Callable[[], T]) -> T:
-    """The result of `call`, run in a namespace; sockets that it opens stay there."""
-    answer: list[T] = []
+    """Run `call` in a namespace and return the result. Sockets that `call` opens stay in the namespace."""
+    result: list[T] = []
     failure: list[BaseException] = []
 
     def enter() -> None:
@@ -53,14 +52,14 @@ def inside(name: str, call: Callable[[], T]) -> T:
             with path(name).open() as namespace:
                 if libc.setns(namespace.fileno(), CLONE_NEWNET):
                     raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), name)
-            answer.append(call())
+            result.append(call())
         except BaseException as error:
             failure.append(error)
 
-    # A thread of its own, which ends: the namespace belongs to a thread, and nothing else may run in this one later.
+    # setns changes the calling thread's namespace, so use a new thread that runs nothing else.
     thread = threading.Thread(target=enter)
     thread.start()
     thread.join()
     if failure:
         raise failure[0]
-    return answer[0]
+    return result[0]

@@ -1,4 +1,4 @@
-"""Networks in the kernel: a router, an edge segment and zones as namespaces, joined by veths.
+"""Build networks in the kernel. The router, the edge segment and each zone are namespaces, connected by veth pairs.
 
 host ─ kha-… ─ router ┬ seg0 ─ wan ─ bridge (edge)
                       ├ seg1 ─ wan ─ bridge (first zone) ─ port21 ─ eth0 (a machine)
@@ -18,11 +18,11 @@ from kube_ha.local.provider.cuts import UPLINK, Cable
 from kube_ha.local.provider.specs import Slot
 
 METADATA_ADDRESS = "169.254.169.254"
-"""The address of clouds' metadata services, and of this one's machine API."""
+"""Address of the machine API, the same as that of the public clouds' metadata services."""
 
 
 def ensure(addresses: Addresses) -> None:
-    """Make what is missing of a network; machines and their traffic are not touched."""
+    """Create the missing parts of a network, without affecting machines or their traffic."""
     if not netns.path(addresses.router_namespace).exists():
         _make_router(addresses)
     for segment in addresses.segments:
@@ -31,28 +31,28 @@ def ensure(addresses: Addresses) -> None:
     try:
         outside.open_for(addresses)
     except (CommandError, OSError) as error:
-        # A cluster runs without it, on the images that it has.
-        print(f"network {addresses.name} has no way out: {error}", flush=True)
+        # A cluster can run without internet access, using its preloaded images.
+        print(f"network {addresses.name} has no internet access: {error}", flush=True)
 
 
 def remove(addresses: Addresses) -> None:
-    """Remove all of a network, machines' namespaces included."""
+    """Remove a network, including its machines' namespaces."""
     sweep(addresses.name)
 
 
 def sweep(network: str) -> None:
-    """Remove every namespace that is named as of this network, and the host's link to it."""
+    """Remove all namespaces with the network's prefix, and the host's link to the network."""
     outside.close_for(router(network))
     for name in netns.names(prefix(network)):
         netns.remove(name)
-    # A connection that was closed while its other end was gone keeps its namespace, and the link, for minutes.
+    # A connection closed after its peer disappeared keeps the namespace, and so the link, alive for minutes.
     with contextlib.suppress(CommandError):
         run("ip", "link", "delete", host_interface(network))
 
 
 def _make_router(addresses: Addresses) -> None:
     namespace = addresses.router_namespace
-    # That of a router which vanished would be taken for this one's.
+    # A leftover slirp4netns process of an earlier router would be mistaken for this router's process.
     outside.close_for(namespace)
     netns.add(namespace)
     run("ip", "netns", "exec", namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1")
@@ -93,7 +93,7 @@ def _make_segment(addresses: Addresses, segment: Segment) -> None:
 
 
 def plug(addresses: Addresses, slot: Slot) -> None:
-    """Give a slot's machine a new namespace with `eth0`, its address and a default route."""
+    """Create a new namespace for a slot's machine, with `eth0`, an address and a default route."""
     unplug(addresses, slot.machine)
     segment, machine = addresses.segment(slot), addresses.machine_namespace(slot.machine)
     netns.add(machine)
@@ -115,24 +115,25 @@ def plug(addresses: Addresses, slot: Slot) -> None:
 
 
 def hardware_address(slot: Slot) -> str:
-    """A slot's MAC address: the same for every incarnation, so that neighbours need not learn the new machine first."""
+    """Return a slot's MAC address. It never changes, so ARP caches stay valid when the machine is replaced."""
     return ":".join(["02", "6b", *(f"{byte:02x}" for byte in slot.address.packed)])
 
 
 def unplug(addresses: Addresses, machine: str) -> None:
-    """Remove a machine's namespace and with it its port."""
+    """Remove a machine's namespace and its bridge port."""
     namespace = addresses.machine_namespace(machine)
     if netns.path(namespace).exists():
-        # The interface first: a namespace outlives its name while a dying process is in it, and would hold the port.
+        # Delete the interface first. A dying process keeps the namespace alive, and the port would remain.
         with contextlib.suppress(CommandError):
             run("ip", "-n", namespace, "link", "delete", "eth0")
         netns.remove(namespace)
 
 
 def rewire(cable: Cable, commands: Sequence[Sequence[str]]) -> None:
-    """Run the commands that cut or heal a cable.
+    """Run the commands that cut or restore a link.
 
-    A machine between two boots has no cable, and that is no error: its next one is whole, until it is cut again.
+    A missing link is not an error, because a machine has no link between two boots. The next boot creates a connected
+    link, and active cuts are then applied again.
     """
     for command in commands:
         try:
@@ -141,22 +142,22 @@ def rewire(cable: Cable, commands: Sequence[Sequence[str]]) -> None:
             links = json.loads(run("ip", "-n", cable.namespace, "-json", "link", "show"))
             if all(link["ifname"] != cable.interface for link in links):
                 return
-            run(*command)  # It may have been plugged in meanwhile.
+            run(*command)  # The link may have been created in the meantime.
 
 
 def route(addresses: Addresses, cidr: IPv4Network, slot: Slot) -> None:
-    """Send `cidr` to a slot's machine."""
+    """Route `cidr` to a slot's machine."""
     interface = addresses.segment(slot).router_interface
     ip(addresses.router_namespace, [f"route replace {cidr} via {slot.address} dev {interface}"])
 
 
 def blackhole(addresses: Addresses, cidr: IPv4Network) -> None:
-    """Drop what goes to `cidr` and has no narrower route: the host's own network may have these addresses too."""
+    """Drop packets to `cidr` that have no more specific route. The host's network may use the same addresses."""
     ip(addresses.router_namespace, [f"route replace blackhole {cidr}"])
 
 
 def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
-    """The router's routes to machines: CIDR → the machine's address."""
+    """Return the router's routes to machines, as gateway addresses by CIDR."""
     entries = json.loads(run("ip", "-n", addresses.router_namespace, "-json", "-4", "route", "show"))
     return {
         IPv4Network(entry["dst"]): IPv4Address(entry["gateway"])
@@ -166,7 +167,7 @@ def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
 
 
 def end_route(addresses: Addresses, cidr: IPv4Network, via: IPv4Address) -> None:
-    """Send `cidr` nowhere, if it goes to the machine at `via`; a route that is gone is fine."""
+    """Delete the route to `cidr` if its gateway is `via`. A missing route is not an error."""
     if routes(addresses).get(cidr) == via:
         with contextlib.suppress(CommandError):
             ip(addresses.router_namespace, [f"route delete {cidr} via {via}"])

@@ -1,4 +1,4 @@
-"""Objects over HTTP: the requests that the machine API and the control API share."""
+"""HTTP routes for bucket objects, shared by the machine API and the control API."""
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
@@ -8,13 +8,15 @@ from kube_ha.local.provider.objects import Bucket, Condition
 from kube_ha.local.provider.web import Answer, Download, RefusalError, Request, Response, Route
 
 FindBucket = Callable[..., Bucket]
-"""Called with the request and the parts of the path before `/objects`; raises where the caller has no such bucket."""
+"""Function that takes the request and the path parameters before `/objects`. It raises if the caller has no such
+bucket.
+"""
 Permit = Callable[[Request, Action, str], None]
-"""Raises where the caller may not do that with a key, or list that prefix."""
+"""Function that raises if the caller may not perform the action on a key or prefix."""
 
 
 class ObjectApi:
-    """Serves the buckets that `find` finds, below `path`."""
+    """HTTP handlers under `path` for the buckets that `find` returns."""
 
     def __init__(self, path: str, find: FindBucket, permit: Permit = lambda *_: None) -> None:
         self._path = f"{path}/objects"
@@ -22,13 +24,12 @@ class ObjectApi:
         self._permit = permit
 
     def routes(self) -> list[Route]:
-        """For a server."""
-        one = self._path + "/{key+}"
+        object_path = self._path + "/{key+}"
         return [
             Route("GET", self._path, self._list),
-            Route("GET", one, self._get),
-            Route("PUT", one, self._put),
-            Route("DELETE", one, self._delete),
+            Route("GET", object_path, self._get),
+            Route("PUT", object_path, self._put),
+            Route("DELETE", object_path, self._delete),
         ]
 
     def _list(self, request: Request, *where: str) -> Answer:
@@ -43,7 +44,7 @@ class ObjectApi:
         try:
             entry, content = self._find(request, *bucket).open(key)
         except KeyError as error:
-            raise RefusalError(404, f"no object {key!r} in bucket {bucket[-1]!r}") from error
+            raise RefusalError(404, f"object {key!r} not found in bucket {bucket[-1]!r}") from error
         return Download(content, entry.size, {"ETag": f'"{entry.etag}"'})
 
     def _put(self, request: Request, *where: str) -> Answer:
@@ -62,12 +63,12 @@ class ObjectApi:
 
 
 def condition(headers: Mapping[str, str]) -> Condition:
-    """The condition in `If-None-Match` and `If-Match`.
+    """Parse the `If-None-Match` and `If-Match` headers.
 
     Raises:
-        RefusalError: another condition than is understood.
+        RefusalError: The condition is not supported.
     """
     absent, etag = headers.get("if-none-match"), headers.get("if-match")
     if absent not in (None, "*"):
-        raise RefusalError(400, f"If-None-Match: {absent}: accepted: *")
+        raise RefusalError(400, f"unsupported If-None-Match: {absent}: expected *")
     return Condition(absent=absent == "*", etag=etag.strip('"') if etag else None)

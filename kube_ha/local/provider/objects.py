@@ -1,7 +1,8 @@
-"""Buckets: objects with conditional writes and retention, as the clouds' object stores have them.
+"""Buckets with conditional writes and retention, like the object stores of public clouds.
 
-An object is two files: its content under a random name, and its entry, which names the content and is replaced in one
-step. So a reader sees the old object or the new one, and a crash leaves at most a content that nothing names.
+An object consists of two files: the content, under a random name, and an entry that refers to the content. The entry is
+replaced atomically, so a reader sees either the old or the new object. A crash leaves at most an unreferenced content
+file.
 """
 
 import hashlib
@@ -20,11 +21,11 @@ from pydantic import BaseModel, ConfigDict
 
 CHUNK = 1024**2
 MAX_FILE_NAME = 240
-"""Bytes of a key as a file's name; ext4 and most file systems end at 255."""
+"""Maximum length in bytes of a key used as a file name. Most file systems, including ext4, allow 255."""
 
 
 class PreconditionError(Exception):
-    """A conditional write did not hold."""
+    """The precondition of a write failed."""
 
 
 class RetainedError(Exception):
@@ -32,40 +33,40 @@ class RetainedError(Exception):
 
 
 class Entry(BaseModel):
-    """An object without its content."""
+    """An object's metadata."""
 
     model_config = ConfigDict(frozen=True)
 
     key: str
     etag: str
-    """sha256 of the content, in hexadecimal."""
+    """SHA-256 of the content, in hexadecimal."""
     size: int
     modified: float
     """Unix time."""
     retain_until: float = 0
-    """Unix time until which it can be neither deleted nor overwritten."""
+    """Unix time until which the object cannot be deleted or overwritten."""
     content: str
-    """Name of the content's file."""
+    """Name of the content file."""
 
 
 @dataclass(frozen=True)
 class Condition:
-    """A write's precondition: that the object is absent, or that it still has this etag."""
+    """Precondition of a write: the object must be absent, or must have the given ETag."""
 
     absent: bool = False
     etag: str | None = None
 
     def check(self, entry: Entry | None) -> None:
-        """Raises PreconditionError when it does not hold for what is there."""
+        """Raise PreconditionError if the current entry does not meet the condition."""
         if self.absent and entry is not None:
-            raise PreconditionError(f"{entry.key}: exists with etag {entry.etag}")
+            raise PreconditionError(f"{entry.key} already exists with etag {entry.etag}")
         if self.etag is not None and (entry is None or entry.etag != self.etag):
-            there = f"has etag {entry.etag}" if entry else "does not exist"
-            raise PreconditionError(f"expected etag {self.etag}; the object {there}")
+            actual = f"has etag {entry.etag}" if entry else "does not exist"
+            raise PreconditionError(f"expected etag {self.etag}, but the object {actual}")
 
 
 class Bucket:
-    """One bucket, kept in a folder. Safe for threads."""
+    """A bucket stored in a directory. Thread-safe."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -77,15 +78,15 @@ class Bucket:
         self._remove_unnamed()
 
     def list(self, prefix: str = "") -> list[Entry]:
-        """Entries whose key starts with `prefix`, sorted by key."""
+        """Return the entries whose key starts with `prefix`, sorted by key."""
         with self._lock:
             return sorted((e for key, e in self._entries.items() if key.startswith(prefix)), key=lambda e: e.key)
 
     def open(self, key: str) -> tuple[Entry, IO[bytes]]:
-        """An object and its content, which the caller closes.
+        """Return an object's entry and its open content file, which the caller must close.
 
         Raises:
-            KeyError: there is none.
+            KeyError: The object does not exist.
         """
         with self._lock:
             entry = self._entries[key]
@@ -97,9 +98,9 @@ class Bucket:
         """Write an object.
 
         Raises:
-            PreconditionError: the condition does not hold.
-            RetainedError: the object that is there is locked.
-            ValueError: the key is too long.
+            PreconditionError: The condition is not met.
+            RetainedError: The existing object is locked.
+            ValueError: The key is too long.
         """
         if len(quote(key, safe="")) > MAX_FILE_NAME:
             raise ValueError(f"key {key!r} is longer than {MAX_FILE_NAME} bytes when quoted")
@@ -126,7 +127,7 @@ class Bucket:
         return entry
 
     def put_file(self, key: str, source: Path) -> Entry:
-        """Write a file of the host, of which there is no second copy where the file system can link."""
+        """Store a host file as an object, using a hard link if possible."""
         name = secrets.token_hex(12)
         target = self._folder / "contents" / name
         try:
@@ -144,10 +145,10 @@ class Bucket:
         return entry
 
     def delete(self, key: str, *, force: bool = False) -> None:
-        """Delete an object; one that is not there is fine. `force` is for its owner, who ends the bucket.
+        """Delete an object. A missing object is not an error. `force` ignores retention, for deleting the whole bucket.
 
         Raises:
-            RetainedError: it is locked.
+            RetainedError: The object is locked.
         """
         with self._lock:
             entry = self._entries.get(key)
@@ -155,7 +156,7 @@ class Bucket:
                 return
             if not force:
                 _refuse_retained(entry)
-            # A file removed by hand must not keep its owner from being removed.
+            # A file that was deleted by hand must not block the deletion of the object.
             self._entry_file(key).unlink(missing_ok=True)
             del self._entries[key]
             (self._folder / "contents" / entry.content).unlink(missing_ok=True)
@@ -172,13 +173,13 @@ class Bucket:
                 (self._folder / "contents" / old.content).unlink()
 
     def _entry_file(self, key: str) -> Path:
-        # A key may be `.` or `..`, which a file's name may not.
+        # The prefix is needed because `.` and `..` are valid keys but not valid file names.
         return self._folder / "entries" / f"={quote(key, safe='')}"
 
     def _remove_unnamed(self) -> None:
-        named = {entry.content for entry in self._entries.values()}
+        referenced = {entry.content for entry in self._entries.values()}
         for file in (self._folder / "contents").iterdir():
-            if file.name not in named:
+            if file.name not in referenced:
                 file.unlink()
 
 
@@ -189,15 +190,14 @@ def _refuse_retained(entry: Entry) -> None:
 
 
 def sha256(file: Path) -> str:
-    """Of a file's content, in hexadecimal."""
     with file.open("rb") as content:
         return hashlib.file_digest(content, "sha256").hexdigest()
 
 
 def write_atomically(file: Path, text: str, scratch: Path) -> None:
-    """Replace a file in one step: after a crash it has the old content or the new, and `scratch` may have a rest.
+    """Replace a file atomically and make it readable only by its owner.
 
-    Readable by its owner only.
+    After a crash, the file has the old or the new content, and a temporary file may remain in `scratch`.
     """
     temporary = scratch / f"new-{secrets.token_hex(8)}"
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -1,4 +1,4 @@
-"""A resource's computed outputs. Pure, so that previews can show most of them too."""
+"""Compute a resource's outputs. These functions have no side effects, so previews can use them too."""
 
 from pathlib import Path
 from typing import Any
@@ -11,17 +11,15 @@ MACHINE_API = "http://169.254.169.254"
 
 
 def network_folder(root: Path, network: str) -> Path:
-    """The folder with all files of a network."""
     return root / "networks" / network
 
 
 def volume_file(root: Path, network: str, volume: str) -> Path:
-    """The sparse file of a volume."""
     return network_folder(root, network) / "volumes" / f"{volume}.img"
 
 
 def outputs(spec: AnySpec, root: Path) -> dict[str, Any]:
-    """Outputs besides the inputs, as the engine spells them."""
+    """Return the outputs that are not inputs, with camelCase keys."""
     match spec:
         case specs.Network():
             addresses = Addresses(spec)

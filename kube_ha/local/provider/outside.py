@@ -1,8 +1,8 @@
-"""The way out of a network: to the internet, and to whatever else this host reaches.
+"""Outbound access from a network to the internet and to anything else that the host can reach.
 
-A process of the host opens the connections that machines ask for, as it does for rootless containers. So the host
-forwards nothing and its firewall stays as it is, Docker's rules included; names resolve as they do on the host; and
-nothing is left once the process has ended. Only the network's own router translates addresses.
+A slirp4netns process on the host opens the machines' connections, as for rootless containers. The host does not forward
+packets, and its firewall, including Docker's rules, is unchanged. Names resolve as on the host, and nothing remains
+after the process exits. Only the network's router does NAT.
 """
 
 import contextlib
@@ -20,13 +20,13 @@ from kube_ha.local.provider.processes import Process, arguments, process
 
 COMMAND: Final = "slirp4netns"
 INTERFACE: Final = "outside"
-"""Of the router; it is there for as long as the process."""
+"""The router's outbound interface, which exists while slirp4netns runs."""
 END_SECONDS: Final = 5.0
 
 
 def rules(addresses: Addresses) -> str:
-    """An nftables script for the router: who leaves gets its address, and it answers for names."""
-    names = addresses.outside[3]
+    """Return the router's nftables script, which masquerades outbound traffic and forwards DNS queries."""
+    dns_address = addresses.outside[3]
     return f"""\
 table ip {INTERFACE}
 delete table ip {INTERFACE}
@@ -38,8 +38,8 @@ table ip {INTERFACE} {{
   }}
   chain names {{
     type nat hook prerouting priority dstnat; policy accept;
-    fib daddr type local udp dport 53 dnat to {names}
-    fib daddr type local tcp dport 53 dnat to {names}
+    fib daddr type local udp dport 53 dnat to {dns_address}
+    fib daddr type local tcp dport 53 dnat to {dns_address}
   }}
   chain leaving {{
     type filter hook forward priority filter; policy accept;
@@ -55,41 +55,41 @@ table ip {INTERFACE} {{
 
 
 def open_for(addresses: Addresses) -> None:
-    """Let a network out, unless it is already.
+    """Enable outbound access for a network, unless it is already enabled.
 
     Raises:
-        CommandError, OSError: there is no way out; the network works without.
+        CommandError, OSError: Outbound access could not be enabled. The network still works internally.
     """
     router = addresses.router_namespace
     if any(_processes(router)):
         return
     run("ip", "netns", "exec", router, "nft", "--file", "-", stdin=rules(addresses))
-    here, there = os.pipe()
+    read_fd, write_fd = os.pipe()
     try:
         subprocess.Popen(
-            [COMMAND, "--configure", "--disable-host-loopback", f"--cidr={addresses.outside}", f"--ready-fd={there}",
+            [COMMAND, "--configure", "--disable-host-loopback", f"--cidr={addresses.outside}", f"--ready-fd={write_fd}",
              "--netns-type=path", str(netns.path(router)), INTERFACE],
-            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=[there], start_new_session=True,
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=[write_fd], start_new_session=True,
         )  # fmt: skip
     finally:
-        os.close(there)
-    with os.fdopen(here, "rb") as ready:
+        os.close(write_fd)
+    with os.fdopen(read_fd, "rb") as ready:
         if not ready.read(1):
-            raise OSError(f"{COMMAND} did not start; the supervisor's log has why")
+            raise OSError(f"{COMMAND} did not start. See the supervisor's log")
 
 
 def close_for(router: str) -> None:
-    """End the way out of the network that has this router."""
-    for found in _processes(router):
-        found.send(signal.SIGTERM)
-        if not found.wait(END_SECONDS):
-            found.send(signal.SIGKILL)
+    """Disable outbound access for the network of the given router namespace."""
+    for slirp in _processes(router):
+        slirp.send(signal.SIGTERM)
+        if not slirp.wait(END_SECONDS):
+            slirp.send(signal.SIGKILL)
 
 
 def _processes(router: str) -> Iterator[Process]:
     for folder in Path("/proc").iterdir():
         if folder.name.isdigit():
-            words = arguments(int(folder.name))
-            if words and words[0] == COMMAND and str(netns.path(router)) in words:
+            argv = arguments(int(folder.name))
+            if argv and argv[0] == COMMAND and str(netns.path(router)) in argv:
                 with contextlib.suppress(ProcessLookupError):
                     yield process(int(folder.name))

@@ -1,6 +1,6 @@
-"""Whose a stack on this machine is: two clones of a repository have stacks of the same names.
+"""Determine which clone owns a local stack. Two clones of the repository have the same stack names.
 
-An owner is the engine's backend, which for the stacks of a clone is a folder in it.
+An owner is identified by its Pulumi backend URL, which for a clone is a directory inside the clone.
 """
 
 import os
@@ -14,62 +14,64 @@ from kube_ha.toolchain import environment
 
 
 class StrangerError(Exception):
-    """Somebody else's; the message names them."""
+    """The stack belongs to another clone or backend."""
 
 
 def own(environ: Mapping[str, str] = os.environ) -> str:
-    """The backend that an engine started here has."""
+    """Return the backend URL that Pulumi uses in this clone."""
     return environment.variables(environ).get("PULUMI_BACKEND_URL") or environ.get("PULUMI_BACKEND_URL", "")
 
 
 def refuse(root: Path, stack: str, own: str, *, known: bool = True) -> None:
-    """That nothing of a stack is another owner's.
+    """Check that no resource of a stack belongs to another owner.
 
     Args:
-        root: of the local cloud.
-        stack: its name.
-        own: who asks.
-        known: whether who asks has the stack in their state. It decides where a resource does not say whose it is,
-            as those of older versions of this program do not.
+        root: The local cloud's directory.
+        stack: The stack's name.
+        own_backend: The caller's backend URL.
+        known: Whether the caller's Pulumi state has the stack. This decides the ownership of resources from older
+            versions, which have no recorded backend.
 
     Raises:
-        StrangerError: something is.
+        OwnershipError: A resource belongs to another owner.
     """
-    resources = [one for one in state.load(root / "state.json").resources.values() if one.owner.stack == stack]
-    strangers = others(resources, own)
-    if strangers:
-        whose = " and ".join(strangers)
+    resources = [
+        resource for resource in state.load(root / "state.json").resources.values() if resource.owner.stack == stack
+    ]
+    owners = others(resources, own)
+    if owners:
+        owner_names = " and ".join(owners)
         raise StrangerError(
-            f"stack {stack} on this machine is that of {whose}, and not touched from here: `make down STACK={stack}`"
-            " there removes it"
+            f"stack {stack} on this host belongs to {owner_names} and was not changed. To delete it, run `kube-ha"
+            f" down --stack {stack}` there"
         )
-    if not known and not all(one.backend for one in resources):
+    if not known and not all(resource.backend for resource in resources):
         raise StrangerError(
-            f"stack {stack} on this machine is in no state of this clone, so another made it: `make down STACK={stack}`"
-            f" there removes it; where that clone is gone,"
+            f"stack {stack} on this host is not in this clone's state, so another clone created it. To delete"
+            f" it, run `kube-ha down --stack {stack}` in that clone. If that clone no longer exists, run"
             f" `.venv/bin/python -m kube_ha.local.provider purge --stack {stack}`"
         )
 
 
 def others(resources: Iterable[Resource], own: str) -> list[str]:
-    """The folders or backends of everybody else who is still there."""
-    backends = {one.backend for one in resources if one.backend and one.backend != own}
+    """Return the directories or backend URLs of the other owners that still exist."""
+    backends = {resource.backend for resource in resources if resource.backend and resource.backend != own}
     return sorted(place(backend) for backend in backends if is_there(backend))
 
 
 def is_there(backend: str) -> bool:
-    """Whether an owner still exists; one whose folder is gone owns nothing."""
+    """Return whether a backend still exists. A backend whose directory was deleted owns nothing."""
     path = folder(backend)
     return path is None or path.exists()
 
 
 def place(backend: str) -> str:
-    """An owner for people: the clone that the folder is in."""
+    """Return a readable name for an owner: the clone's directory, the backend's directory or the backend's URL."""
     path = folder(backend)
     return str(path.parent if path and path.name == ".state" else path or backend)
 
 
 def folder(backend: str) -> Path | None:
-    """Of a backend that is one."""
-    found = urlsplit(backend)
-    return Path(unquote(found.path)) if found.scheme == "file" else None
+    """Return the directory of a file backend, or None for any other backend."""
+    url = urlsplit(backend)
+    return Path(unquote(url.path)) if url.scheme == "file" else None

@@ -1,4 +1,4 @@
-"""Checking a resource before anything is made: its own properties, what exists, what is planned, and the host."""
+"""Validate a resource before deployment against its schema, the existing and planned resources, and the host."""
 
 import os
 from collections.abc import Iterator
@@ -17,35 +17,35 @@ from kube_ha.local.provider.state import Owner, Resource
 
 
 class Preflight:
-    """The checks of one run of the provider; it remembers what was checked, which is what is planned."""
+    """Preflight checks for one run of the provider. Each checked resource counts as planned in later checks."""
 
     def __init__(self, client: Client) -> None:
         self._root = client.root
         self._planned: dict[str, Resource] = {}
 
-    # Host and records as they were at the beginning: what is made meanwhile is among the planned, and counts once.
+    # Both values are cached from the start of the run, so a resource created later counts only once, as planned.
     @cached_property
     def _host(self) -> Host:
         return look(self._root)
 
     @cached_property
     def _existing(self) -> list[Resource]:
-        # The file, not the supervisor: a preview starts nothing.
+        # Read the state file directly, because a preview must not start the supervisor.
         records = state.load(self._root / "state.json").resources.values()
         return [resource for resource in records if not resource.is_orphan]
 
     def is_unseen(self, identity: str) -> bool:
-        """Whether this resource was there at the beginning with no engine known to have written it down."""
+        """Return whether the resource existed at the start of the run without a confirmed record in Pulumi's state."""
         return any(resource.id == identity and resource.unseen_by is not None for resource in self._existing)
 
     def failures(self, urn: str, kind: Kind, properties: dict[str, Any]) -> Iterator[Failure]:
-        """Everything that is wrong with a resource; what is not known yet is not judged."""
+        """Yield every validation failure of a resource. Unknown values are not validated."""
         unknown = {name for name, value in properties.items() if has_unknown(value)}
         try:
             known = {name: value for name, value in properties.items() if name not in unknown}
             spec = specs.parse(kind, known)
         except ValidationError as error:
-            yield from (found for found in specs.failures(error) if found[0].split(".")[0] not in unknown)
+            yield from (failure for failure in specs.failures(error) if failure[0].split(".")[0] not in unknown)
             return
         if unknown:
             return

@@ -1,4 +1,4 @@
-"""Processes of the host by pid and start time, so that a reused pid is never taken for the old one."""
+"""Identify host processes by PID and start time, so that a reused PID is never mistaken for the original process."""
 
 import contextlib
 import os
@@ -10,13 +10,12 @@ from pathlib import Path
 from pydantic import BaseModel, ConfigDict
 
 POWER_OFF_SIGNAL = 38
-"""SIGRTMIN+4, on which systemd as PID 1 powers off in order (systemd(1), SIGNALS). As a number: the commands import
-this module on macOS too, which has no SIGRTMIN."""
+"""SIGRTMIN+4, which makes systemd as PID 1 shut down cleanly (systemd(1), SIGNALS). It is a number because this module
+is also imported on macOS, which has no SIGRTMIN.
+"""
 
 
 class Process(BaseModel):
-    """A process, for as long as it lives."""
-
     model_config = ConfigDict(frozen=True)
 
     pid: int
@@ -24,19 +23,21 @@ class Process(BaseModel):
     """Clock ticks after boot, field 22 of /proc/<pid>/stat."""
 
     def alive(self) -> bool:
-        """Whether it runs; a zombie does not."""
+        """Return whether the process is running and is not a zombie."""
         fields = stat(self.pid)
         return fields is not None and fields[0] not in "ZX" and int(fields[19]) == self.started
 
     def send(self, number: int) -> None:
-        """Send it a signal, if it still runs."""
+        """Send a signal if the process is still running."""
         with self._pidfd() as pidfd:
             if pidfd is not None:
                 with contextlib.suppress(ProcessLookupError):
                     signal.pidfd_send_signal(pidfd, number)
 
     def wait(self, seconds: float, wake: int | None = None) -> bool:
-        """Wait until it ends, or until the descriptor `wake` is readable; whether it ended."""
+        """Wait until the process exits, `wake` becomes readable or the time runs out. Return whether the process
+        exited.
+        """
         with self._pidfd() as pidfd:
             if pidfd is None:
                 return True
@@ -59,14 +60,14 @@ class Process(BaseModel):
             yield None
             return
         try:
-            # The start time is compared once the descriptor is held: from here on the pid cannot change its meaning.
+            # Compare the start time after opening the pidfd, which keeps referring to the same process.
             yield pidfd if self.alive() else None
         finally:
             os.close(pidfd)
 
 
 def stat(pid: int) -> list[str] | None:
-    """Fields of /proc/<pid>/stat from the state (field 3) on, or None when there is no such process."""
+    """Return the fields of /proc/<pid>/stat starting at field 3 (state), or None if the process does not exist."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except (FileNotFoundError, ProcessLookupError):
@@ -74,10 +75,10 @@ def stat(pid: int) -> list[str] | None:
 
 
 def process(pid: int) -> Process:
-    """The process that has this pid now.
+    """Return the process that currently has this PID.
 
     Raises:
-        ProcessLookupError: there is none.
+        ProcessLookupError: No process has this PID.
     """
     fields = stat(pid)
     if fields is None:
@@ -86,7 +87,6 @@ def process(pid: int) -> Process:
 
 
 def children(pid: int) -> list[int]:
-    """Pids of the direct children of a process."""
     try:
         return [int(child) for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
     except (FileNotFoundError, ProcessLookupError):
@@ -94,14 +94,14 @@ def children(pid: int) -> list[int]:
 
 
 def descendants(pid: int) -> Iterator[int]:
-    """Pids of everything below a process: of all that runs in a machine, when it is the machine's init."""
+    """Yield the PIDs of all descendants. For a machine's init, these are all processes of the machine."""
     for child in children(pid):
         yield child
         yield from descendants(child)
 
 
 def arguments(pid: int) -> list[str]:
-    """Its command line; empty when it is gone."""
+    """Return a process's command line, or an empty list if the process does not exist."""
     try:
         return Path(f"/proc/{pid}/cmdline").read_text(errors="replace").rstrip("\0").split("\0")
     except (FileNotFoundError, ProcessLookupError):

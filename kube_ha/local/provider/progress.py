@@ -1,30 +1,30 @@
-"""Waiting for machines, and telling the user how far they are. Pure."""
+"""Format progress and error messages for machines that are starting."""
 
 from collections.abc import Mapping, Sequence
 
 from kube_ha.local.provider.view import MachineView
 
 CONSOLE_LINES = 20
-"""Of each machine that did not become ready, in the error."""
+"""Number of console lines that the error shows for each machine that is not ready."""
 FULL = 0.9
-"""The share of this host's processors from which on they are named as a cause."""
+"""CPU usage at or above which the error names the host's load as a cause."""
 
 
 def lacking(view: MachineView, templates: Mapping[str, str]) -> str | None:
-    """Why a machine is not ready with its template, or None when it is."""
-    wanted = templates.get(view.group)
-    if wanted and view.template != wanted:
-        return f"has an older template; {say(view)}"
+    """Return why a machine is not ready with its desired template, or None if the machine is ready."""
+    desired_template = templates.get(view.group)
+    if desired_template and view.template != desired_template:
+        return f"has an outdated template; {say(view)}"
     return None if view.ready else say(view)
 
 
 def say(view: MachineView) -> str:
-    """A machine's current activity."""
+    """Return a machine's phase and status message."""
     return f"{view.phase}: {view.message}" if view.message else view.phase
 
 
 def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
-    """One line for the status column: `2 of 5 ready; master-2: etcd: waiting for a quorum`."""
+    """Return one line for the status column, such as `2 of 5 ready; master-2: etcd: waiting for a quorum`."""
     head = f"{total - len(missing)} of {total} {verb}"
     return "; ".join([head, *(f"{machine}: {reason}" for machine, reason in missing.items())])
 
@@ -32,12 +32,12 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
 def failure(
     verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], taken: float
 ) -> str:
-    """The error: each machine's last word and the end of its console, and whether the host had processors left."""
+    """Return the timeout error: each machine's last status and console lines, and the host's CPU usage if it was high."""
     parts = [f"{len(missing)} machines are not {verb} after {seconds:.0f} s"]
     if taken >= FULL:
         parts.append(
-            f"{taken:.0%} of this host's processors were taken meanwhile: "
-            "it needs more or quicker ones, less beside the machines, or a stack with fewer of them"
+            f"this host's CPU usage was {taken:.0%} during the wait. Use more or faster CPUs, stop other"
+            " programs, or choose a stack with fewer machines"
         )
     for machine, reason in missing.items():
         parts.append(f"{machine}: {reason}")

@@ -1,4 +1,4 @@
-"""Properties between the engine's protobuf and Python. Pure."""
+"""Convert resource properties between the Pulumi engine's protobuf format and Python values."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -9,7 +9,7 @@ UNKNOWN_TEXT: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 """The engine's placeholder for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
 SIGNATURE: Final = "4dabf18193072939515e22adb298388d"
 """Key that marks a special object (sdk/go/common/resource/sig)."""
-SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - the mark of a secret, not one
+SECRET: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - a signature, not a secret
 OUTPUT: Final = "d0e6a833031e9bbcd3f4e8bde6ca49a4"
 
 
@@ -21,7 +21,9 @@ UNKNOWN: Final = Unknown()
 
 
 def python(value: struct_pb2.Value) -> Any:
-    """A value without marks of secrets and dependencies; whole numbers as int, what is not known yet as UNKNOWN."""
+    """Convert a protobuf value, removing secret and output wrappers. Whole numbers become int, and unknown values
+    become UNKNOWN.
+    """
     kind = value.WhichOneof("kind")
     match kind:
         case "struct_value":
@@ -40,20 +42,19 @@ def python(value: struct_pb2.Value) -> Any:
 
 
 def _object(struct: struct_pb2.Struct) -> Any:
-    mark = struct.fields[SIGNATURE].string_value if SIGNATURE in struct.fields else ""
-    if mark in (SECRET, OUTPUT):
+    signature = struct.fields[SIGNATURE].string_value if SIGNATURE in struct.fields else ""
+    if signature in (SECRET, OUTPUT):
         return python(struct.fields["value"]) if "value" in struct.fields else UNKNOWN
     return {name: python(item) for name, item in struct.fields.items()}
 
 
 def mapping(struct: struct_pb2.Struct) -> dict[str, Any]:
-    """A resource's properties, without those of the engine itself, and without nulls."""
+    """Return a resource's properties, without nulls and without the engine's internal properties."""
     values = {name: python(value) for name, value in struct.fields.items() if not name.startswith("__")}
     return {name: value for name, value in values.items() if value is not None}
 
 
 def has_unknown(value: Any) -> bool:
-    """Whether any part of a value is not known yet."""
     if isinstance(value, dict):
         return any(map(has_unknown, value.values()))
     if isinstance(value, list):
@@ -62,7 +63,7 @@ def has_unknown(value: Any) -> bool:
 
 
 def struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset()) -> struct_pb2.Struct:
-    """Properties for the engine; those named in `secrets` are marked."""
+    """Convert properties to protobuf, and mark the properties named in `secrets` as secret."""
     marked = {
         name: {SIGNATURE: SECRET, "value": value} if name in secrets else value for name, value in properties.items()
     }
@@ -72,8 +73,8 @@ def struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset())
 def add(
     properties: struct_pb2.Struct, more: Mapping[str, Any], secrets: frozenset[str] = frozenset()
 ) -> struct_pb2.Struct:
-    """A copy of the engine's own properties, marks included, with some more; those named in `secrets` are marked."""
-    whole = struct_pb2.Struct()
-    whole.CopyFrom(properties)
-    whole.MergeFrom(struct(more, secrets))
-    return whole
+    """Return a copy of `properties`, with wrappers intact, merged with `extra`. Mark the names in `secrets` as secret."""
+    merged = struct_pb2.Struct()
+    merged.CopyFrom(properties)
+    merged.MergeFrom(struct(more, secrets))
+    return merged

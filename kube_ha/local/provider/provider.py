@@ -1,4 +1,4 @@
-"""The Pulumi provider: what the engine asks, answered by the supervisor's control API."""
+"""The Pulumi provider plugin, which implements the engine's requests through the supervisor's control API."""
 
 import os
 import secrets
@@ -30,13 +30,13 @@ from kube_ha.places import typed
 
 VERSION = "0.1.0"
 THREADS = 64
-"""Requests at a time: the engine sends all that does not depend on each other at once, and each waits for machines."""
+"""Maximum concurrent requests. The engine sends all independent requests at once, and each may wait for machines."""
 
 Context = grpc.ServicerContext
 
 
 class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
-    """One provider process, for one operation of the engine."""
+    """The provider for one operation of the Pulumi engine."""
 
     def __init__(self, engine_address: str, client: Client) -> None:
         self._client = client
@@ -73,7 +73,9 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def stop(self) -> None:
-        """End as soon as what is being made is made or removed again; the supervisor removes what is left."""
+        """Cancel running operations and wait briefly for them to finish or roll back. The supervisor deletes any
+        leftovers.
+        """
         self._cancelled.set()
         with self._lock:
             self._lock.wait_for(lambda: not self._working, timeout=4)
@@ -96,12 +98,12 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         self._settle(request.id)
         ignored = set(request.ignoreChanges)
         names = [name for name in changed(old, new) if name not in ignored]
-        some = provider_pb2.DiffResponse.DIFF_SOME if names else provider_pb2.DiffResponse.DIFF_NONE
+        changes = provider_pb2.DiffResponse.DIFF_SOME if names else provider_pb2.DiffResponse.DIFF_NONE
         return provider_pb2.DiffResponse(
-            changes=some,
+            changes=changes,
             diffs=names,
             replaces=[name for name in replacing(kind, old, new) if name not in ignored],
-            # Its name is its identity here, so the old one must be gone before the new one can be.
+            # A resource's name is its identity, so the old resource must be deleted first.
             deleteBeforeReplace=True,
         )
 
@@ -109,18 +111,20 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         kind, properties = _kind(request.urn), mapping(request.properties)
         if request.preview:
             return provider_pb2.CreateResponse(properties=self._foreseen(kind, request.properties))
-        identity = f"{kind.lower()}-{secrets.token_hex(6)}"
+        resource_id = f"{kind.lower()}-{secrets.token_hex(6)}"
         with self._work(context):
             spec = specs.parse(kind, properties)
             try:
-                more = self._make(request.urn, identity, spec)
+                computed = self._make(request.urn, resource_id, spec)
                 if kind is not Kind.READINESS:
-                    self._client.confirm(identity)
+                    self._client.confirm(resource_id)
             except BaseException:
                 if kind is not Kind.READINESS:
-                    self._client.remove(identity)
+                    self._client.remove(resource_id)
                 raise
-            return provider_pb2.CreateResponse(id=identity, properties=_hidden(kind, add(request.properties, more)))
+            return provider_pb2.CreateResponse(
+                id=resource_id, properties=_hidden(kind, add(request.properties, computed))
+            )
         return None
 
     def Update(self, request: Any, context: Context) -> Any:
@@ -129,8 +133,8 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
             return provider_pb2.UpdateResponse(properties=self._foreseen(kind, request.news))
         with self._work(context):
             spec = specs.parse(kind, mapping(request.news))
-            more = self._make(request.urn, request.id, spec, update=True)
-            return provider_pb2.UpdateResponse(properties=_hidden(kind, add(request.news, more)))
+            computed = self._make(request.urn, request.id, spec, update=True)
+            return provider_pb2.UpdateResponse(properties=_hidden(kind, add(request.news, computed)))
         return None
 
     def Read(self, request: Any, context: Context) -> Any:
@@ -139,13 +143,13 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
             return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
         with self._work(context):
             self._settle(request.id)
-            found = self._client.read(request.id) if self._client.has_anything else None
-            if found is None:
+            live = self._client.read(request.id) if self._client.has_anything else None
+            if live is None:
                 return provider_pb2.ReadResponse()
-            spec = specs.parse(kind, {name: found[name] for name in found if name not in _outputs_only(kind)})
-            hidden = frozenset({"value"}) if kind is Kind.SECRET else frozenset()
+            spec = specs.parse(kind, {name: live[name] for name in live if name not in _outputs_only(kind)})
+            secret_names = frozenset({"value"}) if kind is Kind.SECRET else frozenset()
             return provider_pb2.ReadResponse(
-                id=request.id, properties=struct(found, hidden), inputs=struct(spec.wire(), hidden)
+                id=request.id, properties=struct(live, secret_names), inputs=struct(spec.wire(), secret_names)
             )
         return None
 
@@ -156,12 +160,12 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def _settle(self, identity: str) -> None:
-        """The engine names a resource: it knows it. Told to a supervisor that runs; a preview starts none."""
+        """Notify a running supervisor that the engine knows this resource. A preview must not start a supervisor."""
         if self._preflight.is_unseen(identity) and self._client.socket.exists():
             with suppress(CloudRefusalError, UnreachableError):
                 self._client.settle(identity)
 
-    # -- making --------------------------------------------------------------------------------------------------
+    # -- creation ------------------------------------------------------------------------------------------------
 
     def _make(self, urn: str, identity: str, spec: AnySpec, *, update: bool = False) -> dict[str, Any]:
         kind = _kind(urn)
@@ -215,14 +219,14 @@ def _outputs_only(kind: Kind) -> list[str]:
 
 
 def _hidden(kind: Kind, properties: struct_pb2.Struct) -> struct_pb2.Struct:
-    """Properties with a secret's value marked, whether or not the program marked it."""
+    """Return the properties with a Secret's value marked as secret, even if the program did not mark it."""
     if kind is not Kind.SECRET or not isinstance(value := mapping(properties).get("value"), str):
         return properties
     return add(properties, {"value": value}, frozenset({"value"}))
 
 
 def serve(engine_address: str) -> None:
-    """Be the provider plugin: print the port, answer the engine, end when it says so or is gone."""
+    """Run the plugin: print its port, and serve requests until a signal arrives or the engine exits."""
     provider = LocalProvider(engine_address, Client())
     server = grpc.server(futures.ThreadPoolExecutor(THREADS))
     provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server)

@@ -1,4 +1,4 @@
-"""Removing all that a stack has here, even when the supervisor's records and the host disagree."""
+"""Delete all local resources of a stack, even if the supervisor's state does not match the host."""
 
 import os
 import signal
@@ -15,13 +15,14 @@ from kube_ha.local.provider.supervisor import leave_nothing
 
 STOP_TIMEOUT = 10.0
 NAMES = (b"kube_ha.local.provider", b"providers.local")
-"""A supervisor's module names; the second is of the first release, whose supervisor may still run."""
+"""Module names that identify a supervisor process. The second is from the first release, which may still be running."""
 
 
 def purge(client: Client, stack: str) -> list[str]:
-    """Remove a stack's resources and what its networks left on the host; the URNs.
+    """Delete a stack's resources and its networks' leftovers, and return the deleted URNs.
 
-    The supervisor does it gracefully; what it cannot do, or does not know of, is swept from the host afterwards.
+    The supervisor deletes the resources gracefully. Anything that it cannot delete or has no record of is then removed
+    directly from the host.
     """
     resources = [r for r in state.load(client.root / "state.json").resources.values() if r.owner.stack == stack]
     names = {resource.spec.name for resource in resources if isinstance(resource.spec, Network)}
@@ -39,9 +40,9 @@ def purge(client: Client, stack: str) -> list[str]:
 
 
 def unowned(root: Path) -> set[str]:
-    """Networks that have a folder below this root and are in no record.
+    """Return the networks that have a directory under `root` but are not in the state.
 
-    Only folders count: what the kernel has under other names may be another root's.
+    Only directories are considered, because other kernel objects may belong to a local cloud with a different root.
     """
     owned = {resource.network for resource in state.load(root / "state.json").resources.values()}
     folders = root / "networks"
@@ -80,7 +81,7 @@ def _forget(root: Path, stack: str) -> None:
 
 
 def wait_until_ended(root: Path, seconds: float) -> bool:
-    """Wait for a supervisor that has nothing left to end; whether it did."""
+    """Wait for an idle supervisor to exit, and return whether it exited."""
     deadline = time.monotonic() + seconds
     while os.path.lexists(root / "supervisor.sock") and time.monotonic() < deadline:
         time.sleep(0.1)

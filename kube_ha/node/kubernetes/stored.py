@@ -76,14 +76,14 @@ def is_ending(value: bytes) -> bool:
 
 
 def manager(value: bytes) -> str:
-    """Return the field manager that changed the object last, such as kubectl-create, or an empty string if unknown."""
+    """Return the object's last field manager, such as kubectl-create, or an empty string if unknown."""
     try:
         if value.startswith(PROTOBUF):
             metadata = nested(nested(value.removeprefix(PROTOBUF), 2), METADATA)
             entries = [
-                value_bytes
-                for number, value_bytes in fields(metadata)
-                if number == MANAGED_FIELDS and isinstance(value_bytes, bytes)
+                payload
+                for number, payload in fields(metadata)
+                if number == MANAGED_FIELDS and isinstance(payload, bytes)
             ]
             updates = [
                 (dict(fields(nested(entry, TIME))).get(1, 0), nested(entry, MANAGER).decode()) for entry in entries
@@ -97,7 +97,7 @@ def manager(value: bytes) -> str:
 
 
 def api_version(value: bytes) -> str:
-    """Return the API version, such as apps/v1, or an empty string if the value is unreadable (for example, encrypted)."""
+    """Return the API version, such as apps/v1, or an empty string for an encrypted or unreadable value."""
     try:
         if not value.startswith(PROTOBUF):
             return str(json.loads(value)["apiVersion"])

@@ -62,7 +62,7 @@ class ApiError(Exception):
 
 
 class Api:
-    """Kubernetes API client that uses the kubelet's certificate. Each call reconnects, because the certificate rotates."""
+    """Kubernetes API client with the kubelet's certificate. Each call reconnects because the certificate rotates."""
 
     def __init__(self, server: str) -> None:
         self._server = server
