@@ -1,4 +1,4 @@
-"""The commands' prerequisites: tools, the machine image, the environment."""
+"""Install the prerequisites of kube-ha's commands: tools, the machine image and environment variables."""
 
 from kube_ha.toolchain import interruption
 

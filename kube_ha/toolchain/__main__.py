@@ -22,7 +22,7 @@ IMAGE = "machine image"
 
 def main(arguments: Sequence[str]) -> int:
     """Run one command and return its exit status."""
-    # An exception, so that what runs is ended and partial folders are removed.
+    # Raise an exception on SIGTERM, so that child processes are stopped and partial directories are removed.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         return run(parser().parse_args(arguments))
@@ -32,18 +32,18 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def parser() -> argparse.ArgumentParser:
-    top = argparse.ArgumentParser(prog="python -m kube_ha.toolchain", description=__doc__)
-    commands = top.add_subparsers(dest="command", required=True)
+    root_parser = argparse.ArgumentParser(prog="python -m kube_ha.toolchain", description=__doc__)
+    commands = root_parser.add_subparsers(dest="command", required=True)
     tools = commands.add_parser("tools", help="install missing tools, then list the origin of each")
-    tools.add_argument("names", nargs="*", metavar="TOOL", help="only these (default: all)")
-    tools.add_argument("--quiet", action="store_true", help="print no list if nothing was missing")
-    stack = commands.add_parser("ready", help="check this host, and install what the commands of a stack need")
+    tools.add_argument("names", nargs="*", metavar="TOOL", help="tools to install (default: all)")
+    tools.add_argument("--quiet", action="store_true", help="do not print the list if no tool was missing")
+    stack = commands.add_parser("ready", help="check this host and install the tools that a stack needs")
     stack.add_argument("stack", metavar="STACK")
     stack.add_argument("--emulated", action="store_true", help="the stack runs on an emulated cloud")
     commands.add_parser("all", help="install every tool and the machine image, then list the origin of each")
     exports = commands.add_parser("env", help="print the exports that put the tools on PATH and set Pulumi's backend")
     exports.add_argument("--rehearsal", action="store_true", help="print the exports for the emulated clouds")
-    return top
+    return root_parser
 
 
 def run(options: argparse.Namespace) -> int:
@@ -52,7 +52,7 @@ def run(options: argparse.Namespace) -> int:
         return 0
     if options.command == "all":
         if os.geteuid() != 0:
-            console.print("without root this gets the tools alone: the machine image needs root")
+            console.print("installing only the tools: building the machine image needs root")
         provide(desk.everything(), quiet=False, then=[IMAGE])
         return image.main()
     if options.command == "ready":
@@ -68,16 +68,16 @@ def run(options: argparse.Namespace) -> int:
 
 def exports(*, emulated: bool) -> str:
     if emulated:
-        from kube_ha.offline.rehearsal import __main__ as rehearsal  # noqa: PLC0415 - it takes the tests' libraries
+        from kube_ha.offline.rehearsal import __main__ as rehearsal  # noqa: PLC0415 - needs the test libraries
 
         return rehearsal.exports()
     return environment.exports(environment.variables())
 
 
 def ready(stack: str, *, emulated: bool = False) -> int:
-    """Install what a stack's commands need, and nothing else; return the exit status."""
+    """Install only the tools that a stack needs, and return the exit status."""
     if not desk.is_local(stack):
-        # A misspelt stack must not start a download. The command that follows lists the stacks.
+        # A misspelled stack name must not start a download. The next command lists the valid stacks.
         if (desk.STACKS / f"Pulumi.{stack}.yaml").exists():
             provide(desk.tools(stack), quiet=True, substitutes=emulated or desk.allows_substitutes(stack))
         return 0
@@ -92,5 +92,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main(sys.argv[1:]))
     except KeyboardInterrupt:
-        console.print("interrupted; run it again and it goes on where it stopped")
+        console.print("interrupted. Run the command again to resume")
         sys.exit(INTERRUPTED)

@@ -1,4 +1,4 @@
-"""The files that machines need, with their paths on this machine and on theirs: `<cache>/artifacts.json`."""
+"""The manifest of the files that machines need, `<cache>/artifacts.json`, with their source and target paths."""
 
 import json
 from collections.abc import Iterable
@@ -10,72 +10,75 @@ from kube_ha.releases import ETCD, NEWEST, RELEASES, release
 from kube_ha.toolchain import cache, versions
 
 FORMAT: Final = 1
-"""Raised when the file's shape changes, so that a file of another version of this program is not misread."""
+"""Version of the manifest format. Increment it when the format changes, so that other versions do not misread the file.
+"""
 
 AGENT_LIBRARIES: Final = "agent-libraries"
 """Name of the archive of the agent's Python dependencies."""
 
 
 NOT_DOWNLOADED: Final = Path("not downloaded")
-"""The source of an artifact that is only planned."""
+"""Placeholder source path of an artifact in a preview."""
 UNKNOWN_SHA256: Final = "0" * 64
 
 
 class MissingArtifactsError(Exception):
-    """The artifacts have not been built, or what was built is gone or of another version of this program."""
+    """The artifacts were not built, were deleted, or were built by another version of kube-ha."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Artifact:
     """A file that a machine needs.
 
-    Machines of the local cloud have it in their image: at `path`, or, an image archive, in containerd's store.
+    On the local cloud, the file is part of the machine image: at `path`, or in containerd's store for an image archive.
     """
 
     name: str
-    """Unique: a binary's own name (`etcd`, `containerd-shim-runc-v2`), `cni-<plugin>`, `image-<component>` or
-    `agent-libraries`."""
+    """Unique name: a binary's name (`etcd`, `containerd-shim-runc-v2`), `cni-<plugin>`, `image-<component>` or
+    `agent-libraries`.
+    """
     version: str
-    """Without a leading v."""
+    """Version without a leading `v`."""
     source: Path
-    """Its path on this machine."""
+    """Path on the workstation."""
     sha256: str
     path: str
-    """Absolute path on the machine; of an archive that is unpacked there, the folder."""
+    """Absolute path on the machine. For an archive, the directory into which it is unpacked."""
     executable: bool
     roles: tuple[str, ...]
-    """Roles of machines that need it."""
+    """Roles of the machines that need the file."""
 
     @property
     def key(self) -> str:
-        """Its key in a stack's bucket: another content is another object."""
+        """Content-addressed key in the stack's bucket."""
         return f"artifacts/{self.sha256}/{self.name}"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Artifacts:
-    """Everything that was built."""
+    """The machine image and all artifacts of a build."""
 
     image: Path
-    """Folder of the local cloud's machine image: `root/`, to be the lower directory of overlays, and `containerd/`, to
-    be copied by hard links (its `*.db` files as real copies) for each machine's /var/lib/containerd."""
+    """Directory of the local machine image. `root/` is the lower directory of each overlay. `containerd/` is copied to
+    each machine's /var/lib/containerd with hard links, except for the `*.db` files.
+    """
     artifacts: tuple[Artifact, ...]
 
     def named(self, name: str) -> Artifact:
-        """The artifact called `name`.
+        """Return the artifact with the given name.
 
         Raises:
-            KeyError: there is none; the message lists what there is.
+            KeyError: The artifact does not exist. The message lists the available names.
         """
-        found = next((artifact for artifact in self.artifacts if artifact.name == name), None)
-        if found is None:
+        match = next((artifact for artifact in self.artifacts if artifact.name == name), None)
+        if match is None:
             names = ", ".join(artifact.name for artifact in self.artifacts)
-            raise KeyError(f"{name}: no such artifact; there are {names}")
-        return found
+            raise KeyError(f"artifact {name} not found. Available artifacts: {names}")
+        return match
 
 
 def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = False) -> Artifact:
-    """Return an artifact for a preview, which does not download it."""
+    """Return a placeholder artifact for a preview, which downloads nothing."""
     return Artifact(
         name=name,
         version="",
@@ -88,59 +91,60 @@ def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = 
 
 
 def file() -> Path:
-    """The path of the description, for the chosen versions of Kubernetes and etcd."""
+    """Return the manifest's path for the selected Kubernetes and etcd versions."""
     chosen = versions.chosen.get()
     return cache.root() / ("artifacts.json" if chosen == NEWEST else f"artifacts-{chosen.label}.json")
 
 
 def load() -> Artifacts:
-    """The last built artifacts.
+    """Read the manifest of the latest build.
 
     Raises:
-        MissingArtifactsError: nothing was, or it is gone; the message says which command builds it.
+        MissingArtifactsError: The artifacts are missing. The message names the command that builds them.
     """
     try:
         content = json.loads(file().read_text())
     except (FileNotFoundError, json.JSONDecodeError) as error:
-        raise MissingArtifactsError(f"{file()} is missing or broken: run `make tools` first") from error
+        raise MissingArtifactsError(f"{file()} is missing or corrupt. Run `kube-ha tools` first") from error
     if content.get("format") != FORMAT:
         raise MissingArtifactsError(
-            f"{file()} has format {content.get('format')}, this version of the program reads {FORMAT}: run `make tools`"
+            f"{file()} has format {content.get('format')}, but this version of kube-ha reads format {FORMAT}."
+            " Run `kube-ha tools`"
         )
-    found = Artifacts(
+    loaded = Artifacts(
         image=Path(content["image"]), artifacts=tuple(parsed(artifact) for artifact in content["artifacts"])
     )
-    if absent := missing(found):
-        raise MissingArtifactsError(f"{', '.join(map(str, absent))}: gone since it was built; run `make tools` again")
-    return found
+    if absent := missing(loaded):
+        raise MissingArtifactsError(
+            f"{', '.join(map(str, absent))}: missing since the last build. Run `kube-ha tools` again"
+        )
+    return loaded
 
 
 def save(artifacts: Artifacts) -> None:
-    """Write the description."""
     write(file(), artifacts.artifacts, format=FORMAT, image=str(artifacts.image))
 
 
 def write(path: Path, found: Iterable[Artifact], **beside: object) -> None:
-    """Write a description of artifacts, in one step."""
+    """Write an artifact manifest atomically."""
     listed = [{**asdict(artifact), "source": str(artifact.source)} for artifact in found]
-    with cache.writing(path) as fresh:
-        fresh.write_text(json.dumps({**beside, "artifacts": listed}, indent=2) + "\n")
+    with cache.writing(path) as temp_file:
+        temp_file.write_text(json.dumps({**beside, "artifacts": listed}, indent=2) + "\n")
 
 
 def forget() -> None:
-    """Remove the descriptions of what was built for versions that are not in the tables any more."""
-    kept = {f"artifacts-{release(one.kubernetes, etcd).label}.json" for one in RELEASES for etcd in ETCD}
+    """Delete the manifests of versions that are no longer supported."""
+    kept = {f"artifacts-{release(supported.kubernetes, etcd).label}.json" for supported in RELEASES for etcd in ETCD}
     for old in cache.root().glob("artifacts-*.json"):
         if old.name not in kept:
             old.unlink()
 
 
 def missing(artifacts: Artifacts) -> list[Path]:
-    """The files that are described but not on disk."""
+    """Return the files in the manifest that do not exist on disk."""
     paths: Iterable[Path] = (artifacts.image / "root", artifacts.image / "containerd")
     return [path for path in (*paths, *(artifact.source for artifact in artifacts.artifacts)) if not path.exists()]
 
 
 def parsed(content: dict[str, Any]) -> Artifact:
-    """One entry of the file."""
     return Artifact(**{**content, "source": Path(content["source"]), "roles": tuple(content["roles"])})

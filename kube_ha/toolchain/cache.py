@@ -1,11 +1,11 @@
-"""The toolchain's cache of downloads and builds: once per user, shared by every clone.
+"""The per-user cache of downloads and builds, shared by all clones.
 
-<root>/tools/<name>-<version>/…   one folder per tool and version, complete or absent
-<root>/bin/<binary>               links to the versions of the table: the folder to put on PATH
+<root>/tools/<name>-<version>/…   one directory per tool and version, either complete or absent
+<root>/bin/<binary>               links to the pinned versions; put this directory on PATH
 <root>/cni/<plugin>               links to the CNI plugins, which must not be on PATH
-<root>/pulumi/                    PULUMI_HOME: provider plugins
+<root>/pulumi/                    PULUMI_HOME, with the provider plugins
 <root>/go/                        Go's caches, if anything was built from source
-<root>/lock                       held by the run that installs
+<root>/lock                       locked during an installation
 """
 
 import os
@@ -20,62 +20,64 @@ from kube_ha.toolchain.tool import Tool
 
 
 class MissingToolError(Exception):
-    """A binary was asked for that the toolchain has not installed yet."""
+    """A required binary is not installed yet."""
 
 
 def root() -> Path:
-    """The cache's root: `$XDG_CACHE_HOME/kube-ha`, or `~/.cache/kube-ha`. It may not exist yet."""
+    """Return `$XDG_CACHE_HOME/kube-ha`, or `~/.cache/kube-ha` by default. The directory may not exist yet."""
     base = os.environ.get("XDG_CACHE_HOME", "")
-    # The XDG specification: a relative path is invalid and is ignored.
+    # The XDG specification says to ignore a relative path.
     return (Path(base) if base.startswith("/") else Path.home() / ".cache") / "kube-ha"
 
 
 def bin_dir() -> Path:
-    """The folder of links to put on PATH."""
+    """Return the directory of links to put on PATH."""
     return root() / "bin"
 
 
 def folder(tool: Tool) -> Path:
-    """A tool's folder, whether it exists or not."""
+    """Return a tool's directory, which may not exist yet."""
     revision = f"-r{tool.revision}" if tool.revision > 1 else ""
-    # Machines like this one run what the desk has.
-    other = "" if tool.target == here() else f"-{tool.target}"
-    return root() / "tools" / f"{tool.name}-{tool.version}{revision}{other}"
+    # Machines with the workstation's platform share the workstation's binaries.
+    platform_suffix = "" if tool.target == here() else f"-{tool.target}"
+    return root() / "tools" / f"{tool.name}-{tool.version}{revision}{platform_suffix}"
 
 
 @contextmanager
 def writing(path: Path) -> Iterator[Path]:
-    """The path for writing a file that takes its place in one step: a reader sees the old one or the new one."""
+    """Yield a temporary path, then atomically move the written file to `path`."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    fresh = path.with_suffix(".new")
-    yield fresh
-    fresh.replace(path)
+    temp_file = path.with_suffix(".new")
+    yield temp_file
+    temp_file.replace(path)
 
 
 def binary(name: str) -> Path:
-    """The real path of the executable `name` (`kubelet`, `bridge`, …) in the version of the table.
+    """Return the resolved path of an executable, such as `kubelet` or `bridge`, in the selected version.
 
     Raises:
-        MissingToolError: it is not installed; the message says which command installs it.
+        MissingToolError: The executable is not installed. The message names the command that installs it.
     """
-    places = [bin_dir() / name, root() / "cni" / name]
-    other = next((tool for tool in of_release(versions.chosen.get()) if name in tool.binaries), None)
-    if other is not None and other.machines is not None:  # of another version than the desk's
-        places = [folder(other) / other.binaries[name]]
-    for place in places:
-        if place.exists():
-            return place.resolve()
-    raise MissingToolError(f"{name} is not in {places[0].parent}: run `{versions.command(name)}` first")
+    candidates = [bin_dir() / name, root() / "cni" / name]
+    release_tool = next((tool for tool in of_release(versions.chosen.get()) if name in tool.binaries), None)
+    if (
+        release_tool is not None and release_tool.machines is not None
+    ):  # The machines' version differs from the workstation's.
+        candidates = [folder(release_tool) / release_tool.binaries[name]]
+    for candidate in candidates:
+        if candidate.exists():
+            return candidate.resolve()
+    raise MissingToolError(f"{name} not found in {candidates[0].parent}. Run `{versions.command(name)}` first")
 
 
 def pinned(name: str) -> Path:
-    """Return the pinned build of an executable. Unlike `binary`, this is never a program from PATH.
+    """Return the pinned build of an executable. Unlike `binary`, this never returns a program from PATH.
 
     Raises:
-        MissingToolError: the executable is not installed.
+        MissingToolError: The executable is not installed.
     """
     tool = next(tool for tool in versions.tools() if name in tool.binaries)
     path = folder(tool) / tool.binaries[name]
     if not path.exists():
-        raise MissingToolError(f"{name} is not in {path.parent}: run `{tool.command}` first")
+        raise MissingToolError(f"{name} not found in {path.parent}. Run `{tool.command}` first")
     return path.resolve()

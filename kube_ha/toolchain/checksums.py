@@ -1,10 +1,10 @@
-"""sha256 of the official downloads, by address: a release that was changed afterwards is refused.
+"""Pinned SHA-256 checksums of official downloads, by URL. A download with a different checksum is rejected.
 
-They come from what others keep: Kubernetes' from kOps (pkg/assets/assetdata), the CNI plugins' from there and from
-Kubespray (checksums.yml), containerd's, runc's and CoreDNS' from the Dockerfiles of images, Pulumi's from its Homebrew
-formula, etcd's, Envoy's and Go's from their users.
+The checksums come from independent sources: kOps (pkg/assets/assetdata) for Kubernetes; kOps and Kubespray
+(checksums.yml) for the CNI plugins; image Dockerfiles for containerd, runc and CoreDNS; the Homebrew formula for
+Pulumi; and downstream projects for etcd, Envoy and Go.
 
-To take a new version of a tool, put the checksums of its release here: a test names those that are missing.
+When you upgrade a tool, add the checksums of its release here. A test lists the missing checksums.
 """
 
 from typing import Final

@@ -66,7 +66,7 @@ def condition(headers: Mapping[str, str]) -> Condition:
     """Parse the `If-None-Match` and `If-Match` headers.
 
     Raises:
-        RefusalError: The condition is not supported.
+        HttpError: The condition is not supported.
     """
     absent, etag = headers.get("if-none-match"), headers.get("if-match")
     if absent not in (None, "*"):

@@ -1,6 +1,6 @@
-"""The local cloud's resources, as a Pulumi program uses them.
+"""Pulumi resource classes for the local cloud.
 
-Every property is documented at its `specs` model; this module only gives them types that a program can be checked with.
+The models in `specs` validate the properties. This module adds static types for Pulumi programs.
 """
 
 import re
@@ -12,26 +12,26 @@ import pulumi
 
 
 def camel(name: str) -> str:
-    """`size_mb` → `sizeMb`, as the engine and the provider spell it."""
+    """Convert `size_mb` to `sizeMb`, the spelling that the engine and the provider use."""
     head, *tail = name.split("_")
     return head + "".join(word.capitalize() for word in tail)
 
 
 def snake(name: str) -> str:
-    """`sizeMb` → `size_mb`, as Python spells it."""
+    """Convert `sizeMb` to `size_mb`."""
     return re.sub(r"(?<=[a-z0-9])([A-Z])", r"_\1", name).lower()
 
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """A network of zones that can be cut from each other."""
+    """A network with zones that can be disconnected from each other."""
 
     name: pulumi.Input[str]
-    """Names it on this host, on which it must be the only one."""
+    """Name of the network, unique on this host."""
     cidr: pulumi.Input[str]
-    """A /16 that neither the host nor another network uses."""
+    """A /16 range that neither the host nor another network uses."""
     zones: pulumi.Input[Sequence[pulumi.Input[str]]]
-    """In order; more may be added at the end later."""
+    """Zone names, in order. New zones can be appended later."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -42,61 +42,63 @@ class VolumeArgs:
     network: pulumi.Input[str]
     zone: pulumi.Input[str]
     size_mb: pulumi.Input[int]
-    """MiB; it can grow, never shrink."""
+    """Size in MiB. A volume can grow but cannot shrink."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class SlotArgs:
-    """A place in a group that always has exactly one machine."""
+    """A position in a machine group that always has exactly one machine."""
 
     machine: pulumi.Input[str]
-    """The machine's name, the only one in its network."""
+    """Name of the machine, unique in its network."""
     zone: pulumi.Input[str]
     address: pulumi.Input[str]
-    """IPv4 without prefix length, in the zone's network or, with `edge`, in the edge segment's."""
+    """IPv4 address without prefix length, in the zone's subnet, or in the edge subnet if `edge` is set."""
     volume: pulumi.Input[str] | None = None
     """Name of the volume that the machine may attach."""
     edge: bool = False
-    """Whether the machine stands on the edge segment; it still belongs to its zone and is cut with it."""
+    """Whether the machine is on the edge segment. It still belongs to its zone and is disconnected with the zone."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class MachineGroupArgs:
-    """Machines of one kind, each replaced by itself when it dies."""
+    """A group of identical machines. A machine that stops is replaced automatically."""
 
     name: pulumi.Input[str]
     network: pulumi.Input[str]
     role: pulumi.Input[str]
     image: pulumi.Input[str]
-    """Folder with `root/` and, where the image has one, the `containerd/` template."""
+    """Image directory that contains `root/` and, optionally, the `containerd/` template."""
     user_data: pulumi.Input[str]
-    """cloud-init's input. A change reaches machines when they are replaced, which they ask for themselves."""
+    """cloud-init user data. A change applies when a machine is replaced. Machines request their own replacement."""
     memory_mb: pulumi.Input[int]
-    """MiB; each machine's limit."""
+    """Memory limit of each machine, in MiB."""
     slots: pulumi.Input[Sequence[SlotArgs]]
     rolling: pulumi.Input[bool] | None = None
-    """Whether the cloud replaces them, one by one, once the template has changed: machines without an agent."""
+    """Whether the cloud replaces the machines one at a time after a template change. Use this for machines without an
+    agent.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)
 class SecretArgs:
-    """A secret that machines of certain roles may read."""
+    """A secret that machines with certain roles may read."""
 
     name: pulumi.Input[str]
     network: pulumi.Input[str]
     value: pulumi.Input[str]
     readers: pulumi.Input[Sequence[pulumi.Input[str]]]
-    """Roles of machines."""
+    """Machine roles that may read the value."""
     writers: pulumi.Input[Sequence[pulumi.Input[str]]] | None = None
-    """Roles of machines that may put another value in its place; an empty one is none."""
+    """Machine roles that may overwrite the value. An empty value counts as not set."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class BucketArgs:
-    """An object store that the network's machines read and write."""
+    """An object store that the network's machines can read and write."""
 
     name: pulumi.Input[str]
-    """Names it on this host, on which it must be the only one."""
+    """Name of the bucket, unique on this host."""
     network: pulumi.Input[str]
 
 
@@ -105,29 +107,29 @@ class BucketObjectArgs:
     """A file in a bucket."""
 
     bucket: pulumi.Input[str]
-    """The bucket's name."""
+    """Name of the bucket."""
     key: pulumi.Input[str]
     source: pulumi.Input[str]
     """Path of a file on this host."""
     sha256: pulumi.Input[str]
-    """Of the file, in hexadecimal; another content is an error."""
+    """SHA-256 of the file, in hexadecimal. A mismatch is an error."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ReadinessArgs:
-    """A wait until machines say that they are ready, with the templates that they shall have."""
+    """A wait until machines report that they are ready and run their desired templates."""
 
     network: pulumi.Input[str]
     machines: pulumi.Input[Sequence[pulumi.Input[str]]]
     templates: pulumi.Input[Mapping[str, pulumi.Input[str]]]
-    """Group → template."""
+    """Desired template by group name."""
     timeout_seconds: pulumi.Input[int]
 
 
 def properties(args: object) -> dict[str, object]:
-    """An arguments object as a mapping; what is None is left out."""
-    given = {field.name: getattr(args, field.name) for field in fields(args)}  # type: ignore[arg-type]
-    return {name: _plain(value) for name, value in given.items() if value is not None}
+    """Convert an arguments dataclass to a dictionary, omitting None values."""
+    values = {field.name: getattr(args, field.name) for field in fields(args)}  # type: ignore[arg-type]
+    return {name: _plain(value) for name, value in values.items() if value is not None}
 
 
 def _plain(value: object) -> object:
@@ -141,26 +143,25 @@ def _plain(value: object) -> object:
 
 
 class LocalResource(pulumi.CustomResource):
-    """The base of the local cloud's resources: their names and how their properties are spelt."""
+    """Base class of the local cloud's resources. It sets the type token and converts property names."""
 
     computed: ClassVar[tuple[str, ...]] = ()
-    """Outputs that are not inputs."""
+    """Names of the outputs that are not inputs."""
 
     def __init__(self, resource_name: str, args: object, opts: pulumi.ResourceOptions | None = None) -> None:
         props = properties(args) | dict.fromkeys(self.computed)
         super().__init__(f"local:index:{type(self).__name__}", resource_name, props, opts)
 
     def translate_input_property(self, prop: str) -> str:
-        """How a property of this object is called in the provider. Names in the local cloud have no underscore."""
+        """Convert a property name to camelCase. Local cloud names contain no underscores, so map keys are unaffected."""
         return camel(prop)
 
     def translate_output_property(self, prop: str) -> str:
-        """How an output of the provider is called on this object."""
         return snake(prop)
 
 
 class Network(LocalResource):
-    """See `NetworkArgs`."""
+    """A local network. See `NetworkArgs`."""
 
     computed = ("gateway", "edge_cidr", "zone_cidrs")
 
@@ -171,14 +172,14 @@ class Network(LocalResource):
     """The router's address on the edge segment."""
     edge_cidr: pulumi.Output[str]
     zone_cidrs: pulumi.Output[Mapping[str, str]]
-    """Zone → its network."""
+    """Subnet by zone name."""
 
     def __init__(self, resource_name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)
 
 
 class Volume(LocalResource):
-    """See `VolumeArgs`."""
+    """A local volume. See `VolumeArgs`."""
 
     computed = ("path",)
 
@@ -187,14 +188,14 @@ class Volume(LocalResource):
     zone: pulumi.Output[str]
     size_mb: pulumi.Output[int]
     path: pulumi.Output[str]
-    """The sparse file that holds it."""
+    """Path of the volume's sparse file."""
 
     def __init__(self, resource_name: str, args: VolumeArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)
 
 
 class MachineGroup(LocalResource):
-    """See `MachineGroupArgs`."""
+    """A group of local machines. See `MachineGroupArgs`."""
 
     computed = ("template",)
 
@@ -206,14 +207,14 @@ class MachineGroup(LocalResource):
     memory_mb: pulumi.Output[int]
     slots: pulumi.Output[Sequence[Mapping[str, object]]]
     template: pulumi.Output[str]
-    """Fingerprint of what its machines boot with: user data, image, memory."""
+    """Hash of the machines' boot configuration: user data, image and memory."""
 
     def __init__(self, resource_name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)
 
 
 class Secret(LocalResource):
-    """See `SecretArgs`."""
+    """A local secret. See `SecretArgs`."""
 
     name: pulumi.Output[str]
     network: pulumi.Output[str]
@@ -225,21 +226,21 @@ class Secret(LocalResource):
 
 
 class Bucket(LocalResource):
-    """See `BucketArgs`."""
+    """A local bucket. See `BucketArgs`."""
 
     computed = ("url",)
 
     name: pulumi.Output[str]
     network: pulumi.Output[str]
     url: pulumi.Output[str]
-    """Its URL for the network's machines."""
+    """URL at which the network's machines reach the bucket."""
 
     def __init__(self, resource_name: str, args: BucketArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(resource_name, args, opts)
 
 
 class BucketObject(LocalResource):
-    """See `BucketObjectArgs`."""
+    """An object in a local bucket. See `BucketObjectArgs`."""
 
     computed = ("url",)
 
@@ -254,7 +255,7 @@ class BucketObject(LocalResource):
 
 
 class Readiness(LocalResource):
-    """See `ReadinessArgs`. It exists once its machines are ready."""
+    """A resource whose creation finishes when its machines are ready. See `ReadinessArgs`."""
 
     network: pulumi.Output[str]
     machines: pulumi.Output[Sequence[str]]

@@ -1,4 +1,4 @@
-"""Which machine the cloud replaces next, of those without an agent: workers. Pure."""
+"""Choose the next worker for a rolling replacement. Workers have no agent, so the cloud replaces them."""
 
 from collections.abc import Sequence
 
@@ -8,24 +8,24 @@ from kube_ha.local.provider.view import MachineView
 
 
 def next_outdated(machines: Sequence[MachineView]) -> str | None:
-    """The machine of a network whose turn it is to get its group's new template; None while others are on their way.
+    """Return the next worker to replace with its group's new template, or None if no worker can be replaced now.
 
-    All that have an agent come first: a kubelet may not be newer than an API server, and a worker that leaves needs one
-    to drain. The last machine has to be ready before the next one goes, so a template that does not work stops at one.
+    Machines with an agent are updated first, because a kubelet must not be newer than the API server and a drain needs
+    an API server. The previous replacement must be ready before the next starts, so a broken template affects only one
+    worker.
     """
-    workers = [one for one in machines if one.rolling]
-    if any(one.up_since is None or one.phase == POWERING_OFF for one in workers):
+    workers = [view for view in machines if view.rolling]
+    if any(view.up_since is None or view.phase == POWERING_OFF for view in workers):
         return None
-    old = [one for one in workers if is_old(one)]
-    control_plane = [one for one in machines if one.role != WORKER]
-    if any(is_old(one) for one in control_plane):
+    outdated = [view for view in workers if is_old(view)]
+    control_plane = [view for view in machines if view.role != WORKER]
+    if any(is_old(view) for view in control_plane):
         return None
-    if any(not one.ready for one in [*control_plane, *workers] if one not in old):
+    if any(not view.ready for view in [*control_plane, *workers] if view not in outdated):
         return None
-    # First one that is not ready: it has nothing to lose.
-    return min(((one.ready, one.machine) for one in old), default=(True, None))[1]
+    # Prefer a worker that is not ready, because replacing it costs no capacity.
+    return min(((view.ready, view.machine) for view in outdated), default=(True, None))[1]
 
 
 def is_old(machine: MachineView) -> bool:
-    """Whether it booted from another template than its group has now."""
     return machine.template != machine.desired_template

@@ -1,4 +1,4 @@
-"""The specifications of the local cloud's resources. Pure; the provider, the supervisor and its state share it."""
+"""Validated specifications of the local cloud's resources, shared by the provider, the supervisor and the state file."""
 
 import hashlib
 import json
@@ -12,31 +12,33 @@ from pydantic.alias_generators import to_camel
 
 NAME: Final = re.compile(r"[a-z][a-z0-9-]{0,38}[a-z0-9]|[a-z]")
 MASTER: Final = "master"
-"""The role whose machines say where the network sends pods' packets."""
+"""Role of control plane nodes, which manage the network's pod routes."""
 WORKER: Final = "worker"
-"""The role of machines that run anybody's pods, which speak with the machine's address: the stores are not for them."""
+"""Role of workers. Any pod can send requests from a worker's address, so workers have no access to buckets."""
 BALANCER: Final = "balancer"
-"""The role of machines that every client reaches: they get few of a bucket's objects."""
+"""Role of load balancers. Every client can reach them, so they may access only a few bucket objects."""
 MAX_ZONES: Final = 200
-"""Zone number i is x.y.i.0/24; numbers above are for the host's own link."""
+"""Maximum number of zones. Zone i uses x.y.i.0/24, and higher subnets are reserved for the host's links."""
 
 
 def _name(value: str) -> str:
     if not NAME.fullmatch(value):
-        raise ValueError(f"{value!r} is no name; accepted: up to 40 of a-z, 0-9 and -, from a letter on")
+        raise ValueError(
+            f"invalid name {value!r}: expected up to 40 characters from a-z, 0-9 and -, starting with a letter"
+        )
     return value
 
 
 def _network(value: str) -> str:
     network = IPv4Network(value)
     if network.prefixlen != 16 or not network.is_private:
-        raise ValueError(f"{value} is not a private /16; accepted for example: 10.77.0.0/16")
+        raise ValueError(f"{value} is not a private /16: expected a range such as 10.77.0.0/16")
     return str(network)
 
 
 def _key(value: str) -> str:
     if not value or value.startswith("/") or "\0" in value:
-        raise ValueError(f"{value!r} is no key; accepted: any text that does not start with /")
+        raise ValueError(f"invalid key {value!r}: expected non-empty text that does not start with /")
     return value
 
 
@@ -47,24 +49,24 @@ Sha256 = Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
 
 
 class Kind(StrEnum):
-    """Types of resources that the supervisor keeps."""
+    """Resource types of the local cloud."""
 
     NETWORK = "Network"
     VOLUME = "Volume"
     MACHINE_GROUP = "MachineGroup"
-    SECRET = "Secret"  # noqa: S105 - the type's name
+    SECRET = "Secret"  # noqa: S105 - a type name, not a secret
     BUCKET = "Bucket"
     BUCKET_OBJECT = "BucketObject"
     READINESS = "Readiness"
 
 
 class Spec(BaseModel):
-    """Base: immutable, camelCase outside, an unknown property is an error."""
+    """Base class of specs: immutable, serialized in camelCase, and with unknown properties rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True)
 
     def wire(self) -> dict[str, Any]:
-        """As the engine and the control API spell it."""
+        """Return the properties as JSON values with camelCase keys, for the engine and the control API."""
         return self.model_dump(mode="json", by_alias=True, exclude_none=True)
 
 
@@ -78,7 +80,7 @@ class Network(Spec):
     @model_validator(mode="after")
     def _zones_differ(self) -> Self:
         if len(set(self.zones)) != len(self.zones):
-            raise ValueError(f"zones: {', '.join(self.zones)}: each may be named once")
+            raise ValueError(f"zones: {', '.join(self.zones)}: zone names must be unique")
         return self
 
 
@@ -92,7 +94,7 @@ class Volume(Spec):
 
 
 class Slot(Spec):
-    """A place that always has one machine."""
+    """A position in a machine group that always has one machine."""
 
     machine: Name
     zone: Name
@@ -102,7 +104,7 @@ class Slot(Spec):
 
 
 class MachineGroup(Spec):
-    """Machines of one role, image, and template; `memory_mb` MiB each."""
+    """Machines with the same role, image and template. Each has `memory_mb` MiB of memory."""
 
     name: Name
     network: Name
@@ -112,34 +114,34 @@ class MachineGroup(Spec):
     memory_mb: int = Field(ge=16)
     slots: tuple[Slot, ...] = Field(min_length=1)
     rolling: bool | None = None
-    """Whether the cloud replaces its machines one by one when the template changes. Others ask for it themselves."""
+    """Whether the cloud replaces the machines one at a time after a template change. If not, they request it
+    themselves.
+    """
 
     @property
     def template(self) -> str:
-        """Fingerprint of what machines boot with: user data, image (its path says its content), size."""
+        """Hash of the user data, the image path (which identifies the image's content) and the memory size."""
         return hashlib.sha256(json.dumps([self.user_data, self.image, self.memory_mb]).encode()).hexdigest()
 
 
 class Secret(Spec):
-    """A value for machines of the roles `readers`."""
+    """A secret value that machines with a role in `readers` may read."""
 
     name: Name
     network: Name
     value: str
     readers: tuple[Name, ...]
     writers: tuple[Name, ...] | None = None
-    """Roles of machines that may put another value in its place."""
+    """Machine roles that may overwrite the value."""
 
 
 class Bucket(Spec):
-    """An object store of a network."""
-
     name: Name
     network: Name
 
 
 class BucketObject(Spec):
-    """A file of the host in a bucket."""
+    """A host file stored in a bucket."""
 
     bucket: Name
     key: Key
@@ -148,7 +150,7 @@ class BucketObject(Spec):
 
 
 class Readiness(Spec):
-    """A wait for machines."""
+    """A wait until machines are ready."""
 
     network: Name
     machines: tuple[Name, ...]
@@ -170,16 +172,16 @@ SPECS: Final[dict[Kind, type[AnySpec]]] = {
 
 
 def parse(kind: Kind, properties: dict[str, Any]) -> AnySpec:
-    """The spec that `properties` (camelCase) describe.
+    """Validate camelCase `properties` and return the spec.
 
     Raises:
-        ValidationError: of pydantic, naming each property that is wrong.
+        ValidationError: A property is invalid. The error lists all invalid properties.
     """
     return TypeAdapter[AnySpec](SPECS[kind]).validate_python(properties)
 
 
 def failures(error: ValidationError) -> list[tuple[str, str]]:
-    """A validation error as (property, reason)."""
+    """Convert a validation error to (property, reason) pairs."""
     return [
         (".".join(str(part) for part in item["loc"]), item["msg"].removeprefix("Value error, "))
         for item in error.errors()

@@ -1,4 +1,4 @@
-"""The local cloud's state on disk: all that the supervisor needs to start again after any end."""
+"""The local cloud's state file, which holds everything that the supervisor needs to resume after a stop or a crash."""
 
 from pathlib import Path
 from typing import Any, Final
@@ -22,11 +22,11 @@ REMOVAL_ORDER: Final = (
     Kind.VOLUME,
     Kind.NETWORK,
 )
-"""Users of a thing before the thing."""
+"""Resource kinds in deletion order: dependents before their dependencies."""
 
 
 class Owner(BaseModel):
-    """A resource's owner."""
+    """The Pulumi stack and URN that own a resource."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -35,12 +35,12 @@ class Owner(BaseModel):
 
     @classmethod
     def of(cls, urn: str) -> "Owner":
-        """The owner that a URN names: urn:pulumi:<stack>::<project>::<types>::<name>."""
+        """Parse a URN of the form urn:pulumi:<stack>::<project>::<types>::<name>."""
         return cls(stack=urn.split("::", maxsplit=1)[0].removeprefix("urn:pulumi:"), urn=urn)
 
 
 class Resource(BaseModel):
-    """A resource that exists, or is being made."""
+    """A resource that exists or is being created."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -49,12 +49,15 @@ class Resource(BaseModel):
     owner: Owner
     spec: AnySpec
     creator: Process | None = None
-    """The provider that makes it, until it confirms; a resource whose creator died before that is removed."""
+    """The provider process that is creating the resource, until it confirms. If it dies first, the resource is deleted.
+    """
     backend: str | None = None
-    """Of the engine whose resource it is; None where an older version of this program did not write it down."""
+    """Backend URL of the owning stack. None for resources created by older versions."""
     unseen_by: str | None = None
-    """The engine's backend that asked for it, until an engine shows that it knows it. An engine that is interrupted
-    can lose what a provider confirmed: asked by the same stack of the same backend again, it is that one."""
+    """Backend URL of the engine that requested the resource, until that engine shows that it recorded the resource. An
+    interrupted engine can lose a confirmed resource. If the same stack and backend request it again, the resource is
+    reused.
+    """
 
     @field_validator("spec", mode="plain")
     @classmethod
@@ -67,24 +70,23 @@ class Resource(BaseModel):
 
     @property
     def is_orphan(self) -> bool:
-        """Whether the provider that was making it died before it confirmed."""
+        """Whether the provider died before it confirmed the resource's creation."""
         return self.creator is not None and not self.creator.alive()
 
     @property
     def network(self) -> str:
-        """Name of the network that it is in; empty for an object, which is in its bucket's."""
+        """Name of the resource's network. Empty for a bucket object, which belongs to its bucket's network."""
         if isinstance(self.spec, BucketObject):
             return ""
         return self.spec.name if isinstance(self.spec, Network) else self.spec.network
 
     @property
     def identity(self) -> tuple[str, ...]:
-        """A resource's unique key: its kind and its name, in the scope in which names differ."""
+        """Unique key of the resource: its kind, the scope in which names are unique, and its name."""
         return identity(self.kind, self.spec)
 
 
 def identity(kind: Kind, spec: AnySpec) -> tuple[str, ...]:
-    """See `Resource.identity`."""
     properties = spec.wire()
     match kind:
         case Kind.NETWORK | Kind.BUCKET:
@@ -98,39 +100,42 @@ def identity(kind: Kind, spec: AnySpec) -> tuple[str, ...]:
 
 
 class State(BaseModel):
-    """All of it."""
+    """Content of the state file."""
 
     resources: dict[str, Resource] = Field(default_factory=dict)
     incarnations: dict[str, Incarnation] = Field(default_factory=dict)
-    """`<network>/<machine>` → the last machine of that slot, running or not."""
+    """Latest incarnation of each slot, running or not, by `<network>/<machine>`."""
     statuses: dict[str, Status] = Field(default_factory=dict)
-    """Identity of an incarnation → what it said of itself last."""
+    """Last reported status by incarnation ID."""
     written: dict[str, str] = Field(default_factory=dict)
-    """`<network>/<secret>` → what a machine put in the place of the secret's value."""
+    """Secret values that machines overwrote, by `<network>/<secret>`."""
     cuts: list[Cut] = Field(default_factory=list)
     inotify_instances: int | None = None
-    """The host's own limit, to be put back at the end."""
+    """The host's original inotify limit, which is restored when the supervisor exits."""
 
     def of_kind(self, kind: Kind) -> list[Resource]:
-        """All resources of a kind."""
         return [resource for resource in self.resources.values() if resource.kind is kind]
 
     def removal_order(self) -> list[Resource]:
-        """All resources, in an order in which each can be removed. Control planes go first: their workers have nothing
-        to leave gracefully then."""
-        return sorted(self.resources.values(), key=lambda one: (REMOVAL_ORDER.index(one.kind), is_rolling(one.spec)))
+        """Return all resources in a valid deletion order. Control planes come before workers, so that workers skip the
+        drain.
+        """
+        return sorted(
+            self.resources.values(),
+            key=lambda resource: (REMOVAL_ORDER.index(resource.kind), is_rolling(resource.spec)),
+        )
 
 
 def is_rolling(spec: AnySpec) -> bool:
-    """Whether it is a group whose machines the cloud replaces: workers, which have no agent."""
+    """Return whether the spec is a machine group that the cloud replaces itself, such as workers."""
     return isinstance(spec, MachineGroup) and spec.rolling is True
 
 
 def load(file: Path) -> State:
-    """The state on disk; empty when there is none."""
+    """Read the state file, or return an empty state if the file does not exist."""
     return State.model_validate_json(file.read_text()) if file.exists() else State()
 
 
 def save(state: State, file: Path) -> None:
-    """Replace the state on disk in one step."""
+    """Replace the state file atomically."""
     write_atomically(file, state.model_dump_json(indent=1), scratch=file.parent)

@@ -1,9 +1,8 @@
-"""The supervisor: the long-lived process that is the local cloud. It starts with the first resource, and ends by itself
-when nothing is left.
+"""The supervisor, a daemon that runs the local cloud. It starts with the first resource and exits after the last.
 
-Started again, it adopts the machines that run. One whose code is older than what is on disk hands over to a new one at
-the next request. A resource belongs to the provider process that creates it until that confirms it: if the process dies
-before, the resource is removed.
+A restarted supervisor adopts the running machines. If the code on disk changes, the next client restarts the
+supervisor. A new resource belongs to the provider process until that process confirms the creation. If the process dies
+first, the resource is deleted.
 """
 
 import contextlib
@@ -22,27 +21,29 @@ from kube_ha.local.provider.interrupts import Interrupts
 from kube_ha.local.provider.state import State
 
 LINGER = 3.0
-"""Seconds without any resource after which it ends."""
+"""Seconds without any resource after which the supervisor exits."""
 TICK = 0.5
 LOCK_TIMEOUT = 10.0
-"""Seconds to wait for another supervisor that is ending."""
+"""Seconds to wait for a previous supervisor to exit."""
 INOTIFY_INSTANCES = 1024
-"""systemd, containerd and the kubelet of each machine take several; the kernel's usual 128 is for one cluster."""
+"""Minimum inotify instance limit. Each machine's systemd, containerd and kubelet use several instances, so the kernel's
+default of 128 is enough for only one cluster.
+"""
 INOTIFY_FILE = Path("/proc/sys/fs/inotify/max_user_instances")
 
 
 class AlreadyRunningError(Exception):
-    """Another supervisor serves this root."""
+    """Another supervisor is running for the same directory."""
 
 
 def main(root: Path) -> None:
-    """Be the supervisor of `root` until nothing is left, or until SIGTERM, which leaves all machines running.
+    """Run the supervisor until no resources remain or SIGTERM arrives. SIGTERM leaves all machines running.
 
     Raises:
-        AlreadyRunningError: there is one already.
+        AlreadyRunningError: Another supervisor is running for `root`.
     """
     root.mkdir(parents=True, exist_ok=True, mode=0o700)
-    # Files of a machine, such as /etc/resolv.conf, must be readable by its services whatever the user's umask is.
+    # A machine's services must be able to read files such as /etc/resolv.conf, regardless of the user's umask.
     os.umask(0o022)
     interrupts = Interrupts()
     with _only_one(root):
@@ -57,7 +58,7 @@ def main(root: Path) -> None:
         server.server_close()
         if not cloud.state.resources:
             leave_nothing(root, cloud.state)
-        # Last, because `make down` returns when the socket is gone.
+        # Remove the socket last, because `kube-ha down` returns as soon as the socket is gone.
         (root / "supervisor.sock").unlink(missing_ok=True)
 
 
@@ -68,12 +69,12 @@ def _serve_until_idle(cloud: Cloud, interrupts: Interrupts) -> None:
             idle_since = time.monotonic()
         elif time.monotonic() - idle_since > LINGER:
             return
-        # Each time: the supervisor of another root puts the limit back when it ends.
+        # Repeat this on every tick, because the supervisor of another root restores the limit when it exits.
         _raise_inotify_limit(cloud)
         cloud.roll()
         if any(resource.is_orphan for resource in list(cloud.state.resources.values())):
             for urn in cloud.remove_all(lambda resource: resource.is_orphan):
-                print(f"removed {urn}: whoever was creating it is gone", flush=True)
+                print(f"removed {urn}: the provider exited before it finished creating this resource", flush=True)
 
 
 def _raise_inotify_limit(cloud: Cloud) -> None:
@@ -86,7 +87,7 @@ def _raise_inotify_limit(cloud: Cloud) -> None:
 
 
 def leave_nothing(root: Path, records: State) -> None:
-    """Put the host's own settings back and remove the supervisor's files, once no resource is left."""
+    """Restore the host's settings and remove the supervisor's files. Call this when no resources remain."""
     host_kernel.restore()
     if records.inotify_instances is not None:
         INOTIFY_FILE.write_text(str(records.inotify_instances))
@@ -110,7 +111,7 @@ def _only_one(root: Path) -> Iterator[None]:
                 raise AlreadyRunningError(f"another supervisor holds {file}") from None
             time.sleep(0.1)
             continue
-        # The one before may have removed the file that is locked here: then this lock holds nobody off.
+        # The previous supervisor may have deleted the file, and a lock on a deleted file excludes no other process.
         if file.exists() and os.fstat(lock.fileno()).st_ino == file.stat().st_ino:
             break
         lock.close()

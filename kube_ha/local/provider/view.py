@@ -1,10 +1,10 @@
-"""The supervisor's view of a machine; shared with its clients."""
+"""The machine status that the supervisor returns to its clients."""
 
 from pydantic import BaseModel, ConfigDict
 
 
 class MachineView(BaseModel):
-    """A slot and its machine, as `machines` and `Readiness` show them."""
+    """Status of a slot and its machine, as used by `machines` and `Readiness`."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -15,24 +15,24 @@ class MachineView(BaseModel):
     zone: str
     address: str
     incarnation: int
-    """0 before the first boot."""
+    """Number of the current incarnation, or 0 before the first boot."""
     instance: str
-    """Identity of this incarnation; empty before the first boot."""
+    """ID of the current incarnation. Empty before the first boot."""
     init_pid: int | None
-    """The machine's PID 1 as the host sees it; None while it does not run."""
+    """Host PID of the machine's init, or None if the machine is not running."""
     up_since: float | None
-    """Unix time; None while it does not run."""
+    """Boot time as Unix time, or None if the machine is not running."""
     started: bool
     """Whether cloud-init has started."""
     quick_deaths: int = 0
-    """How often in a row it died, or did not boot, within seconds."""
+    """Number of consecutive boots that failed or ended within seconds."""
     ready: bool
     phase: str
     message: str
     template: str
-    """The template that it booted from; empty before the first boot."""
+    """The template that the machine booted from. Empty before the first boot."""
     desired_template: str
     rolling: bool = False
-    """Whether the cloud replaces it once its template is old."""
+    """Whether the cloud replaces the machine when its template is outdated."""
     cuts: tuple[str, ...]
-    """How it, or its zone, is cut from the network."""
+    """Kinds of the network cuts that affect the machine or its zone."""

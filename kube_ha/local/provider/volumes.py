@@ -1,4 +1,4 @@
-"""Volumes: sparse files, attached to a machine as a loop device."""
+"""Volumes, which are sparse files attached to a machine as loop devices."""
 
 import json
 import os
@@ -10,15 +10,15 @@ from kube_ha.local.provider.commands import CommandError, run
 from kube_ha.local.provider.machines import Incarnation
 
 DETACH_TIMEOUT = 20.0
-"""Seconds that a dead machine's mounts may take to go; the kernel needs well under one."""
+"""Seconds to wait for a stopped machine's mounts to disappear. The kernel usually needs less than one second."""
 
 
 class VolumeBusyError(Exception):
-    """A volume is still held by a machine that was to be gone."""
+    """A volume is still in use by a machine that should have stopped."""
 
 
 def create(file: Path, size_mb: int) -> None:
-    """Make an empty volume, or let an existing one grow to `size_mb` MiB."""
+    """Create an empty volume, or grow an existing volume to `size_mb` MiB."""
     file.parent.mkdir(parents=True, exist_ok=True)
     with file.open("ab") as volume:
         os.truncate(volume.fileno(), max(volume.tell(), size_mb * 1024**2))
@@ -27,27 +27,26 @@ def create(file: Path, size_mb: int) -> None:
 
 
 def wipe(file: Path) -> None:
-    """Empty a volume as if its disk had been exchanged; it must be detached."""
+    """Erase a detached volume to simulate a disk replacement."""
     size = file.stat().st_size
     os.truncate(file, 0)
     os.truncate(file, size)
 
 
 def remove(file: Path) -> None:
-    """Remove a volume and its content."""
     detach(file)
     file.unlink(missing_ok=True)
 
 
 def attach(file: Path, incarnation: Incarnation) -> str:
-    """Give a machine the volume as a block device; the device's path in the machine. Asked again it is the same.
+    """Attach a volume to a machine and return the device path inside the machine. Safe to call repeatedly.
 
     Raises:
-        CommandError: the host has no loop device to give.
+        CommandError: The host has no free loop device.
     """
     attached = devices(file)
     device = attached[0] if attached else run("losetup", "--find", "--show", "--nooverlap", str(file)).strip()
-    # The machine's /dev is its own: the node is made there through the host's view of the machine's mounts.
+    # The machine has its own /dev, so create the device node through /proc/<pid>/root.
     node = Path(f"/proc/{incarnation.init.pid}/root") / device.lstrip("/")
     if not node.exists():
         os.mknod(node, stat.S_IFBLK | 0o600, Path(device).stat().st_rdev)
@@ -55,15 +54,15 @@ def attach(file: Path, incarnation: Incarnation) -> str:
 
 
 def detach(file: Path) -> None:
-    """Take a volume away from the machine that had it, which must have ended.
+    """Detach a volume from its machine, which must have stopped.
 
     Raises:
-        VolumeBusyError: something still uses it.
+        VolumeBusyError: The volume is still in use.
     """
     deadline = time.monotonic() + DETACH_TIMEOUT
     while attached := devices(file):
         for device in attached:
-            # With a mount left it only marks the device, which then goes with the mount; so ask until it is gone.
+            # While the device is mounted, losetup only marks it for removal. Repeat until the device is gone.
             run("losetup", "--detach", device)
         if time.monotonic() > deadline:
             raise VolumeBusyError(f"{file}: {', '.join(attached)} is still in use after {DETACH_TIMEOUT:g} s")
@@ -71,7 +70,7 @@ def detach(file: Path) -> None:
 
 
 def devices(file: Path) -> list[str]:
-    """Loop devices that hold a file."""
+    """Return the loop devices backed by a file."""
     if not file.exists():
         return []
     listed = run("losetup", "--json", "--list", "--output", "NAME", "--associated", str(file))
@@ -79,7 +78,7 @@ def devices(file: Path) -> list[str]:
 
 
 def sweep(folder: Path) -> None:
-    """Detach every loop device that holds a file below a folder, known or not, deleted or not."""
+    """Detach every loop device backed by a file under a directory, including deleted files."""
     listed = run("losetup", "--json", "--list", "--output", "NAME,BACK-FILE")
     for entry in json.loads(listed)["loopdevices"] if listed.strip() else []:
         if Path(entry["back-file"].removesuffix(" (deleted)")).is_relative_to(folder):

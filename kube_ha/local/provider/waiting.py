@@ -1,4 +1,4 @@
-"""Waiting for machines while the user sees how far they are."""
+"""Wait for machines and report their progress to the Pulumi engine."""
 
 import threading
 import time
@@ -15,37 +15,37 @@ from kube_ha.local.provider.specs import MachineGroup, Readiness
 from kube_ha.local.provider.view import MachineView
 
 BOOT_TIMEOUT = 120.0
-"""Seconds for a group's machines to come to cloud-init; an idle host takes 2."""
+"""Seconds to wait for cloud-init to start on a group's machines. This takes 2 s on an idle host."""
 MAX_QUICK_DEATHS = 3
-"""After which nobody waits for a machine to boot any longer."""
+"""Number of consecutive failed boots after which the wait fails."""
 POLL = 0.25
-"""Seconds between two looks at machines that are waited for."""
+"""Seconds between status checks."""
 
 
 class CancelledError(Exception):
-    """The user asked to stop."""
+    """The user cancelled the operation."""
 
 
 class WaitError(Exception):
-    """Machines did not come as far as they were to."""
+    """Machines did not reach the expected state."""
 
 
 @dataclass(frozen=True)
 class Goal:
-    """The state that machines are to reach."""
+    """The state that a set of machines must reach."""
 
     verb: str
     network: str
     machines: frozenset[str]
     seconds: float
     lacks: Callable[[MachineView], str | None]
-    """Why a machine has not reached it, or None."""
+    """Return why a machine has not reached the goal, or None."""
     hopeless: Callable[[MachineView], bool]
-    """Whether to give up before the time is over."""
+    """Return whether the wait should fail before the timeout."""
 
 
 class Waiting:
-    """Waits until a goal is reached, its time is over, or the user cancels."""
+    """Waiter that blocks until a goal is reached, the timeout expires or the user cancels."""
 
     def __init__(self, engine_address: str, client: Client, cancelled: threading.Event) -> None:
         self._engine = engine_pb2_grpc.EngineStub(grpc.insecure_channel(engine_address))
@@ -53,11 +53,11 @@ class Waiting:
         self._cancelled = cancelled
 
     def until_started(self, urn: str, group: MachineGroup) -> None:
-        """Until cloud-init has started on all machines of a group.
+        """Wait until cloud-init has started on all machines of a group.
 
         Raises:
-            WaitError: it did not; the message has the end of their consoles.
-            CancelledError: the user cancelled.
+            WaitError: A machine did not start. The message includes the end of its console log.
+            CancelledError: The user cancelled.
         """
         names = frozenset(slot.machine for slot in group.slots)
         self._until(
@@ -73,7 +73,7 @@ class Waiting:
         )
 
     def until_ready(self, urn: str, spec: Readiness) -> None:
-        """Until all machines say that they are ready, with the templates named; raises as `until_started`."""
+        """Wait until all machines are ready with their desired templates. Raise the same errors as `until_started`."""
         names = frozenset(spec.machines)
         self._until(
             urn,
@@ -83,26 +83,26 @@ class Waiting:
                 machines=names,
                 seconds=extended(spec.timeout_seconds),
                 lacks=lambda view: progress.lacking(view, spec.templates),
-                # A machine that dies may yet come to itself when others do.
+                # A failing machine may still recover when the other machines become ready.
                 hopeless=lambda view: False,
             ),
         )
 
     def _until(self, urn: str, goal: Goal) -> None:
-        began, ticks, told = time.monotonic(), Ticks.now(), ""
+        start_time, ticks, last_line = time.monotonic(), Ticks.now(), ""
         while True:
             views = {view.machine: view for view in self._client.machines(network=goal.network)}
             missing = _missing(goal, views)
             if not missing:
                 return
-            if (line := progress.summary(goal.verb, len(goal.machines), missing)) != told:
-                told = line
+            if (line := progress.summary(goal.verb, len(goal.machines), missing)) != last_line:
+                last_line = line
                 self._tell(urn, line)
-            seconds = time.monotonic() - began
+            seconds = time.monotonic() - start_time
             if seconds > goal.seconds or any(goal.hopeless(views[name]) for name in missing if name in views):
                 consoles = {name: self._console(goal.network, name) for name in missing if name in views}
-                taken = Ticks.now().taken_since(ticks)
-                raise WaitError(progress.failure(goal.verb, seconds, missing, consoles, taken))
+                cpu_usage = Ticks.now().taken_since(ticks)
+                raise WaitError(progress.failure(goal.verb, seconds, missing, consoles, cpu_usage))
             if self._cancelled.wait(POLL):
                 raise CancelledError("cancelled")
 
@@ -114,5 +114,5 @@ class Waiting:
 
 
 def _missing(goal: Goal, views: Mapping[str, MachineView]) -> dict[str, str]:
-    reasons = {name: goal.lacks(views[name]) if name in views else "there is no such machine" for name in goal.machines}
+    reasons = {name: goal.lacks(views[name]) if name in views else "machine not found" for name in goal.machines}
     return {name: reason for name, reason in sorted(reasons.items()) if reason is not None}

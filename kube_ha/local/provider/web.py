@@ -1,4 +1,4 @@
-"""Serving JSON over HTTP: the little that the control API and the machine API share."""
+"""A minimal JSON-over-HTTP server, shared by the control API and the machine API."""
 
 import json
 import re
@@ -15,11 +15,11 @@ from pydantic import ValidationError
 
 CHUNK = 1024**2
 IDLE_TIMEOUT = 60.0
-"""Seconds after which a connection on which nothing comes is closed."""
+"""Seconds after which an idle connection is closed."""
 
 
 class RefusalError(Exception):
-    """An answer that is an error."""
+    """An error that is sent to the client with an HTTP status."""
 
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
@@ -28,41 +28,38 @@ class RefusalError(Exception):
 
 @dataclass(frozen=True)
 class Request:
-    """A client's request."""
-
     client: str
-    """Its address; empty on a unix socket."""
+    """The client's IP address. Empty on a Unix socket."""
     headers: Mapping[str, str]
-    """By name in lower case."""
+    """Headers by lower-case name."""
     query: Mapping[str, str]
     length: int
     body: BufferedIOBase
 
     def json(self) -> Any:
-        """The body as JSON.
+        """Parse the body as JSON.
 
         Raises:
-            RefusalError: it is none.
+            HttpError: The body is not valid JSON.
         """
         try:
             return json.loads(self.body.read(self.length) or b"null")
         except ValueError as error:
-            raise RefusalError(400, f"the body is no JSON: {error}") from error
+            raise RefusalError(400, f"the request body is not valid JSON: {error}") from error
 
     def chunks(self) -> Iterator[bytes]:
-        """The body, piece by piece."""
-        left = self.length
-        while left:
-            piece = self.body.read(min(left, CHUNK))
-            if not piece:
-                raise RefusalError(400, f"the body ended {left} bytes early")
-            left -= len(piece)
-            yield piece
+        remaining = self.length
+        while remaining:
+            chunk = self.body.read(min(remaining, CHUNK))
+            if not chunk:
+                raise RefusalError(400, f"the body ended {remaining} bytes early")
+            remaining -= len(chunk)
+            yield chunk
 
 
 @dataclass(frozen=True)
 class Response:
-    """The answer: JSON, or bytes as they are."""
+    """An HTTP response. Bytes are sent unchanged, and any other content is sent as JSON."""
 
     content: Any = field(default_factory=dict)
     status: int = 200
@@ -71,7 +68,7 @@ class Response:
 
 @dataclass(frozen=True)
 class Download:
-    """A file as an answer, sent without holding it in memory."""
+    """An HTTP response that streams a file."""
 
     file: IO[bytes]
     size: int
@@ -80,26 +77,26 @@ class Download:
 
 Answer = Response | Download
 Handler = Callable[..., Answer]
-"""Called with the request and the parts of the path that its route captures."""
+"""Function that takes the request and the path parameters of its route."""
 
 
 @dataclass(frozen=True)
 class Route:
-    """A method and a path, whose `{name}` parts are captured; `{name+}` captures slashes too."""
+    """An HTTP method and path pattern. `{name}` captures one path segment, and `{name+}` also captures slashes."""
 
     method: str
     path: str
     handler: Handler
 
     def match(self, method: str, path: str) -> tuple[str, ...] | None:
-        """The captured parts, or None when it is not this route."""
+        """Return the path parameters, or None if the route does not match."""
         pattern = re.sub(r"\\\{\w+\\\}", "([^/]+)", re.sub(r"\\\{\w+\\\+\\\}", "(.+)", re.escape(self.path)))
-        found = re.fullmatch(pattern, path) if method == self.method else None
-        return tuple(map(unquote, found.groups())) if found else None
+        matched = re.fullmatch(pattern, path) if method == self.method else None
+        return tuple(map(unquote, matched.groups())) if matched else None
 
 
 class Server(ThreadingHTTPServer):
-    """Serves routes on a socket that is listening already."""
+    """HTTP server for a socket that is already listening."""
 
     daemon_threads = True
 
@@ -109,13 +106,13 @@ class Server(ThreadingHTTPServer):
         self.socket = listening
         self.routes = routes
         self.statuses = statuses
-        """HTTP status of each exception that a handler may raise."""
+        """HTTP status for each exception type that a handler may raise."""
 
 
 class _RequestHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     timeout = IDLE_TIMEOUT
-    # Head and body in one segment: as two, the second waits for the client's delayed acknowledgement.
+    # Send the headers and the body in one TCP segment. A second segment would wait for the client's delayed ACK.
     wbufsize = 64 * 1024
     server: Server
 
@@ -132,34 +129,34 @@ class _RequestHandler(BaseHTTPRequestHandler):
         self._serve()
 
     def log_message(self, format: str, *args: Any) -> None:  # noqa: A002 - the base class's name
-        """Requests are not logged: there are several a second."""
+        """Skip request logging, because there are several requests per second."""
 
     def _serve(self) -> None:
         try:
-            answer = self._answer()
+            response = self._answer()
         except RefusalError as error:
-            answer = Response({"error": str(error)}, error.status)
+            response = Response({"error": str(error)}, error.status)
         except ValidationError as error:
-            answer = Response({"error": str(error)}, 400)
+            response = Response({"error": str(error)}, 400)
         except Exception as error:
-            answer = Response({"error": str(error) or repr(error)}, self._status(error))
+            response = Response({"error": str(error) or repr(error)}, self._status(error))
         try:
-            self._send(answer)
+            self._send(response)
             self.wfile.flush()
         except (BrokenPipeError, ConnectionResetError, TimeoutError):
             self.close_connection = True
 
     def _status(self, error: Exception) -> int:
-        known = [status for kind, status in self.server.statuses.items() if isinstance(error, kind)]
-        if not known:
+        statuses = [status for kind, status in self.server.statuses.items() if isinstance(error, kind)]
+        if not statuses:
             print(f"{self.command} {self.path}: {error!r}", flush=True)
-        return known[0] if known else 500
+        return statuses[0] if statuses else 500
 
     def _answer(self) -> Answer:
         url = urlsplit(self.path)
         if "chunked" in self.headers.get("Transfer-Encoding", ""):
             self.close_connection = True
-            raise RefusalError(411, "send a Content-Length: chunked bodies are not taken")
+            raise RefusalError(411, "chunked request bodies are not supported. Send a Content-Length")
         request = Request(
             client=self.client_address[0] if self.client_address else "",
             headers={name.lower(): value for name, value in self.headers.items()},
@@ -171,7 +168,7 @@ class _RequestHandler(BaseHTTPRequestHandler):
             captured = route.match(self.command, url.path)
             if captured is not None:
                 return route.handler(request, *captured)
-        raise RefusalError(404, f"{self.command} {url.path}: no such request")
+        raise RefusalError(404, f"{self.command} {url.path}: no such route")
 
     def _send(self, answer: Answer) -> None:
         if isinstance(answer, Download):
@@ -186,7 +183,7 @@ class _RequestHandler(BaseHTTPRequestHandler):
 
     def _head(self, status: int, length: int, kind: str, headers: Mapping[str, str]) -> None:
         self.send_response(status)
-        # A body that a refused request did not read would be taken for the next request.
+        # Close the connection, because an unread body would be parsed as the next request.
         if status >= 400:
             self.close_connection = True
             self.send_header("Connection", "close")

@@ -1,6 +1,6 @@
-"""The local cloud's key service: machines wrap what only its owner can unwrap, as with a cloud's KMS.
+"""The local cloud's equivalent of a KMS. Machines can encrypt (wrap) data, and only the host can decrypt it.
 
-The key is a file that only root of this host reads and that no machine sees. That file suffices to unwrap.
+The key is a file that only root on the host can read and that machines cannot see. That file is enough to decrypt.
 """
 
 import secrets
@@ -14,35 +14,35 @@ from kube_ha.local.provider.objects import write_atomically
 
 KEY_BYTES = 32
 NONCE_BYTES = 12
-"""AES-GCM's nonce size; random nonces are safe for far more messages (2^32) than there are versions of keys."""
+"""AES-GCM nonce size. Random nonces are safe for 2^32 messages, far more than the number of wrapped key versions."""
 
 
 class WrappingError(ValueError):
-    """The data was not wrapped by this key, or was changed since."""
+    """The data was encrypted with a different key, or was modified."""
 
 
 class Wrapping:
-    """AES-256-GCM with the key in `file`, which is made when it is first needed."""
+    """AES-256-GCM encryption with the key in `file`, which is created on first use."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
         self._lock = threading.Lock()
 
     def wrap(self, content: bytes) -> bytes:
-        """The content, readable only by `unwrap`."""
+        """Encrypt `content` and return the nonce followed by the ciphertext."""
         nonce = secrets.token_bytes(NONCE_BYTES)
         return nonce + AESGCM(self._key()).encrypt(nonce, content, None)
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """The content.
+        """Decrypt the result of `wrap`.
 
         Raises:
-            WrappingError: it was wrapped by another key, or damaged.
+            WrappingError: The data was encrypted with a different key, or is corrupt.
         """
         try:
             return AESGCM(self._key()).decrypt(wrapped[:NONCE_BYTES], wrapped[NONCE_BYTES:], None)
         except (InvalidTag, ValueError):
-            raise WrappingError(f"not wrapped by {self._file}, or damaged") from None
+            raise WrappingError(f"cannot decrypt: the data was not wrapped by {self._file}, or is corrupt") from None
 
     def _key(self) -> bytes:
         with self._lock:
