@@ -1,4 +1,4 @@
-"""The program of every stack; what a stack is follows from its file in stacks/."""
+"""The Pulumi program for all stacks. Each stack's file in stacks/ defines what the program creates."""
 
 from kube_ha.program import run
 

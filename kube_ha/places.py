@@ -1,4 +1,4 @@
-"""The folders of this program, and of the project that uses it: in a clone both are the same folder."""
+"""Locates the kube-ha package and the user's Pulumi project. In a git clone, the clone is the project."""
 
 import re
 from pathlib import Path
@@ -12,22 +12,25 @@ IN_A_CLONE: Final = re.compile(rf"\bmake (?:-s )?(?=(?:{'|'.join(COMMANDS)})\b)"
 
 
 def installed(package: Path = PACKAGE) -> bool:
-    """Whether this is an installed package, and no clone."""
+    """Return whether kube-ha runs as an installed package and not from a git clone."""
     return not (package.parent / FILE).is_file()
 
 
 def project(package: Path = PACKAGE, here: Path | None = None) -> Path:
-    """The folder with Pulumi.yaml and the stacks: the clone, or of an installed package the nearest from here up."""
+    """Return the directory with Pulumi.yaml: the clone, or else the nearest one at or above the working directory.
+
+    Return the working directory if there is none.
+    """
     clone, here = package.parent, here or Path.cwd()
     return next((folder for folder in (clone, here, *here.parents) if (folder / FILE).is_file()), here)
 
 
 def shipped(name: str, package: Path = PACKAGE) -> Path:
-    """A file or folder of the repository's top, which an installed package has inside."""
-    inside = package / "shipped" / name
-    return inside if inside.exists() else package.parent / name
+    """Return the path of a top-level repository file or directory. An installed package has it in `shipped/`."""
+    packaged = package / "shipped" / name
+    return packaged if packaged.exists() else package.parent / name
 
 
 def typed(message: str, package: Path = PACKAGE) -> str:
-    """A message that names commands as one types them in a clone, for whoever reads it here."""
+    """Replace `make COMMAND` with `kube-ha COMMAND` in a message if kube-ha is an installed package."""
     return IN_A_CLONE.sub("kube-ha ", message) if installed(package) else message

@@ -1,4 +1,4 @@
-"""A stack's program: settings → topology → control plane → outputs."""
+"""The Pulumi program: loads a stack's settings, plans the topology, creates the control plane and exports outputs."""
 
 import gc
 import json
@@ -27,27 +27,27 @@ ERROR_SHOWN: Final = 32
 
 
 def run() -> None:
-    """Register everything that the selected stack's file asks for.
+    """Register the resources of the selected stack.
 
-    If the settings are refused, the reason is logged and the program exits.
+    If the settings are invalid, log the reason and exit.
     """
-    # The program ends within seconds and leaves a few MiB of garbage. To look for it among the objects of a cloud's SDK
-    # takes up to a second.
+    # The program runs for seconds and leaves only a few MiB of garbage. Scanning the objects of a cloud SDK for that
+    # garbage would take up to a second.
     gc.disable()
     stack = pulumi.get_stack()
     file = Path(pulumi.get_root_directory()) / "stacks" / f"Pulumi.{stack}.yaml"
     try:
-        plane = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
+        component = control_plane(stack, stack_configuration.CONFIG.get(), file, guard=guard_upgrade)
     except pulumi.RunError as error:
         pulumi.log.error(str(error))
         sys.exit(ERROR_SHOWN)
-    base.export(plane)
-    if declarations := for_own_balancer(stack, plane):
+    base.export(component)
+    if declarations := for_own_balancer(stack, component):
         pulumi.export("balancer", declarations)
 
 
 def guard_upgrade(target: str, component: str = "") -> None:
-    """Check the cluster and take a snapshot, as `make upgrade` does. Raises `RunError`."""
+    """Check the cluster and take a snapshot, as `kube-ha upgrade` does. Raise `RunError` if that fails."""
     if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
         from kube_ha.cli import upgrade_by_hand  # noqa: PLC0415 - slow to import, and most runs do not need it
 
@@ -55,13 +55,16 @@ def guard_upgrade(target: str, component: str = "") -> None:
 
 
 def for_own_balancer(stack: str, plane: base.ControlPlane) -> dict[str, str]:
-    """The declarations for an F5 or a NetScaler, for the nodes of this `up`; nothing without its address."""
+    """Return F5 and NetScaler configurations for the current nodes, if the user's load balancer address is set."""
     settings: Settings = plane.settings
     endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.own_address
     if endpoint is None or address is None:
         return {}
-    at = plane.members_at
-    nodes = [Peer(name=one.name, zone=one.zone, address=at[one.name]) for one in plane.topology.masters]
+    addresses = plane.members_at
+    nodes = [
+        Peer(name=machine.name, zone=machine.zone, address=addresses[machine.name])
+        for machine in plane.topology.masters
+    ]
     front = Front(stack=stack, address=address, port=int(endpoint.partition(":")[2]), nodes=nodes)
     return {"f5": f5.render(front), "citrix": citrix.render(front)}
 
@@ -76,16 +79,16 @@ def control_plane(
     inputs: Resolved | None = None,
     state: Mapping[str, Any] | None = None,
 ) -> base.ControlPlane:
-    """Validate the settings, compare them with the last update's, and create the platform's control plane.
+    """Validate the settings, compare them with the saved settings, and create the platform's control plane.
 
     Args:
-        file: the stack's file, which says how the engine encrypts secrets.
-        guard: called with a new Kubernetes version, before the control plane is registered.
-        inputs: a public component's settings. Its `opts` have the component as their parent.
-        state: the stack's resources, if they were read already.
+        file: The stack file, which specifies how Pulumi encrypts secrets.
+        guard: Function that is called with a new Kubernetes version before the control plane is registered.
+        inputs: The settings of a public component. In that case, `opts` has the component as its parent.
+        state: The stack's resources, if they were already read.
 
     Raises:
-        RunError: the settings are invalid, or the running control plane cannot change to them.
+        RunError: The settings are invalid, or they cannot be applied to the running control plane.
     """
     try:
         settings = load(config)
@@ -94,20 +97,20 @@ def control_plane(
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
         getting.refuse_mock_providers(settings)
         state = memory.read(memory.own()) if state is None else state
-        before = memory.recall(name, state)
-        target = kubernetes_version.asked_for(settings, before)
-        settings = etcd_version.kept(kubernetes_version.kept(settings, before), before)
+        saved = memory.recall(name, state)
+        target = kubernetes_version.asked_for(settings, saved)
+        settings = etcd_version.kept(kubernetes_version.kept(settings, saved), saved)
         topology = settings.topology
-        said = lasting.said(settings, topology)
-        lasting.check(said, before)
+        to_save = lasting.said(settings, topology)
+        lasting.check(to_save, saved)
         if warning := end_of_life.check(settings):
             pulumi.warn(typed(warning))
         workers_version = ""
         if settings.control_plane is Management.SELF_MANAGED:
-            given = kubernetes_version.given(settings, before)
-            settings = settings.model_copy(update={"kubernetes_version": given.control_plane})
-            workers_version = given.workers
-            said |= kubernetes_version.remembered(given, before)
+            versions = kubernetes_version.given(settings, saved)
+            settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
+            workers_version = versions.workers
+            to_save |= kubernetes_version.remembered(versions, saved)
     except ValueError as error:
         raise pulumi.RunError(typed(f"stack {name}:\n{error}")) from None
     if guard and target:
@@ -119,13 +122,13 @@ def control_plane(
         settings=settings,
         topology=topology,
         workers_version=workers_version,
-        saved=before,
+        saved=saved,
         account=providers.account_in(state, name, platform.cloud.account),
         network=inputs.network if inputs else NetworkSource.LITERAL,
         parent=parent,
     )
-    plane = platform.component()(name, args, opts)
+    component = platform.component()(name, args, opts)
     if inputs:
-        said[memory.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
-    memory.keep({**said, **plane.to_save}, plane, name, parent=parent, protect=settings.deletion_protection)
-    return plane
+        to_save[memory.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
+    memory.keep({**to_save, **component.to_save}, component, name, parent=parent, protect=settings.deletion_protection)
+    return component

@@ -1,7 +1,7 @@
-"""The versions of Kubernetes and of etcd that a self-managed control plane may run, and what depends on each. Pure.
+"""The Kubernetes and etcd versions that a self-managed control plane supports, and the matching component versions.
 
-A new one is a row here, its checksums and digests (`toolchain/checksums.py`, `toolchain/cloud_images.py`), and its Go
-modules under `offline/tools/go`; tests name what is missing.
+To add a version, add a row here, its checksums and digests (`toolchain/checksums.py`, `toolchain/cloud_images.py`), and
+its Go modules under `offline/tools/go`. The tests report anything that is missing.
 """
 
 from dataclasses import dataclass, replace
@@ -9,34 +9,34 @@ from datetime import date
 from typing import Final
 
 ETCD: Final = {"3.7": "3.7.3", "3.6": "3.6.16"}
-"""Minor version of etcd → what machines get, newest first. etcd itself goes up and back by one of them at a time."""
+"""Patch release for each etcd minor version, newest first. etcd upgrades and downgrades one minor version at a time."""
 NEWEST_ETCD: Final = next(iter(ETCD))
 
 
 @dataclass(frozen=True, kw_only=True)
 class Release:
-    """A version of Kubernetes."""
+    """A supported Kubernetes version and the versions of its companion components."""
 
     kubernetes: str
     end_of_life: date
-    """After which its minor version gets no security fixes: kubernetes.io/releases."""
+    """Date after which the minor version gets no security fixes. See kubernetes.io/releases."""
     coredns: str
-    """The one that its kubeadm asks for, and whose configuration it knows how to migrate."""
+    """CoreDNS version that this release's kubeadm expects and can migrate the configuration of."""
     aws_cloud_controller_manager: str
-    """Of the same minor version: it is built with that version's libraries, and its project says so."""
+    """Version of the AWS cloud controller manager. Its project requires the same minor version as Kubernetes."""
     modules: str = ""
-    """How the folders of its Go modules end."""
+    """Suffix of this release's Go module folders."""
     etcd: str = NEWEST_ETCD
-    """Minor version of the etcd beside it: each goes with each."""
+    """etcd minor version. Every supported Kubernetes version works with every supported etcd version."""
 
     @property
     def minor(self) -> str:
-        """Such as 1.37."""
+        """The Kubernetes minor version, such as 1.37."""
         return self.kubernetes.rpartition(".")[0]
 
     @property
     def label(self) -> str:
-        """The label in file names of this Kubernetes with this etcd."""
+        """Label for this combination of Kubernetes and etcd in file names."""
         return self.kubernetes if self.etcd == NEWEST_ETCD else f"{self.kubernetes}-etcd-{ETCD[self.etcd]}"
 
 
@@ -52,24 +52,29 @@ RELEASES: Final = (
         modules="-1.36",
     ),
 )
-"""Newest first."""
+"""Supported releases, newest first."""
 
 NEWEST: Final = RELEASES[0]
 
 
 def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
-    """The row of a version, with a minor version of etcd beside it.
+    """Return the release for a Kubernetes version, combined with an etcd minor version.
 
     Raises:
-        KeyError: the table has none.
+        KeyError: The Kubernetes version is not supported.
     """
-    found = next((one for one in RELEASES if one.kubernetes == kubernetes), None)
-    if found is None:
-        raise KeyError(f"{kubernetes}: no such version; there are {', '.join(one.kubernetes for one in RELEASES)}")
-    return replace(found, etcd=etcd)
+    match = next((candidate for candidate in RELEASES if candidate.kubernetes == kubernetes), None)
+    if match is None:
+        raise KeyError(
+            f"{kubernetes}: no such version; supported: {', '.join(candidate.kubernetes for candidate in RELEASES)}"
+        )
+    return replace(match, etcd=etcd)
 
 
 def following(running: str) -> str:
-    """The version for a cluster whose stack names none: the newest fix of its minor version while there is one."""
+    """Return the version for a running cluster whose stack does not set one.
+
+    This is the newest patch of the running minor version. If that is no longer supported, it is the newest release.
+    """
     minor = running.rpartition(".")[0]
-    return next((one.kubernetes for one in RELEASES if one.minor == minor), NEWEST.kubernetes)
+    return next((candidate.kubernetes for candidate in RELEASES if candidate.minor == minor), NEWEST.kubernetes)

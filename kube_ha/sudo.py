@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Final
 
 CLIENTS: Final = ("kubectl", "etcdctl")
-"""Programs that the user runs without sudo. Root's cache is closed to other users, so they are copied."""
+"""Programs that the user runs without sudo. They are copied because other users cannot read root's cache."""
 
 
 def invoking_user(project: Path) -> tuple[int, int] | None:
-    """Return the user and group ID of the user who ran sudo, if this is root and the project belongs to that user."""
+    """Return the UID and GID of the user who ran sudo, if this process is root and that user owns the project."""
     uid, gid = os.environ.get("SUDO_UID", ""), os.environ.get("SUDO_GID", "")
     if os.geteuid() != 0 or not (uid.isdecimal() and gid.isdecimal()) or int(uid) == 0:
         return None
@@ -37,9 +37,9 @@ def copy_clients(installed: Path, project: Path) -> None:
 
 
 def hand_over(paths: Iterable[Path], owner: tuple[int, int], since: float = 0) -> None:
-    """Give root's files at and below `paths` to `owner`, if they changed at or after the Unix time `since`.
+    """Change the owner of root's files at and below `paths`, if they changed at or after the Unix time `since`.
 
-    Symbolic links are not followed. Files with several names are left alone, because the other name may be root's.
+    Symbolic links are not followed. Files with several hard links are skipped, because another link may belong to root.
     """
     for top in paths:
         for path in (top, *(() if top.is_symlink() else below(top))):
@@ -54,7 +54,7 @@ def below(top: Path) -> Iterable[Path]:
 
 
 def run_to_end(command: Sequence[str], env: Mapping[str, str]) -> int:
-    """Run a command and outlive it, so that its files can be handed over; return its exit status."""
+    """Run a command and return its exit status. Keep waiting after a signal, so that file owners can be changed."""
     with subprocess.Popen(command, env=env) as child:
         # A terminal sends Ctrl-C to the child too.
         signal.signal(signal.SIGINT, lambda *_: None)

@@ -1,4 +1,4 @@
-"""Waiting for what tells nobody when it comes. Each function looks at least once, however little time it is given."""
+"""Polling helpers. Each function checks at least once, even if the timeout is zero."""
 
 import time
 from collections.abc import Callable
@@ -9,20 +9,23 @@ E = TypeVar("E", bound=Exception)
 
 
 def remaining(missing: Callable[[], T], seconds: float, pause: float) -> T:
-    """The last answer of `missing` after `seconds`, or its first empty one."""
+    """Poll `missing` until it returns a false value or `seconds` have passed, and return its last result."""
     deadline = time.monotonic() + seconds
-    while (found := missing()) and time.monotonic() < deadline:
+    while (result := missing()) and time.monotonic() < deadline:
         time.sleep(pause)
-    return found
+    return result
 
 
 def comes_true(holds: Callable[[], object], seconds: float, pause: float) -> bool:
-    """Whether it does within `seconds`."""
+    """Poll `condition` and return whether it became true within `seconds`."""
     return not remaining(lambda: not holds(), seconds, pause)
 
 
 def retried(attempt: Callable[[], T], kind: type[E], passing: Callable[[E], bool], seconds: float, pause: float) -> T:
-    """The result of the first attempt that succeeds. Only errors of that kind which are `passing` are retried."""
+    """Call `attempt` until it succeeds, and return its result.
+
+    Only errors of `error_type` for which `is_transient` returns true are retried, for up to `seconds`.
+    """
     deadline = time.monotonic() + seconds
     while True:
         try:

@@ -31,7 +31,6 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.way_error import WayError
 
 REFUSALS: Final = (RefusedError, SettingsError, TopologyError, MissingToolError, MissingArtifactsError, WayError)
-"""Errors that prevent a run from starting."""
 
 ENDINGS: Final = (signal.SIGINT, signal.SIGTERM)
 
@@ -40,7 +39,6 @@ FEW: Final = 3
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one command and return its exit status."""
     parser = argparse.ArgumentParser(prog="python -m kube_ha.offline.rehearsal", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
     run = commands.add_parser("run", help="test a stack end to end on an emulated cloud")
@@ -107,7 +105,6 @@ def rehearse(project: Project, report: Path, *, boot: bool = False) -> int:
 
 @contextmanager
 def lived(project: Project, stage: Any, *, boot: bool) -> Iterator[Life]:
-    """Yield the lifecycle test for a scene, with real machines if `boot` is set."""
     if boot:
         with booted.life(project, stage) as life:
             yield life

@@ -21,13 +21,10 @@ POOL: Final = "azure-native:containerservice:AgentPool"
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["Aks"]:
-    """Yield an empty mock Azure subscription."""
     yield Aks(project.folder / "ledger", settings)
 
 
 class Aks(PublishedScene):
-    """The `Scene` for AKS."""
-
     changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "tags": {"team": "platform"}}
     kept = (":ManagedCluster", ":AgentPool", ":Vault", ":Key", ":BackupVault", ":BackupInstance", ":StorageAccount")
     kinds = package("").kinds

@@ -55,20 +55,16 @@ class Application:
         )
 
     def left(self, identity: str) -> bool:
-        """Return whether the pod now runs on a different instance."""
         return self.runs_on() not in ("", identity)
 
     def volume(self) -> dict[str, Any]:
-        """Return the pod's PersistentVolume."""
         claim = self.kubectl.get("persistentvolumeclaim", CLAIM)
         return self.kubectl.get("persistentvolume", claim["spec"]["volumeName"])
 
     def write(self, text: str) -> None:
-        """Write text to the volume, on the machine that runs the pod."""
         self._within(f"echo '{text}' > written && sync")
 
     def read(self) -> str:
-        """Return the text that `write` stored on the volume."""
         return self._within("cat written").strip()
 
     def _within(self, command: str) -> str:

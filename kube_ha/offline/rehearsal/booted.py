@@ -162,7 +162,6 @@ class BootedLife(Life):
         return seen(f"drill {fault}", started, "no write lost, full redundancy restored; timing is not checked")
 
     def all_ready(self) -> bool:
-        """Return whether the agents of all control plane machines report ready."""
         machines = [machine for machine in list(self.region.machines.values()) if not machine.instance.worker]
         return (
             sum(self.cluster.status(machine_entry).startswith("ready:") for machine_entry in machines)
@@ -257,11 +256,9 @@ class BootedLife(Life):
         self.region.machines[identity].cut_power()
 
     def has_another_node(self, identity: str, before: Mapping[str, Any]) -> bool:
-        """Return whether an instance is Ready with a new Node object."""
         return identity in self.cluster.ready() and self.cluster.nodes()[identity]["metadata"]["uid"] != before["uid"]
 
     def machines(self, *, worker: bool) -> set[str]:
-        """Return the IDs of either the workers or the control plane machines."""
         return {
             instance_id for instance_id, machine in self.region.machines.items() if machine.instance.worker is worker
         }
@@ -343,7 +340,6 @@ class BootedLife(Life):
 
 
 def listed(took: Mapping[str, float]) -> str:
-    """Format durations, shortest first."""
     return ", ".join(f"{elapsed:.0f} s" for elapsed in sorted(took.values()))
 
 
@@ -353,7 +349,7 @@ def seen(title: str, begun: float, says: str) -> Step:
 
 
 def remains(aws: Aws) -> Iterator[str]:
-    """Yield the IDs of all instances, volumes and network interfaces in the account, including those outside the stack."""
+    """Yield the IDs of all instances, volumes and network interfaces that remain in the account."""
     for reservation in aws("ec2", "describe_instances")["Reservations"]:
         yield from (entry["InstanceId"] for entry in reservation["Instances"] if entry["State"]["Name"] != "terminated")
     yield from (entry["VolumeId"] for entry in aws("ec2", "describe_volumes")["Volumes"])

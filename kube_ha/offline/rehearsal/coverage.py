@@ -1,4 +1,4 @@
-"""What an emulated run on AWS checks for each resource type, and what it does not test."""
+"""The coverage of an emulated run on AWS: how each resource type is checked, and which behavior is not tested."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -24,7 +24,6 @@ NOT_BOOTED: Final = (
     "machine features that a container lacks: its own kernel and clock, udev, and a resizable root disk",
     "the Debian mirror and image registries: workers get nftables, pause and kube-proxy from a local directory",
 )
-"""What a run with booted machines does not test."""
 
 
 def checked(resources: Sequence[Mapping[str, Any]]) -> dict[str, list[tuple[str, int]]]:

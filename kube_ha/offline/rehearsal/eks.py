@@ -43,8 +43,6 @@ def scene(project: Project, settings: Settings) -> Iterator["Eks"]:
 
 
 class Eks(EmulatedAws):
-    """The `Scene` for EKS."""
-
     kept: tuple[str, ...] = ("eks/cluster:Cluster", "eks/nodeGroup:NodeGroup", "kms/key:Key", "backup/vault:Vault")
     not_enforced: Sequence[str] = NOT_ENFORCED
 
@@ -68,14 +66,12 @@ class Eks(EmulatedAws):
 
     @property
     def cluster(self) -> dict[str, Any]:
-        """The only cluster in the emulator."""
         (name,) = self.aws("eks", "list_clusters")["clusters"]
         description: dict[str, Any] = self.aws("eks", "describe_cluster", name=name)["cluster"]
         return description
 
     @property
     def nodes(self) -> list[dict[str, Any]]:
-        """The cluster's node groups."""
         name = self.cluster["name"]
         groups = self.aws("eks", "list_nodegroups", clusterName=name)["nodegroups"]
         return [

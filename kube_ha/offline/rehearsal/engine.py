@@ -26,8 +26,6 @@ class Operation:
 
 @dataclass(frozen=True)
 class Outcome:
-    """The result of a command."""
-
     command: str
     ok: bool
     seconds: float
@@ -44,8 +42,6 @@ class Outcome:
 
 
 class Engine(cli.Engine):
-    """The Pulumi CLI, set up for the project of an emulated run."""
-
     def __init__(self, project: Project, cloud: Mapping[str, str]) -> None:
         super().__init__(project.stack, project.folder)
         self.project = project

@@ -10,7 +10,6 @@ from kube_ha.toolchain import plugins
 from kube_ha.toolchain.cache import binary
 
 STAND_INS: Final = ("aws", "azure-native", "gcp", "random", "tls")
-"""Pulumi package names of the mock providers."""
 
 ACCOUNTS: Final = ("ARM_", "AWS_", "AZURE_", "CLOUDSDK_", "GCLOUD_", "GOOGLE_", "PULUMI_")
 """Prefixes of environment variables that select or configure an account."""

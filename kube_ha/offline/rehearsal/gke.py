@@ -24,13 +24,10 @@ OFFICE: Final = "192.0.2.0/24"
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["Gke"]:
-    """Yield an empty mock Google Cloud project."""
     yield Gke(project.folder / "ledger", settings)
 
 
 class Gke(PublishedScene):
-    """The `Scene` for GKE."""
-
     changes: Mapping[str, Any] = {"nodes": {"perZone": 2}, "workers": WORKERS, "loadBalancer": {"cidrs": [OFFICE]}}
     kept = (":Cluster", ":NodePool", ":CryptoKey", ":BackupPlan")
     kinds = KINDS

@@ -13,12 +13,9 @@ AT_ONCE: Final = ("--skip-preview",)
 
 @dataclass(frozen=True)
 class Step:
-    """A completed step of the test."""
-
     title: str
     outcome: Outcome
     says: str
-    """What the step observed, for the report."""
 
 
 class Life:
@@ -30,7 +27,6 @@ class Life:
         self.judged: tuple[str, ...] = ("--policy-pack", str(engine.project.program / "policy"))
 
     def steps(self) -> Iterator[Step]:
-        """Run the steps and yield each one when it is complete."""
         yield self.create("create")
         yield from self.between("create")
         yield self.nothing_to_do("up again", self.must(self.engine.operate("up", *AT_ONCE)))
@@ -119,5 +115,4 @@ class Life:
 
 
 def words(outcome: Outcome) -> str:
-    """Format the operation counts, such as `12 update, 1 create`."""
     return ", ".join(f"{count} {kind}" for kind, count in outcome.counts.most_common()) or "no changes"

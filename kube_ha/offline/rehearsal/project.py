@@ -1,4 +1,4 @@
-"""The project that a rehearsal runs: this repository's program, with a copy of the stack's file that it may change."""
+"""The temporary Pulumi project of an emulated run: a copy of the program and of the stack file."""
 
 import json
 import shutil
@@ -18,14 +18,14 @@ PROGRAM: Final = ("__main__.py", "kube_ha", "policy", "requirements.lock")
 
 
 class Project:
-    """A folder with everything that the engine reads and writes: nothing of the repository changes."""
+    """A directory with everything that Pulumi reads and writes, so that the repository is not modified."""
 
     def __init__(self, folder: Path, stack: str) -> None:
         self.folder, self.stack = folder, stack
         self.program, self.home, self.state = folder / "program", folder / "home", folder / "state"
         source = REPOSITORY / "stacks" / f"Pulumi.{stack}.yaml"
         if stack not in (known := rehearsable()):
-            raise RefusedError(f"stack {stack}: nothing to rehearse it on; accepted: {', '.join(known)}")
+            raise RefusedError(f"stack {stack} is not a cloud stack that can be emulated; accepted: {', '.join(known)}")
         self.config: dict[str, Any] = configuration(source)
         settings = yaml.safe_load((REPOSITORY / "Pulumi.yaml").read_text())
         settings["main"] = str(self.program)
@@ -39,12 +39,12 @@ class Project:
         environment.stand_in(self.home, self.program / "kube_ha/offline/plugins")
 
     def copy_program(self) -> None:
-        """A rehearsal runs one state of the program, whatever is edited meanwhile."""
+        """Copy the program, so that edits during the run do not affect it."""
         for part in PROGRAM:
             source, target = REPOSITORY / part, self.program / part
             target.parent.mkdir(parents=True, exist_ok=True)
             if source.is_dir():
-                # With what Python has compiled, less what it writes just now.
+                # Include compiled bytecode, but not the temporary files that Python may be writing now.
                 shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.pyc.*", "go"))
             else:
                 shutil.copy(source, target)
@@ -52,33 +52,31 @@ class Project:
 
     @property
     def settings(self) -> Settings:
-        """Those that the program will read."""
-        return load({key: said if isinstance(said, str) else json.dumps(said) for key, said in self.config.items()})
+        return load({key: value if isinstance(value, str) else json.dumps(value) for key, value in self.config.items()})
 
     def check(self) -> None:
-        """That the program can make something of its settings: what it would refuse needs no pretended cloud.
+        """Validate the settings, so that an invalid stack fails before the emulator starts.
 
         Raises:
-            SettingsError: they cannot be, or the stack's name cannot.
-            TopologyError: no control plane can be planned from them.
+            SettingsError: The settings or the stack name are invalid.
+            TopologyError: No control plane can be planned from the settings.
         """
         stack_name.check(self.stack, self.settings.cloud)
         _ = self.settings.topology
 
     def configure(self, changes: Mapping[str, Any]) -> None:
-        """Change settings of the stack; what the engine wrote beside them stays."""
-        written = yaml.safe_load(self.file.read_text()) if self.file.exists() else {}
+        """Change the stack's settings, and keep the other keys that Pulumi wrote to the stack file."""
+        existing = yaml.safe_load(self.file.read_text()) if self.file.exists() else {}
         self.config = {**self.config, **{f"kube-ha:{name}": value for name, value in changes.items()}}
-        self.file.write_text(yaml.safe_dump({**written, "config": self.config}))
+        self.file.write_text(yaml.safe_dump({**existing, "config": self.config}))
 
 
 def rehearsable() -> list[str]:
-    """Stacks whose cloud can be pretended."""
+    """Return the names of the stacks that can be emulated, which are all but the local ones."""
     files = (REPOSITORY / "stacks").glob("Pulumi.*.yaml")
     return sorted(path.name.split(".")[1] for path in files if configuration(path).get("kube-ha:cloud") != "local")
 
 
 def configuration(file: Path) -> dict[str, Any]:
-    """A stack's configuration."""
-    found: dict[str, Any] = yaml.safe_load(file.read_text())["config"]
-    return found
+    config: dict[str, Any] = yaml.safe_load(file.read_text())["config"]
+    return config

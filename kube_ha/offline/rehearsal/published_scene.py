@@ -1,4 +1,4 @@
-"""A cloud that nothing emulates, played by a mock provider that holds everything against what the cloud publishes."""
+"""Emulated runs for clouds without an emulator. A mock provider validates requests against the published API."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -12,28 +12,26 @@ from kube_ha.offline.rehearsal.scene import RehearsalError, Ways
 from kube_ha.settings.stack import Settings
 
 NOT_ENFORCED: Final = (
-    "everything that only a description says in words, or that depends on what else is there: the cloud's own backend "
-    "is not here",
-    "permissions, quotas, capacity and prices of an account",
-    "machines, the API and its agreement: resources exist in a ledger, and nothing runs",
-    "the provider's own code: the mock provider's mapping of its properties stands for it",
-    "differences of properties in a refresh: it finds only what is gone",
+    "rules that appear only in API descriptions or depend on other resources: the cloud's backend is not involved",
+    "account permissions, quotas, capacity and prices",
+    "machines, the Kubernetes API and etcd: resources exist only as records, and nothing runs",
+    "the official provider's code: the mock provider has its own mapping of properties",
+    "property drift: a refresh detects only deleted resources",
 )
 
 
 class PublishedScene:
-    """The common part of all such clouds (see `kube_ha.offline.rehearsal.scene.Scene`)."""
+    """Base `Scene` for clouds without an emulator."""
 
     settings: Settings
     changes: Mapping[str, Any]
     kept: tuple[str, ...]
     not_enforced: Sequence[str] = NOT_ENFORCED
     kinds: Mapping[str, Kind]
-    """Of the mock provider."""
     alarms: str
-    """Type of which one is taken away."""
+    """Alarm resource type. The refresh test deletes one resource of this type."""
     outliving: tuple[str, ...]
-    """Types of which some may be left when the stack is gone."""
+    """Suffixes of the resource types that may remain after the stack is destroyed."""
 
     def __init__(self, folder: Path, environment: Mapping[str, str]) -> None:
         self.ledger = Ledger(folder)
@@ -43,30 +41,30 @@ class PublishedScene:
         return {entry.identity for entry in self.ledger.entries() if entry.type.endswith(self.kept)}
 
     def unharmed(self, before: set[str], operations: Sequence[Operation]) -> str:
-        return f"none of {len(before)} that must stay was replaced"
+        return f"none of the {len(before)} resources that must be kept was replaced"
 
     def take_away(self) -> str:
-        taken = next(self.ledger.entries(self.alarms))
-        self.ledger.remove(taken.identity, taken.type)
-        return taken.identity
+        alarm = next(self.ledger.entries(self.alarms))
+        self.ledger.remove(alarm.identity, alarm.type)
+        return alarm.identity
 
     def unlock(self) -> Sequence[str]:
         return ()
 
     def left(self) -> str:
-        found = Counter(entry.type for entry in self.ledger.entries())
-        more = [f"{count} {kind}" for kind, count in found.items() if not kind.endswith(self.outliving)]
-        if more:
-            raise RehearsalError(f"destroy left {', '.join(more)}")
-        kept = ", ".join(f"{count} {kind.rsplit(':', 1)[1]}" for kind, count in sorted(found.items()))
+        remaining = Counter(entry.type for entry in self.ledger.entries())
+        unexpected = [f"{count} {kind}" for kind, count in remaining.items() if not kind.endswith(self.outliving)]
+        if unexpected:
+            raise RehearsalError(f"destroy left {', '.join(unexpected)}")
+        kept = ", ".join(f"{count} {kind.rsplit(':', 1)[1]}" for kind, count in sorted(remaining.items()))
         return f"kept: {kept}" if kept else ""
 
     def checked(self, resources: Sequence[Mapping[str, Any]]) -> Ways:
-        counted = Counter(found["type"] for found in resources if found["type"] in self.kinds)
-        ways: dict[str, list[tuple[str, int]]] = {}
-        for kind, count in sorted(counted.items()):
-            ways.setdefault(f"held against {self.kinds[kind].checked_against}", []).append((kind, count))
-        return ways
+        counts = Counter(resource["type"] for resource in resources if resource["type"] in self.kinds)
+        by_method: dict[str, list[tuple[str, int]]] = {}
+        for kind, count in sorted(counts.items()):
+            by_method.setdefault(f"validated against {self.kinds[kind].checked_against}", []).append((kind, count))
+        return by_method
 
     def log(self) -> str:
         return ""

@@ -1,4 +1,4 @@
-"""The page that a rehearsal leaves: what was done, in what time, the stack as a picture, what was not proven."""
+"""The HTML report of an emulated run: steps, durations, a diagram of the stack, and what was not tested."""
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
@@ -28,9 +28,8 @@ def page(
     not_enforced: Sequence[str],
     error: str = "",
 ) -> str:
-    """The page as HTML, complete in itself."""
     total = sum(step.outcome.seconds for step in steps)
-    failed = f"<h2>It stopped</h2><pre>{escape(error)}</pre>" if error else ""
+    failed = f"<h2>The test failed</h2><pre>{escape(error)}</pre>" if error else ""
     return f"""<!doctype html>
 <html lang="en"><meta charset="utf-8"><title>End-to-end test of {escape(stack)}</title><style>{STYLE}</style>
 <h1>End-to-end test of {escape(stack)}</h1>
@@ -45,7 +44,6 @@ def page(
 
 
 def table(steps: Sequence[Step]) -> str:
-    """A line per step."""
     rows = "".join(
         f"<tr><td>{escape(step.title)}<td><code>{escape(step.outcome.command)}</code><td>{step.outcome.seconds:.1f} s"
         f"<td>{escape(step.says)}"
@@ -55,7 +53,7 @@ def table(steps: Sequence[Step]) -> str:
 
 
 def picture(resources: Sequence[Resource]) -> str:
-    """Components as boxes within boxes, with what they are made of counted by type."""
+    """Render components as nested boxes, each with its resources counted by type."""
     children: dict[str, list[Resource]] = defaultdict(list)
     for resource in resources:
         children[resource.get("parent", "")].append(resource)
@@ -63,30 +61,28 @@ def picture(resources: Sequence[Resource]) -> str:
 
 
 def box(component: Resource, children: Mapping[str, Sequence[Resource]]) -> str:
-    """A component and everything below it."""
-    within = list(below(component, children))
-    counted = Counter(kind_of(found) for found in within if found.get("custom"))
-    leaves = "".join(f'<span class="leaf">{count} {escape(kind)}</span>' for kind, count in sorted(counted.items()))
-    inner = "".join(box(found, children) for found in within if not found.get("custom"))
+    parts = list(below(component, children))
+    counts = Counter(kind_of(part) for part in parts if part.get("custom"))
+    leaves = "".join(f'<span class="leaf">{count} {escape(kind)}</span>' for kind, count in sorted(counts.items()))
+    inner = "".join(box(part, children) for part in parts if not part.get("custom"))
     return f'<div class="box"><b>{escape(kind_of(component))} {escape(name_of(component))}</b>{leaves}{inner}</div>'
 
 
 def below(resource: Resource, children: Mapping[str, Sequence[Resource]]) -> list[Resource]:
-    """A component's own parts: its children, and the parts of those that are no components."""
-    found = []
+    """Return a component's children, and the descendants of those children that are not components."""
+    parts = []
     for child in children.get(resource["urn"], ()):
-        found.append(child)
+        parts.append(child)
         if child.get("custom"):
-            found.extend(below(child, children))
-    return found
+            parts.extend(below(child, children))
+    return parts
 
 
 def ways(checked: Ways) -> str:
-    """Types by how they were checked."""
     lists = []
-    for way, types in checked.items():
+    for method, types in checked.items():
         items = ", ".join(f"{escape(kind.split(':', 1)[1])} ({count})" for kind, count in types)
-        lists.append(f"<p><b>{escape(way)}</b>: {items or 'none'}</p>")
+        lists.append(f"<p><b>{escape(method)}</b>: {items or 'none'}</p>")
     return "".join(lists)
 
 

@@ -1,4 +1,4 @@
-"""The interface of a rehearsal's emulated cloud."""
+"""Defines `Scene`, the interface that each platform implements for an emulated run."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
@@ -7,58 +7,58 @@ from kube_ha.offline.rehearsal.engine import Operation
 from kube_ha.settings.stack import Settings
 
 WORKERS: Final = [{"name": "batch", "min": 1, "max": 4, "spot": True, "taints": ["batch:NoSchedule"]}]
-"""A group that a managed stack gets by a change."""
+"""Worker group that the change step adds to a managed stack."""
 
 Ways = Mapping[str, Sequence[tuple[str, int]]]
-"""How types were checked, in words → types, and how many resources of each."""
+"""Resource types and their counts, grouped by a description of how they were checked."""
 
 
 class RehearsalError(Exception):
-    """The cloud, or what the engine did, is not as expected; one line for each thing."""
+    """A check of an emulated run failed. The message has one line for each problem."""
 
 
 class Scene(Protocol):
-    """A pretended cloud, and what is played on it."""
+    """An emulated cloud, with the platform-specific inputs and checks for the lifecycle test."""
 
     environment: Mapping[str, str]
-    """The variables by which the engine and its plugins find the cloud."""
+    """Environment variables that point Pulumi and its plugins to the emulated cloud."""
     settings: Settings
-    """Those of the stack, by which it is judged."""
+    """The stack's settings, which the checks compare the cloud with."""
     changes: Mapping[str, Any]
-    """Settings for the step in which some are changed."""
+    """Settings that the change step applies."""
     kept: tuple[str, ...]
-    """Ends of types that this change may not replace."""
+    """Suffixes of the resource types that the change step must not replace."""
     not_enforced: Sequence[str]
-    """The limits of the rehearsal's proof."""
+    """Descriptions of what the run does not test."""
 
     def inspect(self) -> list[str]:
-        """The cloud's resources after `up`, asked of it and not of the program, in words.
+        """Check the resources after `up` by querying the cloud, and return a summary of what was verified.
 
         Raises:
-            RehearsalError: something is not as expected.
+            EmulationError: A check failed.
         """
 
     def running(self) -> set[str]:
-        """The machines that must still run after the change."""
+        """Return the IDs of the resources that must still run after the change step."""
 
     def unharmed(self, before: set[str], operations: Sequence[Operation]) -> str:
-        """That it does, in words, and what becomes of it by what the engine did."""
+        """Describe the effect of the change step on the running resources."""
 
     def take_away(self) -> str:
-        """Remove something behind the engine's back; its name."""
+        """Delete one resource without using Pulumi, and return its name."""
 
     def unlock(self) -> Sequence[str]:
-        """Do by hand what a person does before a destroy of what is guarded; options that the destroy then needs."""
+        """Remove deletion guards as an operator would, and return any extra options for `pulumi destroy`."""
 
     def left(self) -> str:
-        """The resources that outlive the stack, in words.
+        """Describe the resources that remain after the stack is destroyed.
 
         Raises:
-            RehearsalError: more than should.
+            EmulationError: An unexpected resource remains.
         """
 
     def checked(self, resources: Sequence[Mapping[str, Any]]) -> Ways:
-        """How the types of these resources were checked."""
+        """Return how each type of these resources was checked."""
 
     def log(self) -> str:
-        """The cloud's own log, for failures; empty if it has none."""
+        """Return the emulator's error log for a failure report, or an empty string."""

@@ -1,4 +1,4 @@
-"""Which cloud a stack is rehearsed on. A cloud's SDK and emulator are imported only for its own stacks."""
+"""Selects the `Scene` for a stack. A cloud's SDK and emulator are imported only when a stack needs them."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,19 +17,21 @@ SCENES: Final = {
     (Cloud.AZURE, Management.MANAGED): "kube_ha.offline.rehearsal.aks",
     (Cloud.GCP, Management.MANAGED): "kube_ha.offline.rehearsal.gke",
 }
-"""Cloud and control plane → module with a context manager `scene(project, settings)`."""
+"""Module for each cloud and management mode. Each module has a context manager `scene(project, settings)`."""
 
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator[Scene]:
-    """The pretended cloud of a stack, as long as it is rehearsed.
+    """Yield the emulated cloud for a stack.
 
     Raises:
-        RefusedError: there is none.
+        RefusedError: The stack's platform cannot be emulated.
     """
     module = SCENES.get((settings.cloud, settings.control_plane))
     if module is None:
-        raise RefusedError(f"stack {project.stack}: no emulator for a {settings.control_plane} {settings.cloud}")
-    made: Any = import_module(module)
-    with made.scene(project, settings) as opened:
+        raise RefusedError(
+            f"stack {project.stack}: no emulator for a {settings.control_plane} control plane on {settings.cloud}"
+        )
+    implementation: Any = import_module(module)
+    with implementation.scene(project, settings) as opened:
         yield opened

@@ -1,4 +1,4 @@
-"""A self-managed control plane on an emulated AWS."""
+"""Emulated run for a self-managed control plane on AWS."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -19,7 +19,7 @@ from kube_ha.toolchain import cloud_artifacts
 from kube_ha.toolchain.platforms import here
 
 MORE_MASTERS: Final[Mapping[Scenario, int]] = {Scenario.CRITICAL: 4, Scenario.PRODUCTION: 5}
-"""Scenario → a count that differs from its own; development is one master by definition."""
+"""Control plane node count that the change step sets, by scenario. Development always has one node."""
 
 TEMPLATE: Final = ":LaunchTemplate"
 
@@ -28,7 +28,6 @@ SLOWER_ETCD: Final = {"heartbeatMs": 100, "electionMs": 1000}
 
 @contextmanager
 def scene(project: Project, settings: Settings) -> Iterator["SelfManagedAws"]:
-    """The emulator, and everything that machines would fetch."""
     prepare()
     log = project.folder / "emulator.log"
     with emulator(log) as url:
@@ -36,19 +35,17 @@ def scene(project: Project, settings: Settings) -> Iterator["SelfManagedAws"]:
 
 
 def prepare() -> None:
-    """Get what machines fetch, before anything pretends to be a cloud.
+    """Download or build the artifacts that machines need, before the emulator starts.
 
     Raises:
-        WayError: some of it can be had in no way.
+        WayError: An artifact cannot be obtained.
     """
     cloud_artifacts.provide(Cloud.AWS, here().architecture, substitutes=True)
 
 
 class SelfManagedAws(EmulatedAws):
-    """See `kube_ha.offline.rehearsal.scene.Scene`."""
-
     kept: tuple[str, ...] = ("autoscaling/group:Group", "ebs/volume:Volume")
-    """With one of these goes a member, or all masters at once."""
+    """Replacing one of these resources would lose an etcd member, or all control plane nodes at once."""
     not_enforced: Sequence[str] = coverage.NOT_ENFORCED
 
     def __init__(self, aws: Aws, environment: Mapping[str, str], settings: Settings, log: Path) -> None:
@@ -58,7 +55,7 @@ class SelfManagedAws(EmulatedAws):
         self.changes: Mapping[str, Any] = {**masters, **balancer, "etcd": SLOWER_ETCD}
 
     def certificate(self) -> str:
-        """One that a team has already, for an Application Load Balancer."""
+        """Return the ARN of a new ACM certificate, which stands for a user's existing load balancer certificate."""
         return str(self.aws("acm", "request_certificate", DomainName="api.example.com")["CertificateArn"])
 
     def inspect(self) -> list[str]:
@@ -72,8 +69,8 @@ class SelfManagedAws(EmulatedAws):
 
     def unharmed(self, before: set[str], operations: Sequence[Operation]) -> str:
         rolling = ", ".join(op.name for op in operations if op.kind == "update" and op.type.endswith(TEMPLATE))
-        still = f"no group or volume replaced, all {len(before)} machines still run"
-        return f"{still}; replaced by themselves, one machine at a time under the cluster's lock: {rolling or 'none'}"
+        summary = f"no group or volume replaced, all {len(before)} machines still run"
+        return f"{summary}; machines that replace themselves one at a time under the cluster lock: {rolling or 'none'}"
 
     def unlock(self) -> Sequence[str]:
         for group in self.aws("autoscaling", "describe_auto_scaling_groups")["AutoScalingGroups"]:
@@ -81,11 +78,11 @@ class SelfManagedAws(EmulatedAws):
             for hook in self.aws("autoscaling", "describe_lifecycle_hooks", **name)["LifecycleHooks"]:
                 self.aws("autoscaling", "delete_lifecycle_hook", LifecycleHookName=hook["LifecycleHookName"], **name)
         for balancer in self.aws("elbv2", "describe_load_balancers")["LoadBalancers"]:
-            off = [{"Key": "deletion_protection.enabled", "Value": "false"}]
+            attributes = [{"Key": "deletion_protection.enabled", "Value": "false"}]
             arn = balancer["LoadBalancerArn"]
-            self.aws("elbv2", "modify_load_balancer_attributes", LoadBalancerArn=arn, Attributes=off)
+            self.aws("elbv2", "modify_load_balancer_attributes", LoadBalancerArn=arn, Attributes=attributes)
         return ()
 
     def left(self) -> str:
-        kept = self.aws("s3", "list_buckets")["Buckets"]
-        return f"{len(kept)} bucket kept" if kept else ""
+        buckets = self.aws("s3", "list_buckets")["Buckets"]
+        return f"{len(buckets)} bucket kept" if buckets else ""

@@ -14,26 +14,26 @@ from kube_ha.toolchain.way_error import WayError, run
 MODULES: Final = Path(__file__).parent / "go"
 
 SOURCE: Final = "built from Go modules"
-"""Start of the origin that is stored in the receipt of a built tool."""
+"""Prefix of the origin that is stored in the receipt of a built tool."""
 
 NO_DEBUG_INFORMATION: Final = "-dwarf=false"
 """The linker drops debug information anyway, so the compiler need not write it."""
 UNOPTIMIZED: Final = f"{NO_DEBUG_INFORMATION} -N -l"
 
 COMPILER_MEMORY: Final = {"GOGC": "800", "GOMEMLIMIT": "1536MiB"}
-"""The compiler collects garbage less often. The soft limit applies to each compiler process."""
+"""Settings that make the compiler collect garbage less often. The soft limit applies to each compiler process."""
 MAX_COMPILERS: Final = 4
 """Parallel compiler processes. With the limit above, they fit into the memory that a production stack needs."""
 
 
 def caches() -> Path:
-    """Return the folder of Go's module and build caches. It can be deleted without touching the user's own Go."""
+    """Return the folder of Go's module and build caches. Deleting it does not affect the user's own Go caches."""
     return cache.root() / "go"
 
 
 def environment() -> dict[str, str]:
-    # -mod=readonly: a build that would change go.sum uses sources that nobody has pinned.
-    # -buildvcs=false: the modules live in a git checkout that is not theirs.
+    # -mod=readonly: a build that would change go.sum uses unpinned sources.
+    # -buildvcs=false: the modules are inside an unrelated git checkout.
     # -modcacherw: `rm -rf` can delete the module cache.
     return {
         "GOFLAGS": "-mod=readonly -buildvcs=false -modcacherw",
@@ -53,10 +53,10 @@ def command(way: GoModules, go: Path, binary: str, into: Path, *more: str) -> li
 
 
 def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
-    """Build a tool's binaries into a folder, and return their origin for the listing.
+    """Build a tool's binaries into a folder, and return their origin for the tool listing.
 
     Raises:
-        WayError: the build failed; the message ends with the compiler's output.
+        WayError: The build failed. The message ends with the compiler's output.
     """
     if way.cgo and target != here():
         raise WayError(f"{way.module} contains C code: build it on {target}, or use its official download")
@@ -72,7 +72,7 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
         for binary in way.packages:
             run(command(way, go, binary, into, *flags), cwd=MODULES / way.module, env=env)
     if missing := [binary for binary in way.packages if not (into / binary).is_file()]:
-        raise WayError(f"the build made no {', '.join(missing)}")
+        raise WayError(f"the Go build did not produce {', '.join(missing)}")
     for module, path in way.files:
         shutil.copyfile(source_folder(way, go, module) / path, into / Path(path).name)
     return f"{SOURCE} (kube_ha/offline/tools/go/{way.module})"
@@ -80,17 +80,19 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
 
 def source_folder(way: GoModules, go: Path, module: str) -> Path:
     """Return the folder with the source of a module, in the version that the build pins."""
-    home = MODULES / way.module
-    run([go, "mod", "download", module], cwd=home, env=environment())
-    return Path(run([go, "list", "-m", "-f", "{{.Dir}}", module], cwd=home, env=environment()).splitlines()[-1])
+    module_folder = MODULES / way.module
+    run([go, "mod", "download", module], cwd=module_folder, env=environment())
+    return Path(
+        run([go, "list", "-m", "-f", "{{.Dir}}", module], cwd=module_folder, env=environment()).splitlines()[-1]
+    )
 
 
 def patched(way: GoModules, go: Path, folder: Path) -> Path:
-    """Return a go.mod that replaces the module `way.patched` by a copy with the files from our `_patch` folder."""
-    home, copy = MODULES / way.module, folder / "module"
+    """Return a go.mod that replaces the patched module with a copy that includes the files from `_patch`."""
+    module_folder, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)
-    shutil.copytree(home / "_patch", copy, dirs_exist_ok=True)
+    shutil.copytree(module_folder / "_patch", copy, dirs_exist_ok=True)
     for name in ("go.mod", "go.sum"):
-        shutil.copyfile(home / name, folder / name)
+        shutil.copyfile(module_folder / name, folder / name)
     run([go, "mod", "edit", f"-replace={way.patched}={copy}", folder / "go.mod"], env=environment())
     return folder / "go.mod"

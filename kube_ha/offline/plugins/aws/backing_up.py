@@ -32,7 +32,6 @@ def put_lock(aws: Aws, request: Request) -> Made:
 
 
 def rule(given: dict[str, Any]) -> dict[str, Any]:
-    """Convert a Pulumi backup rule to the AWS Backup API format."""
     converted: dict[str, Any] = pascal(given)
     renamed = {
         "TargetBackupVaultName": converted.pop("TargetVaultName"),

@@ -9,7 +9,6 @@ LEAST_INTERVAL: Final = 5
 
 
 def attributes(given: Properties, spelling: dict[str, str]) -> list[dict[str, str]]:
-    """Convert Pulumi properties to the key-value attributes of the ELB API."""
     return [
         {"Key": key, "Value": str(given[name]).lower()} for name, key in spelling.items() if given.get(name) is not None
     ]
@@ -60,7 +59,6 @@ TARGET_ATTRIBUTES: Final = {
 
 
 def health_check(given: Properties) -> dict[str, Any]:
-    """Validate a target group's health check and convert it to API parameters."""
     check = given["healthCheck"]
     if check["interval"] < LEAST_INTERVAL or check["timeout"] > check["interval"]:
         raise ValueError(

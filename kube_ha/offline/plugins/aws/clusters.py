@@ -213,7 +213,6 @@ KINDS: Final = {
 
 
 def spelt(request: Request) -> Request:
-    """Rename `nodeGroupName` to `nodegroupName`, as the EKS API expects."""
     inputs = dict(request.inputs)
     inputs["nodegroupName"] = inputs.pop("nodeGroupName")
     return Request(inputs=inputs, tags=request.tags)

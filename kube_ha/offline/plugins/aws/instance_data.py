@@ -151,7 +151,6 @@ def interfaces(found: Any) -> dict[str, str]:
 
 
 def tags(found: Any) -> dict[str, str]:
-    """Return an instance's tags if its metadata options enable them."""
     if found["MetadataOptions"]["InstanceMetadataTags"] != "enabled":
         return {}
     return {f"tags/instance/{tag['Key']}": tag["Value"] for tag in found.get("Tags", [])}

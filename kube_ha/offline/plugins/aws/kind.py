@@ -82,7 +82,6 @@ class Kind:
 
     @property
     def taggable(self) -> bool:
-        """Whether the resource gets both its own tags and the provider's default tags."""
         return "tags" in self.inputs and self.default_tags
 
 
@@ -106,10 +105,8 @@ def pick(inputs: Properties, text: str) -> Properties:
 
 
 def tag_list(tags: Mapping[str, str]) -> list[dict[str, str]]:
-    """Convert tags to the list format that most AWS services use."""
     return [{"Key": key, "Value": value} for key, value in tags.items()]
 
 
 def tag_specification(resource: str, tags: Mapping[str, str]) -> list[dict[str, Any]]:
-    """Convert tags to the `TagSpecifications` parameter of EC2 create requests."""
     return [{"ResourceType": resource, "Tags": tag_list(tags)}] if tags else []

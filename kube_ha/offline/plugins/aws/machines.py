@@ -31,7 +31,6 @@ HOOK: Final = "autoscalingGroupName lifecycleTransition heartbeatTimeout default
 
 
 def template_data(given: Properties) -> dict[str, Any]:
-    """Convert launch template inputs to EC2's `LaunchTemplateData`."""
     data: dict[str, Any] = pascal({name: given[name] for name in TEMPLATE if name in given})
     data["SecurityGroupIds"] = data.pop("VpcSecurityGroupIds", None)
     for mapping in data.get("BlockDeviceMappings", []):
@@ -80,7 +79,6 @@ def make_volume(aws: Aws, request: Request) -> Made:
 
 
 def group_parameters(given: Properties) -> dict[str, Any]:
-    """Return the parameters that the create and update requests of a group share."""
     template = given.get("launchTemplate")
     return {
         "AutoScalingGroupName": given["name"],

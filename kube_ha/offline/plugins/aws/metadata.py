@@ -40,8 +40,6 @@ def serving(tree_of: Callable[[str], Tree | None], address: str = "127.0.0.1", p
 
 
 class Server(ThreadingHTTPServer):
-    """HTTP server that holds the state that its request handlers share."""
-
     daemon_threads = True
 
     def __init__(self, *where: object) -> None:

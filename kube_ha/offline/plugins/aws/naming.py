@@ -28,7 +28,6 @@ def make_zone(aws: Aws, request: Request) -> Made:
 
 
 def record_set(given: Properties) -> dict[str, Any]:
-    """Convert record inputs to a Route 53 `ResourceRecordSet`."""
     record: dict[str, Any] = {"Name": given["name"], "Type": given["type"]}
     if "failoverRoutingPolicies" in given:
         (policy,) = given["failoverRoutingPolicies"]

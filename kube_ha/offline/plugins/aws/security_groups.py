@@ -48,7 +48,6 @@ def adopt_default(aws: Aws, request: Request) -> Made:
 
 
 def permissions(protocol: str, first: int | None, last: int | None, peer: Properties) -> list[dict[str, Any]]:
-    """Validate a rule's ports and convert the rule to EC2's `IpPermissions`."""
     if protocol in {"tcp", "udp"} and not (
         first is not None and last is not None and 0 <= first <= last <= HIGHEST_PORT
     ):
@@ -60,7 +59,6 @@ def permissions(protocol: str, first: int | None, last: int | None, peer: Proper
 
 
 def peer_of(given: Properties) -> Properties:
-    """Return a rule's source or destination: a CIDR range, security group or prefix list."""
     description = {"Description": given.get("description", "")}
     if "cidrIpv4" in given:
         return {"IpRanges": [{"CidrIp": given["cidrIpv4"], **description}]}
@@ -70,7 +68,6 @@ def peer_of(given: Properties) -> Properties:
 
 
 def rule(direction: str) -> Kind:
-    """Return the resource type for `ingress` or `egress` rules."""
 
     def create(aws: Aws, request: Request) -> Made:
         inputs = request.inputs

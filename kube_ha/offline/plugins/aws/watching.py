@@ -21,7 +21,6 @@ def pairs(dimensions: Properties) -> list[Properties]:
 
 
 def query_of(query: Properties) -> Properties:
-    """Convert one query of a metric math alarm to the CloudWatch API format."""
     metric = query.get("metric")
     common = pick(query, "id expression label returnData")
     if not metric:

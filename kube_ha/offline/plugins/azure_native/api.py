@@ -28,7 +28,6 @@ class Api:
     body: str
     """Class name of the request body."""
     verb: str = "create_or_update"
-    """Operation that creates the resource."""
     always: Mapping[str, str] = field(default_factory=dict)
     """Properties with a fixed value that is already part of the request path."""
 
@@ -59,7 +58,6 @@ class Api:
 
     @property
     def last(self) -> str:
-        """The property that holds the resource's own name."""
         return list(self.parameters)[-1]
 
     def identity(self, properties: Mapping[str, Any], subscription: str) -> str:

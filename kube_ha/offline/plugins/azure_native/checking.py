@@ -21,7 +21,6 @@ TAKES: Final[Mapping[type, str]] = {
 
 
 def check(given: Mapping[str, Any], model: Any, path: str = "") -> Iterator[Problem]:
-    """Yield every problem in an object's properties."""
     subtype, known = resolved(given, model)
     if subtype is None:
         kinds = ", ".join(models.subtypes(model))
@@ -76,7 +75,6 @@ def flat(known: shapes.Properties) -> shapes.Properties:
 
 
 def values(value: Any, shape: shapes.Shape, path: str) -> Iterator[Problem]:
-    """Yield every problem in one value."""
     if value == UNKNOWN:
         return
     match shape, value:

@@ -74,7 +74,6 @@ def subtype(model: Any, value: str) -> Any:
 
 
 def subtypes(model: Any) -> tuple[str, ...]:
-    """Return the allowed values of a model's discriminator."""
     if hasattr(model, "_attribute_map"):
         return tuple(name for names in getattr(model, "_subtype_map", {}).values() for name in names)
     return tuple(getattr(model, "__mapping__", {}))
@@ -85,7 +84,6 @@ def models_beside(model: Any) -> Any:
 
 
 def shape(hint: Any) -> shapes.Shape:
-    """Convert a type annotation to a shape."""
     arguments = [argument for argument in typing.get_args(hint) if argument is not type(None)]
     origin = typing.get_origin(hint)
     if origin in (typing.Union, types.UnionType):

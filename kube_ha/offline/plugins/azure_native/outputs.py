@@ -12,7 +12,6 @@ SYSTEM_ASSIGNED: Final = "SystemAssigned"
 
 
 def common(identity: str, given: Properties) -> dict[str, Any]:
-    """Return the outputs that every resource has: name, type and, if set, managed identity."""
     outputs: dict[str, Any] = {"name": identity.rsplit("/", 1)[1], "type": type_of(identity)}
     if "identity" in given:
         outputs["identity"] = identities(identity, given["identity"])
@@ -34,7 +33,6 @@ def unique(*parts: str) -> str:
 
 
 def identities(identity: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a resource's managed identities with their principal and client IDs."""
     outputs: dict[str, Any] = {"type": given.get("type")}
     if SYSTEM_ASSIGNED in str(given.get("type")):
         outputs |= {"principalId": unique(identity, "principal"), "tenantId": TENANT}

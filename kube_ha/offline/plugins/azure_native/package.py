@@ -65,7 +65,6 @@ def named(token: str, given: Properties) -> Properties:
 
 
 def problems(token: str, api: Api, given: Properties) -> Iterator[Problem]:
-    """Yield the problems that Azure would find in the request's path and body."""
     path = {name: given[name] for name in api.parameters if name in given}
     for name, fixed_value in api.always.items():
         if given.get(name) not in (fixed_value, UNKNOWN):

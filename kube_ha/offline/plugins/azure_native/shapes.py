@@ -16,8 +16,6 @@ class Flag:
 
 @dataclass(frozen=True, kw_only=True)
 class Number:
-    """A number with optional bounds."""
-
     whole: bool
     least: float | None = None
     most: float | None = None
@@ -64,7 +62,6 @@ class Property:
     required: bool
     read_only: bool
     constant: bool = False
-    """Whether the property is the discriminator that selects the model's subtype."""
 
 
 Properties = Mapping[str, Property]

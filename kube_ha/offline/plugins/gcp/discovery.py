@@ -32,8 +32,6 @@ OUTPUT_ONLY: Final = re.compile(r"\[?output[ -]only[\].]", re.IGNORECASE)
 
 @dataclass(frozen=True)
 class Method:
-    """An API method in a discovery document."""
-
     document: str
     """Document name and version, such as `container.v1`."""
     name: str
@@ -45,7 +43,6 @@ class Method:
 
 @cache
 def document(name: str) -> Mapping[str, Any]:
-    """Load a discovery document by name and version."""
     definition: Mapping[str, Any] = json.loads((DOCUMENTS / f"{name}.json").read_text())
     return definition
 
@@ -65,7 +62,6 @@ def described(method: Method) -> Mapping[str, Any]:
 
 
 def check_body(method: Method, body: Any) -> Iterator[Wrong]:
-    """Yield the invalid and missing values in a request body."""
     request = described(method).get("request")
     if request is None:
         if body:
@@ -75,7 +71,6 @@ def check_body(method: Method, body: Any) -> Iterator[Wrong]:
 
 
 def check_parameters(method: Method, given: Mapping[str, str]) -> Iterator[Wrong]:
-    """Yield the invalid and missing URL parameters of a request."""
     known = described(method).get("parameters", {})
     for name, parameter in known.items():
         if parameter.get("required") and name not in given:
@@ -88,7 +83,6 @@ def check_parameters(method: Method, given: Mapping[str, str]) -> Iterator[Wrong
 
 
 def check(method: Method, schema: Schema, value: Any, at: Place) -> Iterator[Wrong]:
-    """Yield every violation of a schema in a value."""
     if value == UNKNOWN:
         return
     if "$ref" in schema:

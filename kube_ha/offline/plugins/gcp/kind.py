@@ -61,10 +61,8 @@ def known(inputs: Properties, config: Config) -> Mapping[str, str]:
 
 
 def number(text: str) -> str:
-    """Return a numeric ID that is always the same for the same text."""
     return str(int(sha256(text.encode()).hexdigest()[:15], 16))
 
 
 def self_link(service: str) -> Callable[[str, Properties], dict[str, Any]]:
-    """Return a function that builds the `selfLink` output."""
     return lambda identity, inputs: {"selfLink": f"https://www.googleapis.com/{service}/{identity}"}

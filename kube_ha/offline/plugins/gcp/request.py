@@ -49,7 +49,6 @@ class Form:
         return f"{schema} of {self.method} (discovery document of {document(self.method.document)['revision']})"
 
     def problems(self, inputs: Properties, config: Mapping[str, str]) -> Iterator[Problem]:
-        """Yield every problem that the API would find in the inputs."""
         in_url = {name for template in self.parameters.values() for name in inputs if f"{{{name}}}" in template}
         body = Body()
         start = steps(self.within)
@@ -110,7 +109,6 @@ class Form:
 
 
 def steps(place: str) -> Place:
-    """Split a dotted path into keys and list indexes."""
     return tuple(int(step) if step.isdigit() else step for step in place.split(".")) if place else ()
 
 
@@ -153,7 +151,6 @@ class Body:
 
 
 def enter(node: Any, step: str | int, new: Any) -> Any:
-    """Return the child of a node, and set it to `new` first if it is missing."""
     if isinstance(step, int):
         if step == len(node):
             node.append(new)

@@ -48,7 +48,6 @@ def follow_engine(host: Host) -> None:
 
 
 def end(host: Host) -> NoReturn:
-    """Terminate all child processes and exit immediately."""
     host.children.end()
     os._exit(0)
 

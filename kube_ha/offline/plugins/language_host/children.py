@@ -41,7 +41,6 @@ class Children:
             yield child.wait()
 
     def end(self) -> None:
-        """Send SIGTERM to all running child processes."""
         with self._lock:
             for child in self._running:
                 child.terminate()

@@ -13,8 +13,6 @@ class InterpreterError(Exception):
 
 @dataclass(frozen=True)
 class Interpreter:
-    """A Python executable and its environment variables."""
-
     python: str
     env: Mapping[str, str]
 

@@ -132,7 +132,6 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
 
 
 def chosen_ambient(context: Context) -> str:
-    """Return the Python that creates virtual environments. Abort the request if there is none."""
     try:
         return ambient(os.environ)
     except InterpreterError as error:
@@ -140,7 +139,6 @@ def chosen_ambient(context: Context) -> str:
 
 
 def chosen(info: language_pb2.ProgramInfo, context: Context) -> Interpreter:
-    """Return the interpreter for a program or plugin. Abort the request if there is none."""
     try:
         return choose(json_format.MessageToDict(info.options), info.root_directory)
     except InterpreterError as error:

@@ -88,7 +88,6 @@ def subject(inputs: Properties) -> x509.Name:
 
 
 def with_names(builder: Builder, inputs: Properties) -> Builder:
-    """Add the subject alternative names, if the inputs have any."""
     names: list[x509.GeneralName] = [x509.DNSName(name) for name in inputs.get("dnsNames") or []]
     names += [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
     return builder.add_extension(x509.SubjectAlternativeName(names), critical=False) if names else builder
@@ -160,7 +159,6 @@ def make_locally_signed(inputs: Properties) -> Properties:
 
 
 def due(state: Properties) -> bool:
-    """Return whether a certificate has expired or is in its early renewal period."""
     expiry = datetime.fromisoformat(state["validityEndTime"])
     return datetime.now(UTC) >= expiry - timedelta(hours=float(state.get("earlyRenewalHours") or 0))
 

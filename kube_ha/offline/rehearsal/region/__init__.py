@@ -1,6 +1,6 @@
-"""A region of the emulated AWS made real on this machine: what EC2 lists boots, from its own user data.
+"""An emulated AWS region on this host, in which each EC2 instance really boots from its user data.
 
-The emulator keeps the records; twice a second `loop` makes machines, routes, names and load balancers what they say.
-All of it lives in namespaces that end with the command (`sandbox`). Nothing is bridged: every packet goes through the
-region's router, so an address works only while EC2 has it assigned.
+The emulator stores the records. Up to twice a second, `loop` reconciles machines, routes, DNS names and load balancers
+with those records. Everything runs in namespaces that are removed when the command exits (`sandbox`). There is no
+bridge: every packet passes the region's router, so an address works only while EC2 has it assigned.
 """

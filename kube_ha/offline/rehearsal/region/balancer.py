@@ -1,6 +1,6 @@
-"""HAProxy in the place of a network load balancer: the same health check, by the target group's own numbers.
+"""Emulates a Network Load Balancer with HAProxy, using the target group's health check settings.
 
-Targets come and go while it runs, by its runtime API; a new one has to pass its checks first.
+Targets are added and removed through HAProxy's runtime API. A new target must pass its health checks first.
 """
 
 import socket
@@ -42,7 +42,7 @@ DOWN: Final = "unhealthy"
 
 
 class Balancer:
-    """One that runs."""
+    """A running HAProxy process for one load balancer."""
 
     def __init__(self, services: Services, folder: Path, aws: Aws, about: LoadBalancer, listener: Any) -> None:
         self._aws = aws
@@ -51,10 +51,10 @@ class Balancer:
         self._port, self._check = group["Port"], check(group)
         self._servers: set[str] = set()
         ip(None, [f"address add {address}/32 dev lo" for address in about.addresses])
-        number = about.arn.rsplit("/", 1)[1]
-        # In the sandbox's own /run: HAProxy takes no longer path than 97 characters.
-        self._socket = Path(f"/run/{number}.sock")
-        configuration = folder / f"{number}.cfg"
+        balancer_id = about.arn.rsplit("/", 1)[1]
+        # Use the sandbox's own /run, because HAProxy limits socket paths to 97 characters.
+        self._socket = Path(f"/run/{balancer_id}.sock")
+        configuration = folder / f"{balancer_id}.cfg"
         configuration.write_text(
             CONFIGURATION.format(
                 socket=self._socket,
@@ -65,32 +65,35 @@ class Balancer:
                 expected=group["Matcher"]["HttpCode"],
             )
         )
-        services.start(f"balancer-{number}", "haproxy", "-db", "-f", str(configuration))
+        services.start(f"balancer-{balancer_id}", "haproxy", "-db", "-f", str(configuration))
         while not self._socket.exists():
             services.check()
             time.sleep(0.05)
 
     def balance(self, addresses: Mapping[str, str]) -> dict[str, str]:
-        """Send to the targets that AWS has registered; instance → how it is. `addresses` are the instances' first."""
+        """Sync HAProxy with the registered targets, and return the health of each instance.
+
+        `addresses` maps instance IDs to primary IP addresses.
+        """
         try:
-            listed = self._aws("elbv2", "describe_target_health", TargetGroupArn=self.target_group)
+            response = self._aws("elbv2", "describe_target_health", TargetGroupArn=self.target_group)
         except ClientError:
-            # It was just removed.
+            # The target group was just deleted.
             return {}
         targets = {
-            one["Target"]["Id"]
-            for one in listed["TargetHealthDescriptions"]
-            if one["TargetHealth"]["State"] != "draining" and one["Target"]["Id"] in addresses
+            entry["Target"]["Id"]
+            for entry in response["TargetHealthDescriptions"]
+            if entry["TargetHealth"]["State"] != "draining" and entry["Target"]["Id"] in addresses
         }
-        for gone in self._servers - targets:
-            self._ask(f"set server {BACKEND}/{gone} state maint")
-            self._ask(f"shutdown sessions server {BACKEND}/{gone}")
-            self._ask(f"del server {BACKEND}/{gone}")
-        for new in targets - self._servers:
-            self._ask(f"add server {BACKEND}/{new} {addresses[new]}:{self._port} {self._check}")
-            self._ask(f"enable health {BACKEND}/{new}")
-            self._ask(f"enable server {BACKEND}/{new}")
-            self._ask(f"set server {BACKEND}/{new} health down")
+        for removed in self._servers - targets:
+            self._ask(f"set server {BACKEND}/{removed} state maint")
+            self._ask(f"shutdown sessions server {BACKEND}/{removed}")
+            self._ask(f"del server {BACKEND}/{removed}")
+        for added in targets - self._servers:
+            self._ask(f"add server {BACKEND}/{added} {addresses[added]}:{self._port} {self._check}")
+            self._ask(f"enable health {BACKEND}/{added}")
+            self._ask(f"enable server {BACKEND}/{added}")
+            self._ask(f"set server {BACKEND}/{added} health down")
         self._servers = targets
         return states(self._ask(f"show servers state {BACKEND}").splitlines())
 
@@ -102,13 +105,12 @@ class Balancer:
 
 
 def start(services: Services, folder: Path, aws: Aws, about: LoadBalancer) -> Balancer | None:
-    """Start one as soon as it has its listener."""
+    """Start a load balancer, or return None if it has no listener yet."""
     listeners = aws("elbv2", "describe_listeners", LoadBalancerArn=about.arn)["Listeners"]
     return Balancer(services, folder, aws, about, listeners[0]) if listeners else None
 
 
 def check(group: Mapping[str, Any]) -> str:
-    """A target group's health check in HAProxy's words."""
     seconds, healthy, unhealthy = (
         group[name] for name in ("HealthCheckIntervalSeconds", "HealthyThresholdCount", "UnhealthyThresholdCount")
     )
@@ -117,10 +119,10 @@ def check(group: Mapping[str, Any]) -> str:
 
 
 def states(lines: Iterable[str]) -> dict[str, str]:
-    """Server → whether it is sent to, from HAProxy's table, whose second line names its columns."""
+    """Parse `show servers state` into the health of each server. The second line has the column names."""
     rows = [line.split() for line in lines if line.strip() and not line.startswith("1")]
     if not rows:
         return {}
     columns = rows[0][1:]
-    found = (dict(zip(columns, row, strict=False)) for row in rows[1:])
-    return {server["srv_name"]: UP if server["srv_op_state"] == "2" else DOWN for server in found}
+    servers = (dict(zip(columns, row, strict=False)) for row in rows[1:])
+    return {server["srv_name"]: UP if server["srv_op_state"] == "2" else DOWN for server in servers}

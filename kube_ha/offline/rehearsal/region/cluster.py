@@ -1,4 +1,4 @@
-"""The cluster that a region's machines make, as its administrator sees it from within the region."""
+"""Observes the Kubernetes cluster in the emulated region, as an administrator inside the region would."""
 
 import http.client
 import json
@@ -19,74 +19,80 @@ from kube_ha.offline.rehearsal.region.services import RegionError
 
 BOOT_SECONDS: Final = 600.0
 PAUSE_SECONDS: Final = 2.0
-"""Between two looks: each starts kubectl, on the processors that the machines need."""
+"""Polling interval. Each poll starts kubectl, which competes with the machines for CPU."""
 
 UNINITIALIZED: Final = "node.cloudprovider.kubernetes.io/uninitialized"
-"""Taint of a Node that the cloud's controller manager has not seen yet."""
+"""Taint of a Node that the cloud controller manager has not initialized yet."""
 
 
 class Cluster:
-    """Asks its API, and its machines' agents while there is none."""
+    """Queries the Kubernetes API and the machines' agents, which also respond before the API is up."""
 
     def __init__(self, region: Region, kubectl: Kubectl) -> None:
         self.region, self.kubectl = region, kubectl
         threading.Thread(target=self._tell, daemon=True).start()
 
     def ready(self) -> dict[str, float]:
-        """Instance → when its Node became Ready, in seconds after its power came on."""
-        found = {}
+        """Return the seconds since power-on for each instance whose Node is Ready."""
+        uptimes = {}
         for instance, node in self.nodes().items():
             if instance in self.region.machines and is_ready(node):
-                found[instance] = time.monotonic() - self.region.machines[instance].begun
-        return found
+                uptimes[instance] = time.monotonic() - self.region.machines[instance].begun
+        return uptimes
 
     def nodes(self) -> dict[str, Any]:
-        """Instance → its Node; none while the API does not answer."""
+        """Return the Nodes by instance ID, or an empty dictionary while the API is unavailable."""
         try:
-            listed = self.kubectl.get("nodes")["items"]
+            items = self.kubectl.get("nodes")["items"]
         except RefusedError:
             return {}
-        return {nodes.instance(node): node for node in listed}
+        return {nodes.instance(node): node for node in items}
 
     def wait(self, what: str, done: Callable[[], bool], seconds: float = BOOT_SECONDS) -> None:
-        """Wait until it came to be.
+        """Wait until `done` returns true.
 
         Raises:
-            RegionError: it did not; with each machine's last word and the end of its console.
+            RegionError: The wait timed out. The message has each machine's status and last console lines.
         """
-        begun = time.monotonic()
+        started = time.monotonic()
         while not done():
             self.region.check()
-            if time.monotonic() - begun > seconds:
+            if time.monotonic() - started > seconds:
                 machines = self.region.machines.values()
-                last = "\n".join(f"{machine}: {self.status(machine)}\n{machine.last_lines()}" for machine in machines)
-                raise RegionError(f"{what}: not within {seconds:.0f} s.\n{last or 'no machine has power'}")
+                details = "\n".join(
+                    f"{machine}: {self.status(machine)}\n{machine.last_lines()}" for machine in machines
+                )
+                raise RegionError(
+                    f"timed out after {seconds:.0f} s waiting for this condition:"
+                    f" {what}.\n{details or 'no machine is running'}"
+                )
             time.sleep(PAUSE_SECONDS)
 
     def _tell(self) -> None:
-        """Say what machines do, as long as there is a region: the engine waits for them too."""
-        said: dict[str, str] = {}
+        """Print each machine's status changes until the region is closed, including while Pulumi waits for machines."""
+        last_status: dict[str, str] = {}
         while self.region.lives():
             for identity, machine in list(self.region.machines.items()):
                 status = self.status(machine)
-                if status != said.get(identity):
-                    said[identity] = status
-                    after = time.monotonic() - machine.begun
-                    print(f"  {after:4.0f} s  {machine}: {status:.150}", file=sys.stderr, flush=True)
+                if status != last_status.get(identity):
+                    last_status[identity] = status
+                    elapsed = time.monotonic() - machine.begun
+                    print(f"  {elapsed:4.0f} s  {machine}: {status:.150}", file=sys.stderr, flush=True)
             time.sleep(PAUSE_SECONDS)
 
     def status(self, machine: Machine) -> str:
-        """Its agent's status."""
+        """Return the phase and message of a machine's agent, or `boots` if the agent does not respond."""
         try:
-            with urllib.request.urlopen(f"http://{machine.instance.address}:{AGENT_PORT}/status", timeout=1) as answer:
-                said: Mapping[str, Any] = json.load(answer)
+            with urllib.request.urlopen(
+                f"http://{machine.instance.address}:{AGENT_PORT}/status", timeout=1
+            ) as response:
+                report: Mapping[str, Any] = json.load(response)
         except (OSError, ValueError, http.client.HTTPException):
             return "boots"
-        return f"{said['phase']}: {said['message']}"
+        return f"{report['phase']}: {report['message']}"
 
 
 def is_ready(node: Mapping[str, Any]) -> bool:
-    """Whether pods can run there."""
-    conditions = {one["type"]: one["status"] for one in node["status"].get("conditions", ())}
+    conditions = {entry["type"]: entry["status"] for entry in node["status"].get("conditions", ())}
     taints = {taint["key"] for taint in node["spec"].get("taints", ())}
     return conditions.get("Ready") == "True" and UNINITIALIZED not in taints

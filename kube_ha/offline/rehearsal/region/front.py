@@ -1,4 +1,4 @@
-"""AWS's names by TLS, before an emulator that speaks plain HTTP."""
+"""TLS proxy that serves the AWS host names in front of the emulator, which supports only plain HTTP."""
 
 from pathlib import Path
 from typing import Final
@@ -26,25 +26,24 @@ backend emulator
 
 
 def authority() -> KeyPair:
-    """The CA that the region's machines trust beside the public ones, as long as the region lives."""
+    """Create the temporary CA that the region's machines trust in addition to the public CAs."""
     key = str(make_private_key({"algorithm": "ECDSA", "ecdsaCurve": "P256"})["privateKeyPemPkcs8"])
-    about = {
+    inputs = {
         "privateKeyPem": key,
         "subject": {"commonName": "emulated AWS"},
         "allowedUses": ["cert_signing", "digital_signature"],
         "isCaCertificate": True,
         "validityPeriodHours": 24,
     }
-    return KeyPair(certificate=str(make_self_signed(about)["certPem"]).encode(), key=key.encode())
+    return KeyPair(certificate=str(make_self_signed(inputs)["certPem"]).encode(), key=key.encode())
 
 
 def names(region: str) -> tuple[str, ...]:
-    """The names of services, and those of buckets."""
     return (f"*.{DOMAIN}", f"*.{region}.{DOMAIN}", f"*.s3.{region}.{DOMAIN}")
 
 
 def serve(services: Services, folder: Path, *, trusted: KeyPair, region: str, address: str, emulator: str) -> None:
-    """Answer at `address` as AWS, with what `emulator` (host:port) says."""
+    """Start a proxy that accepts HTTPS at `address` and forwards to `emulator` (host:port)."""
     leaf = issue(trusted, Request(common_name="aws", names=names(region), server=True))
     certificate = folder / "aws.pem"
     certificate.write_bytes(leaf.certificate + leaf.key)

@@ -1,4 +1,4 @@
-"""Up to twice a second: what EC2 lists against what runs."""
+"""The reconcile loop of the emulated region. Up to twice a second, it makes the machines match EC2's records."""
 
 import contextlib
 import http.client
@@ -26,36 +26,36 @@ from kube_ha.offline.rehearsal.region.services import RegionError, Services
 
 PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 0.5, 2.0
 RESTS: Final = 5
-"""A pause is so many times as long as the step before it: listing many machines takes the processors that they need."""
+"""Ratio of the pause to the duration of the previous step. Listing many machines uses CPU that the machines need."""
 SHUTDOWN_SECONDS: Final = 30.0
-"""EC2 gives a machine minutes before it is switched off; one of ours has left before it is ended."""
+"""Time that a machine gets to shut down. EC2 allows minutes, but these machines leave the cluster before termination.
+"""
 
 AROUND_SECONDS: Final = 10.0
-"""How long a changed rule of a security group, or a new name, may wait."""
+"""Maximum delay before a changed security group rule or a new DNS name takes effect."""
 
 TOLD_SECONDS: Final = 2.0
-"""How old a machine's metadata may be."""
 
 METADATA: Final = "169.254.169.254"
 
 BUNDLES: Final = "io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs/etc/ssl/certs/ca-certificates.crt"
-"""The CA bundles in images, below containerd's folder."""
+"""Glob for the CA bundles in container images, relative to containerd's directory."""
 
 
 class Region:
-    """Everything that runs, for one emulator."""
+    """The machines and network services that run for one emulator."""
 
     def __init__(self, aws: Aws, emulator: str, network: str, *, folder: Path, image: Path, label: str) -> None:
-        """`network` is the VPC's range but for its last number: 10.0.0"""
+        """Start the region. `network` is the first three octets of the VPC range, such as `10.0.0`."""
         self.aws, self.folder, self.image, self.label = aws, folder, image, label
         self.resolver = f"{network}.2"
         (folder / "volumes").mkdir(parents=True)
         self.services = Services(folder)
         self.router = Router(METADATA, self.resolver)
         self.names = names.Names(self.services, folder, address=self.resolver, front=self.resolver, domain=front.DOMAIN)
-        trusted = front.authority()
-        self.authority = trusted.certificate.decode()
-        front.serve(self.services, folder, trusted=trusted, region=aws.region, address=self.resolver, emulator=emulator)
+        ca = front.authority()
+        self.authority = ca.certificate.decode()
+        front.serve(self.services, folder, trusted=ca, region=aws.region, address=self.resolver, emulator=emulator)
         self._records = Records(aws)
         self._told: dict[str, tuple[float, Tree]] = {}
         self._telling: dict[str, threading.Lock] = {}
@@ -74,7 +74,6 @@ class Region:
         self._thread.start()
 
     def close(self) -> None:
-        """Switch everything off."""
         self._over.set()
         self._thread.join()
         for machine in [*self.machines.values(), *self.ending.values()]:
@@ -85,32 +84,30 @@ class Region:
         self.services.close()
 
     def remains(self) -> list[str]:
-        """The leftovers of machines on this host."""
+        """Return the machines, namespaces, cgroups, mounts and loop devices that remain on this host."""
         mounts = (str(point) for point in mounts_below(self.folder))
         loops = (line for line in run("losetup", "--list", "--noheadings").splitlines() if str(self.folder) in line)
         return [*self.machines, *self.ending, *netns.names("i-"), *cgroups.names(f"{self.label}-i-"), *mounts, *loops]
 
     def lives(self) -> bool:
-        """Whether it has not been closed yet."""
         return not self._over.is_set()
 
     def check(self) -> None:
-        """See that the region still is what EC2 says.
+        """Check that the reconcile loop and the services still run.
 
         Raises:
-            RegionError: it is not, and why.
+            RegionError: The loop or a service has stopped.
         """
         if self._failure is not None:
-            raise RegionError(f"the region stopped: {self._failure}") from self._failure
+            raise RegionError(f"the emulated region stopped: {self._failure}") from self._failure
         self.services.check()
 
     def told(self, address: str) -> Tree | None:
-        """The instance metadata of the machine with this address."""
-        owner = next((one.id for one in self._powered() if address in one.addresses), None)
+        owner = next((candidate.id for candidate in self._powered() if address in candidate.addresses), None)
         if owner is None:
             return None
-        # cloud-init asks for sixty entries one after another.
-        # Requests that wait share one answer: on a busy host, those that timed out and came again would pile up.
+        # cloud-init requests about sixty entries in a row, so the result is cached. Concurrent requests share one
+        # lookup. Otherwise retries after timeouts would pile up on a busy host.
         with self._telling.setdefault(owner, threading.Lock()):
             since, tree = self._told.get(owner, (0.0, {}))
             if time.monotonic() - since > TOLD_SECONDS:
@@ -122,35 +119,35 @@ class Region:
         return [machine.instance for machine in [*self.ending.values(), *self.machines.values()]][::-1]
 
     def _run(self) -> None:
-        took = 0.0
-        while not self._over.wait(min(max(PAUSE_SECONDS, RESTS * took), LONGEST_PAUSE_SECONDS)):
-            begun = time.monotonic()
+        duration = 0.0
+        while not self._over.wait(min(max(PAUSE_SECONDS, RESTS * duration), LONGEST_PAUSE_SECONDS)):
+            started = time.monotonic()
             try:
                 self.step()
             except Exception as error:
                 self._failure = error
-                print(f"the region stopped: {error}", file=sys.stderr, flush=True)
+                print(f"the emulated region stopped: {error}", file=sys.stderr, flush=True)
                 return
-            took = time.monotonic() - begun
+            duration = time.monotonic() - started
 
     def step(self) -> None:
-        """Make it so, from whatever there is."""
+        """Reconcile the running machines and the network with the emulator's records once."""
         listed = {instance.id: instance for instance in listing.instances(self.aws)}
-        for identity in set(self.machines) - set(listed):
-            self._end(identity)
+        for resource_id in set(self.machines) - set(listed):
+            self._end(resource_id)
         for instance in listed.values():
             if instance.id in self.machines:
                 self.machines[instance.id].instance = instance
             else:
                 self._begin(instance)
         self.router.route(self._powered()[::-1])
-        # A machine that shuts down still speaks with the others.
+        # A machine that is shutting down still needs to reach the other machines.
         self._look_around(self._powered())
         for machine in [machine for machine in self.ending.values() if machine.container.poll() is not None]:
             self._clear(machine)
         for machine in self.machines.values():
-            for identity in set(machine.attached) - {volume.id for volume in machine.instance.volumes}:
-                machine.detach(identity)
+            for resource_id in set(machine.attached) - {volume.id for volume in machine.instance.volumes}:
+                machine.detach(resource_id)
         for machine in self.machines.values():
             self._attach(machine)
             self._trust(machine)
@@ -158,42 +155,44 @@ class Region:
         self._report()
 
     def _look_around(self, instances: list[Instance]) -> None:
-        """Resources that change rarely are listed when machines change, and now and then."""
+        """Update DNS, load balancers and firewall rules when the instances change, and otherwise periodically."""
         if instances == self._seen and time.monotonic() - self._looked < AROUND_SECONDS:
             return
-        around = listing.surroundings(self.aws)
-        self.names.say(around.names)
-        for found in around.balancers:
-            if found.arn not in self.balancers:
-                started = balancer.start(self.services, self.folder, self.aws, found)
-                self.balancers |= {found.arn: started} if started else {}
-        self.router.guard(rules.ruleset(instances, around))
+        resources = listing.surroundings(self.aws)
+        self.names.say(resources.names)
+        for load_balancer in resources.balancers:
+            if load_balancer.arn not in self.balancers:
+                started = balancer.start(self.services, self.folder, self.aws, load_balancer)
+                self.balancers |= {load_balancer.arn: started} if started else {}
+        self.router.guard(rules.ruleset(instances, resources))
         self._seen, self._looked = instances, time.monotonic()
 
     def _report(self) -> None:
-        """Tell the emulator which machines run, and which of them load balancers find well."""
+        """Report the running machines and their load balancer health to the emulator."""
         addresses = {machine.instance.id: machine.instance.address for machine in self.machines.values()}
-        said = {
+        report = {
             "running": [*self.machines, *self.ending],
-            "targets": {one.target_group: one.balance(addresses) for one in self.balancers.values()},
+            "targets": {proxy.target_group: proxy.balance(addresses) for proxy in self.balancers.values()},
         }
-        self._tell(said)
+        self._tell(report)
 
     def _tell(self, said: object) -> None:
         connection = http.client.HTTPConnection(self._emulator, timeout=60)
         connection.request("POST", "/moto-api/machines", json.dumps(said), {"Content-Type": "application/json"})
-        answer = connection.getresponse()
-        if answer.status != http.HTTPStatus.OK:
-            raise RegionError(f"the emulator does not take how machines are: {answer.read().decode()}")
+        response = connection.getresponse()
+        if response.status != http.HTTPStatus.OK:
+            raise RegionError(f"the emulator rejected the machine status report: {response.read().decode()}")
         connection.close()
 
     def _connect(self, instance: Instance) -> None:
-        """Give it a network in which nothing was ever configured."""
+        """Give an instance a new, unconfigured network namespace and start DHCP for it."""
         self.services.end(f"dhcp-{instance.id}")
         self.router.unplug(instance)
         self.router.plug(instance)
         names.lease(self.services, instance, port(instance), gateway(instance), self.resolver)
-        self.router.route([*(one for one in self._powered()[::-1] if one.id != instance.id), instance])
+        self.router.route(
+            [*(candidate for candidate in self._powered()[::-1] if candidate.id != instance.id), instance]
+        )
 
     def _begin(self, instance: Instance) -> None:
         self._connect(instance)
@@ -207,30 +206,29 @@ class Region:
         threading.Thread(target=world.provide, args=(machine, ebs.build(self.image / "root")), daemon=True).start()
 
     def _end(self, identity: str) -> None:
-        """Have a machine shut down; the others need not wait for it."""
+        """Shut down a machine in the background."""
         machine = self.ending[identity] = self.machines.pop(identity)
         threading.Thread(target=machine.power_off, args=(SHUTDOWN_SECONDS,), daemon=True).start()
 
     def _clear(self, machine: Machine) -> None:
-        """Remove what is left of a machine that is off."""
         machine.release()
         machine.forget()
         machine.disk.discard()
         self.services.end(f"dhcp-{machine.instance.id}")
         self.router.unplug(machine.instance)
         del self.ending[machine.instance.id]
-        # Auto Scaling replaces what is stopped; of an instance that is ended already this changes nothing.
+        # Auto Scaling replaces stopped instances. This call has no effect if the instance is already terminated.
         self.aws("ec2", "terminate_instances", InstanceIds=[machine.instance.id])
 
     def _attach(self, machine: Machine) -> None:
-        """Give it the volumes that EC2 says it has, as soon as a predecessor has let go of them."""
-        taken = {identity for other in self.ending.values() for identity in other.attached}
+        """Attach the volumes that EC2 lists for a machine, once the previous machine has released them."""
+        in_use = {resource_id for other in self.ending.values() for resource_id in other.attached}
         for volume in machine.instance.volumes:
-            if volume.id not in taken:
+            if volume.id not in in_use:
                 machine.attach(volume, self.folder / "volumes" / volume.id)
 
     def _trust(self, machine: Machine) -> None:
-        """Have programs that speak with AWS from a pod trust this one: their images bring their own CAs."""
+        """Add the region's CA to the CA bundles in container images, so that pods trust the emulated AWS endpoints."""
         for bundle in machine.disk.containerd.glob(BUNDLES):
             with contextlib.suppress(FileNotFoundError):
                 if self._trusting.get(bundle) != bundle.stat().st_size and self.authority not in bundle.read_text():
@@ -239,7 +237,7 @@ class Region:
                 self._trusting[bundle] = bundle.stat().st_size
 
     def _look(self, machine: Machine) -> None:
-        """A machine that has ended by itself wants to boot again, or is gone for EC2 too."""
+        """If a machine's container has exited, reboot the machine or terminate its EC2 instance."""
         status = machine.container.poll()
         if status == REBOOTS:
             machine.forget()

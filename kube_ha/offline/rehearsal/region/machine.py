@@ -1,4 +1,4 @@
-"""One instance with power: a stock Debian in systemd-nspawn that takes itself for one of EC2."""
+"""A running instance: a stock Debian image in systemd-nspawn that detects its environment as EC2."""
 
 import contextlib
 import os
@@ -21,15 +21,14 @@ from kube_ha.offline.rehearsal.region.sandbox import joined
 from kube_ha.offline.rehearsal.region.services import RegionError
 
 REBOOTS: Final = 133
-"""systemd-nspawn's exit status when its machine wants to be started again."""
 
 INIT_SECONDS: Final = 30.0
 PATH: Final = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 MEMORY_MB: Final = 4096
-"""At most: a master takes a good one of it."""
+"""Memory limit for each machine. A control plane node uses a little more than 1 GiB."""
 
-# PID 1 until systemd is. /sys is that of the machine's own network namespace, and says what EC2's hypervisor does: by
-# that cloud-init knows where it is.
+# This script runs as PID 1 before systemd. It mounts /sys for the machine's network namespace and adds EC2's hypervisor
+# UUID, which cloud-init uses to detect EC2.
 START: Final = """\
 set -eu
 mount --make-rprivate /
@@ -48,7 +47,7 @@ shift
 exec "$@"
 """
 
-# Debian's image has this for clouds whose interfaces cannot be told by a permanent address, as a veth's cannot.
+# Debian's image uses this configuration for interfaces without a permanent MAC address. A veth has none.
 NETPLAN: Final = "network: {version: 2, ethernets: {all-en: {match: {name: en*}, dhcp4: true}}}\n"
 
 AUTHORITY: Final = "etc/ssl/emulated-aws.pem"
@@ -57,34 +56,32 @@ AWS_SETTINGS: Final = f"[default]\nca_bundle = /{AUTHORITY}\n"
 
 @dataclass(frozen=True)
 class Attached:
-    """A volume that a machine has."""
-
     volume: Volume
     file: Path
     number: int
-    """Of its device."""
+    """The number N in the device name /dev/nvmeNn1."""
     descriptor: int
-    """Keeps the device."""
+    """Open file descriptor that keeps the loop device attached."""
 
 
 class Machine:
-    """An instance, from its first boot to its end. Its disk outlives a reboot, as on EC2."""
+    """An instance from first boot to termination. Its disk survives a reboot, as on EC2."""
 
     def __init__(self, instance: Instance, disk: Disk, *, image: Path, authority: str, label: str) -> None:
         self.instance, self.disk, self.label = instance, disk, label
         self.begun = time.monotonic()
         self.attached: dict[str, Attached] = {}
-        """By the volumes' ids."""
+        """Attached volumes by volume ID."""
         files = {"root/.aws/config": AWS_SETTINGS, AUTHORITY: authority, "etc/netplan/90-default.yaml": NETPLAN}
         self.disk.prepare(image, files)
         self.disk.containerd.mkdir(exist_ok=True)
         self.boot()
 
     def boot(self) -> None:
-        """Switch it on.
+        """Start the machine.
 
         Raises:
-            RegionError: its init did not start.
+            RegionError: The init process did not start.
         """
         with self.disk.console.open("ab") as console:
             self.container = subprocess.Popen(
@@ -103,10 +100,10 @@ class Machine:
         yield f"--network-namespace-path={netns.path(self.instance.id)}"
         yield from ("--capability=all", "--bind=/dev/kmsg", "--resolv-conf=off", "--link-journal=no")
         yield from ("--console=read-only", "--system-call-filter=bpf keyctl perf_event_open add_key")
-        # An overlay cannot lie on an overlay.
+        # containerd cannot create overlay mounts on top of another overlay file system.
         yield f"--bind={self.disk.containerd}:/var/lib/containerd"
-        identity = f"ec2b2c1f-0000-4000-8000-{self.instance.id[-12:]}"
-        yield from ("/bin/sh", "-c", START, "sh", identity, "/sbin/init", "ci.ds=Ec2")
+        uuid = f"ec2b2c1f-0000-4000-8000-{self.instance.id[-12:]}"
+        yield from ("/bin/sh", "-c", START, "sh", uuid, "/sbin/init", "ci.ds=Ec2")
         yield from ("systemd.journald.forward_to_console=1", "systemd.journald.max_level_console=info")
 
     def _init(self) -> Process:
@@ -116,46 +113,44 @@ class Machine:
                 if arguments(pid)[:1] == ["/sbin/init"]:
                     return process(pid)
             time.sleep(0.05)
-        raise RegionError(f"{self}: its init did not start.\n{self.last_lines()}")
+        raise RegionError(f"{self}: the init process did not start.\n{self.last_lines()}")
 
     def __str__(self) -> str:
         return f"{self.instance.name} ({self.instance.id})"
 
     def last_lines(self, count: int = 20) -> str:
-        """The end of its console."""
-        return "\n".join(f"    {line}" for line in self.disk.last_lines(count)) or "    (its console is empty)"
+        return "\n".join(f"    {line}" for line in self.disk.last_lines(count)) or "    (the console is empty)"
 
     def attach(self, volume: Volume, file: Path) -> None:
-        """Give it a volume, a file that is made if it is not there. One that it has grows with what EC2 says."""
-        there = self.attached.get(volume.id)
-        if there and there.volume == volume:
+        """Attach a volume, creating its backing file if needed. Grow an attached volume to the size that EC2 lists."""
+        existing = self.attached.get(volume.id)
+        if existing and existing.volume == volume:
             return
         volumes.create(file, volume.gib * 1024)
-        if there:
-            self.attached[volume.id] = replace(there, volume=volume)
+        if existing:
+            self.attached[volume.id] = replace(existing, volume=volume)
             return
         device = run("losetup", "--find", "--show", "--nooverlap", str(file)).strip()
-        number = next(free for free in count(1) if free not in {one.number for one in self.attached.values()})
+        number = next(free for free in count(1) if free not in {other.number for other in self.attached.values()})
         attached = self.attached[volume.id] = Attached(volume, file, number, os.open(device, os.O_RDONLY))
-        # In use, it is only marked: the kernel detaches it after the last who has it open, and be it because we died.
+        # The device is open, so this only marks it. The kernel detaches it at the last close, even if this process
+        # dies.
         run("losetup", "--detach", device)
         self._show(attached)
 
     def _show(self, attached: Attached) -> None:
-        """Have a volume appear, as udev names it on Nitro."""
+        """Create a volume's device node and link, with the names that udev uses on Nitro instances."""
         node, link = self._names(attached)
         os.mknod(node, stat.S_IFBLK | 0o600, os.fstat(attached.descriptor).st_rdev)
         link.parent.mkdir(parents=True, exist_ok=True)
         link.symlink_to(f"../../{node.name}")
 
     def _names(self, attached: Attached) -> tuple[Path, Path]:
-        """A volume's device, and the link by its serial number."""
         devices = Path(f"/proc/{self.init.pid}/root/dev")
         serial = f"nvme-Amazon_Elastic_Block_Store_{attached.volume.id.replace('-', '')}"
         return devices / f"nvme{attached.number}n1", devices / "disk/by-id" / serial
 
     def detach(self, identity: str) -> None:
-        """Take a volume away while it runs."""
         attached = self.attached.pop(identity)
         for name in self._names(attached):
             name.unlink(missing_ok=True)
@@ -163,12 +158,12 @@ class Machine:
         volumes.detach(attached.file)
 
     def run(self, *command: str) -> str:
-        """The output of a command run as root on the machine; nothing of this host's environment is there."""
-        within = ("nsenter", f"--target={self.init.pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--")
-        return run(*within, "env", "-i", "HOME=/root", f"PATH={PATH}", *command)
+        """Run a command as root on the machine, with a clean environment, and return its output."""
+        nsenter = ("nsenter", f"--target={self.init.pid}", "--mount", "--uts", "--ipc", "--net", "--pid", "--")
+        return run(*nsenter, "env", "-i", "HOME=/root", f"PATH={PATH}", *command)
 
     def release(self) -> None:
-        """Give its volumes back."""
+        """Detach all volumes."""
         for attached in self.attached.values():
             os.close(attached.descriptor)
         for attached in self.attached.values():
@@ -176,7 +171,7 @@ class Machine:
         self.attached = {}
 
     def power_off(self, seconds: float) -> None:
-        """Ask it to shut down, as EC2 does; after `seconds` it is switched off."""
+        """Request a graceful shutdown, as EC2 does, and cut the power after `seconds`."""
         self.init.send(POWER_OFF_SIGNAL)
         try:
             self.container.wait(seconds)
@@ -184,7 +179,6 @@ class Machine:
             self.cut_power()
 
     def cut_power(self) -> None:
-        """End it at once."""
         self.init.send(signal.SIGKILL)
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.container.wait(10)
@@ -192,5 +186,5 @@ class Machine:
         self.container.wait()
 
     def forget(self) -> None:
-        """Remove what a kernel forgets when it ends: the kubelet would look for the cgroups of pods that were."""
+        """Remove the machine's cgroups, as a real reboot would. Otherwise the kubelet finds the cgroups of old pods."""
         cgroups.remove(self.label)

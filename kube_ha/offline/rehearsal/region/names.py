@@ -1,4 +1,4 @@
-"""Names and first addresses of a region's machines, by dnsmasq: what a VPC's resolver and its DHCP say."""
+"""Emulates a VPC's DNS resolver and DHCP service with dnsmasq."""
 
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -11,7 +11,7 @@ COMMON: Final = ("dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--
 
 
 class Names:
-    """The resolver of a VPC. Names that it does not know are refused: nothing is asked of the world."""
+    """The VPC's DNS resolver. It refuses unknown names and never forwards queries."""
 
     def __init__(self, services: Services, folder: Path, *, address: str, front: str, domain: str) -> None:
         self._hosts = folder / "hosts"
@@ -26,12 +26,12 @@ class Names:
             f"--listen-address={address}",
             f"--address=/{domain}/{front}",
             "--local=/internal/",
-            # Read again as soon as a file in it changes.
+            # dnsmasq reloads this directory as soon as a file in it changes.
             f"--hostsdir={self._hosts}",
         )
 
     def say(self, known: Mapping[str, Iterable[str]]) -> None:
-        """Know these names and no others: name → addresses."""
+        """Replace all DNS records with the given addresses by name."""
         lines = "".join(f"{address} {name}\n" for name, addresses in sorted(known.items()) for address in addresses)
         if lines != self._said:
             self._said = lines
@@ -39,7 +39,7 @@ class Names:
 
 
 def lease(services: Services, instance: Instance, port: str, gateway: str, resolver: str) -> str:
-    """Serve DHCP at one machine's port; the service's name."""
+    """Start a DHCP server on one machine's router port, and return the service's name."""
     name = f"dhcp-{instance.id}"
     services.start(
         name,

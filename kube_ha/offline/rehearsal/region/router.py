@@ -1,7 +1,7 @@
-"""The VPC's router: this process' own network namespace, with a port for each machine and no bridge.
+"""The VPC router: this process's network namespace, with one port for each machine and no bridge.
 
-A machine reaches its own subnet through the router too, which answers for every address that it has a route to. So an
-address leads to a machine only while EC2 has it assigned there.
+Traffic within a subnet also passes the router, which answers ARP for every address that it has a route to. An address
+therefore reaches a machine only while EC2 has it assigned to that machine.
 """
 
 import contextlib
@@ -12,67 +12,70 @@ from kube_ha.local.provider.commands import CommandError, ip, run
 from kube_ha.offline.rehearsal.region.listing import Instance
 
 DEVICE: Final = "ens5"
-"""The name of EC2's first interface on Nitro."""
+"""Name of the first network interface on an EC2 Nitro instance."""
 
 
 class Router:
-    """Ports and the routes to them."""
-
     def __init__(self, *own: str) -> None:
-        """`own` are the addresses of the region's services."""
+        """Enable forwarding and add the addresses of the region's services."""
         run("sysctl", "-qw", "net.ipv4.ip_forward=1")
         ip(None, ["link set lo up", *(f"address add {address}/32 dev lo" for address in own)])
         self._routes: dict[str, str] = {}
         self._rules = ""
 
     def plug(self, instance: Instance) -> str:
-        """Give a machine a namespace with its interface; the namespace's name."""
-        namespace, here = instance.id, port(instance)
+        """Create a machine's network namespace and interface, and return the namespace's name."""
+        namespace, port_name = instance.id, port(instance)
         netns.add(namespace)
-        ip(None, [f"link add {here} type veth peer name {DEVICE} netns {namespace} address {instance.mac}"])
-        for setting in (f"conf.{here}.proxy_arp=1", f"neigh.{here}.proxy_delay=0"):
+        ip(None, [f"link add {port_name} type veth peer name {DEVICE} netns {namespace} address {instance.mac}"])
+        for setting in (f"conf.{port_name}.proxy_arp=1", f"neigh.{port_name}.proxy_delay=0"):
             run("sysctl", "-qw", f"net.ipv4.{setting}")
         ip(
             None,
             [
-                f"address add {gateway(instance)}/{instance.subnet.prefixlen} dev {here} noprefixroute",
-                f"link set {here} up",
+                f"address add {gateway(instance)}/{instance.subnet.prefixlen} dev {port_name} noprefixroute",
+                f"link set {port_name} up",
             ],
         )
         return namespace
 
     def unplug(self, instance: Instance) -> None:
-        """Remove a machine's port and namespace; its routes go with the port."""
+        """Delete a machine's port and namespace. The kernel removes the port's routes."""
         with contextlib.suppress(CommandError):
             ip(None, [f"link delete {port(instance)}"])
         netns.remove(instance.id)
-        self._routes = {cidr: way for cidr, way in self._routes.items() if f"dev {port(instance)} " not in way}
+        self._routes = {
+            cidr: next_hop for cidr, next_hop in self._routes.items() if f"dev {port(instance)} " not in next_hop
+        }
 
     def route(self, instances: list[Instance]) -> None:
-        """Send each address to whoever has it, and pods' ranges where the route tables say."""
-        wanted = {}
+        """Route each address to the instance that has it, and pod ranges as the route tables specify."""
+        desired = {}
         for instance in instances:
-            way = f"dev {port(instance)} "
-            wanted.update({f"{address}/32": way for address in instance.addresses})
-            wanted.update({str(cidr): f"via {instance.address} {way}onlink" for cidr in instance.pods})
-        gone = [f"route delete {cidr}" for cidr in self._routes if cidr not in wanted]
-        new = [f"route replace {cidr} {way}" for cidr, way in wanted.items() if self._routes.get(cidr) != way]
-        if gone or new:
-            ip(None, [*gone, *new])
-            self._routes = wanted
+            next_hop = f"dev {port(instance)} "
+            desired.update({f"{address}/32": next_hop for address in instance.addresses})
+            desired.update({str(cidr): f"via {instance.address} {next_hop}onlink" for cidr in instance.pods})
+        deletions = [f"route delete {cidr}" for cidr in self._routes if cidr not in desired]
+        additions = [
+            f"route replace {cidr} {next_hop}"
+            for cidr, next_hop in desired.items()
+            if self._routes.get(cidr) != next_hop
+        ]
+        if deletions or additions:
+            ip(None, [*deletions, *additions])
+            self._routes = desired
 
     def guard(self, ruleset: str) -> None:
-        """Let packets pass by these rules of nftables from now on."""
         if ruleset != self._rules:
             run("nft", "--file", "-", stdin=ruleset)
             self._rules = ruleset
 
 
 def port(instance: Instance) -> str:
-    """The name of a machine's port on the router: names of interfaces have 15 characters."""
+    """Return the name of a machine's router port. Interface names are limited to 15 characters."""
     return f"i{instance.id[-12:]}"
 
 
 def gateway(instance: Instance) -> str:
-    """A subnet's first address, as everywhere in AWS."""
+    """Return the first usable address of the instance's subnet, which AWS uses for the router."""
     return str(instance.subnet[1])

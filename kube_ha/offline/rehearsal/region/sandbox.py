@@ -1,5 +1,7 @@
-"""Namespaces of its own for a rehearsal that boots machines: whatever becomes of it, the kernel removes its processes,
-mounts, interfaces and loop devices with them."""
+"""Linux namespaces for an emulated run that boots machines.
+
+However the run ends, the kernel removes its processes, mounts, interfaces and loop devices with the namespaces.
+"""
 
 import contextlib
 import os
@@ -15,11 +17,11 @@ from kube_ha.local.provider import cgroups, host_kernel
 from kube_ha.local.provider.processes import children
 
 VARIABLE: Final = "KUBE_HA_REGION"
-"""Set within, to what the names of the region's cgroups begin with."""
+"""Environment variable that is set inside the sandbox to the prefix of the region's cgroup names."""
 
 PREFIX: Final = "region-"
 
-# `ip netns`, nspawn and the engine write to /run; nobody's there is changed.
+# `ip netns`, nspawn and Pulumi write to /run. A private tmpfs keeps the host's /run unchanged.
 WITHIN: Final = """\
 set -eu
 ip link set lo up
@@ -29,40 +31,41 @@ exec "$@"
 """
 
 CLOUD_MB: Final = 8192
-"""At most, for the emulator, the engine and what they hold in files."""
+"""Memory limit for the emulator, Pulumi and their files in memory."""
 FOLDER: Final = "kube-ha-region-"
 LEAVE_SECONDS: Final = 60
-DISK: Final = "/var/tmp"  # noqa: S108 - machines take gigabytes, and /tmp may be memory
+DISK: Final = "/var/tmp"  # noqa: S108 - machines need gigabytes, and /tmp may be in memory
 
 
 def label() -> str:
-    """The name of the region within which this process runs; empty outside of one."""
+    """Return the name of the region that this process runs in, or an empty string outside a sandbox."""
     return os.environ.get(VARIABLE, "")
 
 
 def run(*command: str) -> int:
-    """Run a command in a sandbox to its end; its exit status.
+    """Run a command in a new sandbox and return its exit status.
 
-    cgroups are in no namespace: they are removed afterwards, and those of rehearsals that were killed before.
+    The kernel does not remove cgroups with the namespaces. This function removes them, including those of earlier runs
+    that were killed.
     """
     sweep()
     host_kernel.prepare()
-    ours = f"{PREFIX}{os.getpid()}"
+    region_label = f"{PREFIX}{os.getpid()}"
     with tempfile.TemporaryDirectory(prefix=f"{FOLDER}{os.getpid()}-", dir=DISK, ignore_cleanup_errors=True) as folder:
-        return _run(command, ours, {**os.environ, VARIABLE: ours, "TMPDIR": folder})
+        return _run(command, region_label, {**os.environ, VARIABLE: region_label, "TMPDIR": folder})
 
 
 def _run(command: Sequence[str], ours: str, env: Mapping[str, str]) -> int:
-    joins = joined(f"{ours}-cloud", CLOUD_MB)
+    prefix = joined(f"{ours}-cloud", CLOUD_MB)
     process = subprocess.Popen(
-        [*joins, "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--uts", "--ipc", "--fork",
+        [*prefix, "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--uts", "--ipc", "--fork",
          "--kill-child", "--mount-proc", "--propagation", "private", "--", "sh", "-c", WITHIN, "sh", *command],
         env=env,
     )  # fmt: skip
     try:
         return process.wait()
     except KeyboardInterrupt:
-        # A terminal tells everybody; who ends us by a signal tells us alone.
+        # A terminal signals the whole process group, but `kill` signals only this process, so forward the signal.
         for child in children(process.pid):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(child, signal.SIGTERM)
@@ -77,20 +80,26 @@ def _run(command: Sequence[str], ours: str, env: Mapping[str, str]) -> int:
 
 
 def joined(group: str, memory_mb: int) -> Sequence[str]:
-    """Put before a command, has it run in a new cgroup: what else this host does starves no part of a region alone."""
+    """Create a cgroup and return a prefix that runs a command in it.
+
+    With a cgroup for each part of the region, other load on the host cannot starve one part alone.
+    """
     files = [str(file) for file in cgroups.make(group, memory_mb)]
     cgroups.yielding(group, only_idle=False)
     return ("sh", "-c", cgroups.JOIN, "sh", *files, "--")
 
 
 def weigh_cloud(machines: int) -> None:
-    """Within: give the cloud as much of the processors as so many machines. A real one takes no turns with its
-    machines; with the share of one, its metadata service would be what fails on a busy host."""
+    """Give the emulated cloud the CPU weight of `machines` machines. Call this inside the sandbox.
+
+    A real cloud does not share CPUs with its machines. With the weight of one machine, the metadata service would fail
+    first on a busy host.
+    """
     cgroups.weigh(f"{label()}-cloud", machines * cgroups.DEFAULT)
 
 
 def sweep() -> None:
-    """Remove the cgroups and the files of rehearsals that were killed."""
+    """Remove the cgroups and files of earlier runs that were killed."""
     owners = {name.removeprefix(PREFIX).split("-")[0] for name in cgroups.names(PREFIX)}
     for owner in owners | {folder.name.removeprefix(FOLDER).split("-")[0] for folder in Path(DISK).glob(f"{FOLDER}*")}:
         if not Path("/proc", owner).exists():
@@ -105,10 +114,10 @@ def remove(ours: str) -> None:
 
 
 def name(address: str) -> None:
-    """Within: have everything look names up at `address`."""
+    """Make `address` the DNS server for all processes. Call this inside the sandbox."""
     target = Path("/etc/resolv.conf").resolve()
     target.parent.mkdir(parents=True, exist_ok=True)
     target.touch()
-    ours = Path("/run/region-resolv.conf")
-    ours.write_text(f"nameserver {address}\n")
-    subprocess.run(["mount", "--bind", str(ours), str(target)], check=True)
+    resolv_conf = Path("/run/region-resolv.conf")
+    resolv_conf.write_text(f"nameserver {address}\n")
+    subprocess.run(["mount", "--bind", str(resolv_conf), str(target)], check=True)

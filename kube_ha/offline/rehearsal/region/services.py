@@ -1,4 +1,4 @@
-"""Programs of the system that a region runs on: each ends with it, and says why when it ends before."""
+"""Supervises the system programs that the emulated region needs, such as dnsmasq and HAProxy."""
 
 import contextlib
 import subprocess
@@ -6,23 +6,22 @@ from pathlib import Path
 
 
 class RegionError(Exception):
-    """The region cannot be what EC2 says; the message names the part and its last lines."""
+    """A part of the emulated region failed. The message names the part and includes its last log lines."""
 
 
 class Services:
-    """Running programs by name, with a log each."""
+    """Background processes by name, each with its own log file."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self._running: dict[str, subprocess.Popen[bytes]] = {}
 
     def start(self, name: str, *command: str) -> None:
-        """Start a program, which goes on until it is ended."""
         with self.log(name).open("ab") as log:
             self._running[name] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def end(self, name: str) -> None:
-        """End a program; one that never ran is fine."""
+        """Kill a service. Do nothing if it is not running."""
         process = self._running.pop(name, None)
         if process is not None:
             with contextlib.suppress(ProcessLookupError):
@@ -30,20 +29,21 @@ class Services:
             process.wait()
 
     def check(self) -> None:
-        """See that all still run.
+        """Check that all services still run.
 
         Raises:
-            RegionError: one has ended.
+            RegionError: A service has exited.
         """
         for name, process in self._running.items():
             if process.poll() is not None:
-                last = "\n".join(self.log(name).read_text(errors="replace").splitlines()[-10:])
-                raise RegionError(f"{name} ({process.args!s:.60}) ended with status {process.returncode}:\n{last}")
+                last_lines = "\n".join(self.log(name).read_text(errors="replace").splitlines()[-10:])
+                raise RegionError(
+                    f"{name} ({process.args!s:.60}) exited with status {process.returncode}:\n{last_lines}"
+                )
 
     def log(self, name: str) -> Path:
         return self.folder / f"{name}.log"
 
     def close(self) -> None:
-        """End them all."""
         for name in list(self._running):
             self.end(name)

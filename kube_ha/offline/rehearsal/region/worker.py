@@ -1,5 +1,7 @@
-"""Workers as docs/workers.md has them: `make worker` prints a cloud-init and the command that starts its machine, and
-stacks have groups."""
+"""Runs workers in the emulated region in both ways that docs/workers.md describes.
+
+A worker either belongs to a group of the stack, or starts from the cloud-init and command that `kube-ha worker` prints.
+"""
 
 import json
 from collections.abc import Iterator
@@ -22,29 +24,31 @@ from kube_ha.program import run
 control_plane.WORKER = {kind}
 run()
 """
-"""A stack's program for workers that are containers."""
 OWNER: Final = ("AWS_ACCESS_KEY_ID=emulated", "AWS_SECRET_ACCESS_KEY=emulated")
-"""The credentials that the emulator takes for the account's owner, as it does the engine."""
+"""Credentials that the emulator treats as the account owner's, as it does for Pulumi."""
 
 
 def kind() -> Host:
-    """On EC2 it is a machine of its own, here a container."""
+    """Return the host type of an emulated worker, which is a container and not a virtual machine."""
     return Host(container=True, cgroup_v1=host.detect().cgroup_v1, swap=False)
 
 
 def prepare(project: Project) -> None:
-    """Have a stack's workers boot here."""
+    """Replace the project's program so that the stack's workers can boot as containers."""
     (project.program / "__main__.py").write_text(PROGRAM.format(kind=kind()))
 
 
 @contextmanager
 def started(aws: Aws, desk: Machine, user_data: str) -> Iterator[str]:
-    """An instance for as long as the block lasts; its id. The command is typed at `desk`, which has AWS's own CLI."""
+    """Launch a worker, yield its instance ID and terminate it afterwards.
+
+    The launch command runs on `workstation`, a machine that has the AWS CLI.
+    """
     (desk.disk.root / "root" / FILE).write_text(user_data)
     command = next(line for line in user_data.splitlines() if line.startswith(COMMAND)).removeprefix("# ")
-    answer = desk.run("env", *OWNER, "sh", "-c", f"cd /root && {command} --output json")
-    identity = str(json.loads(answer)["Instances"][0]["InstanceId"])
+    output = desk.run("env", *OWNER, "sh", "-c", f"cd /root && {command} --output json")
+    instance_id = str(json.loads(output)["Instances"][0]["InstanceId"])
     try:
-        yield identity
+        yield instance_id
     finally:
-        aws("ec2", "terminate_instances", InstanceIds=[identity])
+        aws("ec2", "terminate_instances", InstanceIds=[instance_id])

@@ -1,4 +1,4 @@
-"""Substitutes for machines' downloads from the internet: the EBS CSI driver, and for workers nftables."""
+"""Provides local substitutes for the machines' internet downloads: the EBS CSI driver, and nftables for workers."""
 
 import tarfile
 import time
@@ -22,9 +22,9 @@ CTR: Final = ("/opt/kube-ha/bin/ctr", "--namespace=k8s.io", "images", "import", 
 
 
 def provide(machine: Machine, images: Sequence[Path]) -> None:
-    """Give it to a machine, as soon as it can take it. `images`: archives of what every Node gets from registries.
+    """Copy the packages and image archives to a machine, and import the images once containerd runs.
 
-    One that ends before needs none.
+    Import errors are ignored, because the machine may stop before the import.
     """
     folder = machine.disk.root / FOLDER
     folder.mkdir(parents=True)
@@ -42,14 +42,13 @@ def provide(machine: Machine, images: Sequence[Path]) -> None:
 
 
 def packages(machine: Machine, archive: Path) -> None:
-    """Put them on a machine's disk, before cloud-init asks for them."""
+    """Add a local APT repository to a machine's disk, before cloud-init installs packages."""
     with tarfile.open(archive) as opened:
-        # Debian 12's Python takes no `filter`.
+        # Debian 12's Python does not accept the `filter` argument.
         opened.extraction_filter = getattr(tarfile, "data_filter", None)
-        opened.extractall(machine.disk.root / FOLDER)  # noqa: S202 - the stack's own agent
+        opened.extractall(machine.disk.root / FOLDER)  # noqa: S202 - kube-ha built this archive
     (machine.disk.root / SOURCE).write_text(f"deb [trusted=yes] file:/{FOLDER} ./\n")
 
 
 def runs_images(machine: Machine) -> bool:
-    """Whether containerd answers there."""
     return Path(f"/proc/{machine.init.pid}/root", SOCKET).exists()

@@ -51,7 +51,6 @@ def get_all_network_interfaces(self: Any, eni_ids: list[str] | None = None, filt
 
 
 def addresses(interface: Any) -> dict[str, Any]:
-    """Return moto's record for each private IP address of an interface."""
     return {entry["PrivateIpAddress"]: entry for entry in interface.private_ip_addresses}
 
 

@@ -28,7 +28,6 @@ turn = threading.RLock()
 
 
 def settle(group: Any) -> None:
-    """Move a group one step closer to its desired state."""
     with turn:
         for state in group.instance_states:
             if state.lifecycle_state == PENDING:

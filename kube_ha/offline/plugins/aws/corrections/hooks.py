@@ -26,7 +26,6 @@ class Departure:
 
 
 def arrive(group: Any, state: Any) -> Any:
-    """Start the group's launch hooks for a new instance, and return the instance's state."""
     state.held = {name: time.monotonic() + hook.heartbeat_timeout for name, hook in of(group, LAUNCHING).items()}
     if state.held:
         state.lifecycle_state = PENDING
@@ -44,7 +43,6 @@ def admit(group: Any, state: Any) -> None:
 
 
 def begin(group: Any, state: Any) -> None:
-    """Take an instance out of service and deregister it from its load balancers."""
     state.lifecycle_state = "Terminating"
     state.departure = Departure(time.monotonic() + targets.deregister(group, state.instance.id))
 
@@ -67,7 +65,6 @@ def proceed(group: Any, state: Any) -> None:
 
 
 def of(group: Any, transition: str) -> dict[str, Any]:
-    """Return the group's hooks for a lifecycle transition, by name."""
     hooks = group.autoscaling_backend.describe_lifecycle_hooks(group.name)
     return {hook.name: hook for hook in hooks if hook.lifecycle_transition == transition}
 

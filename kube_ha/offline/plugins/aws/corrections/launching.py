@@ -32,7 +32,6 @@ def launch_template(self: Any) -> Any:
 
 
 def launch(group: Any) -> Any:
-    """Launch one instance in the group's subnet that has the fewest instances."""
     template = group.ec2_launch_template
     version = template.get_version(group.launch_template_version)
     data, tags = version.data, convert_tag_spec(version.data.get("TagSpecifications", []))
@@ -74,7 +73,6 @@ def launch(group: Any) -> Any:
 
 
 def preferred(group: Any) -> str | None:
-    """Return the first instance type override of the group's mixed instances policy, if there is one."""
     overrides = (group.mixed_instances_policy or {}).get("LaunchTemplate", {}).get("Overrides", [])
     return next((override["InstanceType"] for override in overrides if "InstanceType" in override), None)
 

@@ -23,16 +23,12 @@ STATES: Final = frozenset({"initial", "healthy", "unhealthy"})
 
 @dataclass(frozen=True)
 class Report:
-    """The state of the running machines."""
-
     running: frozenset[str]
     targets: Mapping[str, Mapping[str, str]]
     """Health state by target group and instance. A missing instance has not been checked yet."""
 
 
 class Booted:
-    """Holder of the latest report."""
-
     report: Report | None = None
 
 

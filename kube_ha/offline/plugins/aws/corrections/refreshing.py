@@ -35,6 +35,5 @@ def retire(group: Any, serving: Sequence[Any]) -> None:
 
 
 def outdated(group: Any, serving: Sequence[Any]) -> list[Any]:
-    """Return the instances that were launched from another template version."""
     version = str(group.launch_template_version)
     return [state for state in serving if state.instance.launched_from["Version"] != version]

@@ -28,7 +28,6 @@ def health_for(self: Any, target: Any, ec2_backend: Any) -> Any:
 
 
 def register(group: Any, instance: str) -> None:
-    """Register an instance with the group's target groups."""
     for target_group in groups_of(group):
         if instance not in target_group.targets:
             target_group.register([{"Id": instance, "Port": target_group.port}])
