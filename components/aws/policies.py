@@ -128,7 +128,7 @@ class NotYet:
 
 
 def outline(policy: Mapping[str, Any]) -> str:
-    """Return a policy as JSON with placeholders for unknown values, so that the policy pack can check it in a preview."""
+    """Return a policy as JSON with placeholders for unknown values, for the policy pack to check in a preview."""
     return json.dumps(policy, default=lambda _: "not known yet")
 
 
@@ -257,7 +257,7 @@ def own_group(about: Machine) -> list[Statement]:
 
 
 def scaling(about: Machine) -> list[Statement]:
-    """Return cluster-autoscaler's permissions, from its AWS README. `own_group` already allows terminating instances."""
+    """Return cluster-autoscaler's permissions, from its AWS README. `own_group` already allows termination."""
     groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
     return [allow(SCALING, "*"), to_workers("autoscaling:SetDesiredCapacity", groups, about.cluster)]
 

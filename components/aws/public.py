@@ -10,7 +10,7 @@ from kube_ha.components.typed import TypedComponent
 
 
 class SelfManagedControlPlane(TypedComponent):
-    """A Kubernetes control plane and etcd on EC2 instances across availability zones, behind a Network Load Balancer."""
+    """A Kubernetes control plane and etcd on EC2 across availability zones, behind a Network Load Balancer."""
 
     _resource_type = "kube-ha:index:AwsSelfManagedControlPlane"
     _platform = Cloud.AWS, Management.SELF_MANAGED

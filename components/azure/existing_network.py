@@ -1,4 +1,4 @@
-"""A network that is there already: looked at before anything is made, and used instead of our own."""
+"""Look up and validate an existing Azure virtual network before any resource is created."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -13,7 +13,7 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """The outputs of `Network` for an existing network: nothing is made there."""
+    """An existing network, with the same attributes as the `Network` component."""
 
     nodes_subnet: str
     api_server_subnet: str
@@ -21,10 +21,10 @@ class ExistingNetwork:
 
 
 def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> ExistingNetwork:
-    """Ask Azure about the network that the settings name.
+    """Look up and validate the existing network.
 
     Raises:
-        SettingsError: a line for each reason why the stack cannot live there.
+        SettingsError: The network is unsuitable. The message has one line per problem.
     """
     network = ask("VirtualNetwork", named.vpc, opts)
     table = route_table(network, named)
@@ -32,12 +32,12 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
     if lines := [f"{line}." for line in lacking(settings, named, network, routes)]:
         raise SettingsError("\n".join(lines))
     ids = {use: f"{network['id']}/subnets/{name}" for use, name in named.private_subnets.items()}
-    leaves = outbound(subnet(network, named.private_subnets[NODES]), routes)
-    return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=leaves)
+    outbound_type = outbound(subnet(network, named.private_subnets[NODES]), routes)
+    return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=outbound_type)
 
 
 def assumed(named: ExistingNetworkSettings) -> ExistingNetwork:
-    """Return a typical network, for a preview that cannot look at the real one."""
+    """Return a placeholder network for a preview that cannot look up the real network."""
     ids = {use: f"{named.vpc}/subnets/{name}" for use, name in named.private_subnets.items()}
     return ExistingNetwork(
         nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=Outbound.LOAD_BALANCER
@@ -45,17 +45,15 @@ def assumed(named: ExistingNetworkSettings) -> ExistingNetwork:
 
 
 def ask(kind: str, identity: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
-    """A resource by its ID, in the words of Azure's own API: `make check` reads the same from there.
+    """Return a network resource with the property names of the Azure API, as `kube-ha check` also reads it.
 
     Raises:
-        SettingsError: there is none, or it may not be seen.
+        SettingsError: The resource does not exist or is not readable.
     """
-    named = ResourceId.of(identity)
-    arguments = {"resourceGroupName": named.group, f"{kind[0].lower()}{kind[1:]}Name": named.name}
+    parsed_id = ResourceId.of(identity)
+    arguments = {"resourceGroupName": parsed_id.group, f"{kind[0].lower()}{kind[1:]}Name": parsed_id.name}
     try:
-        found: dict[str, Any] = pulumi.runtime.invoke(f"azure-native:network:get{kind}", arguments, opts).value
-    except Exception as error:  # the SDK has no narrower one
-        raise SettingsError(
-            f"{KEY}.vpc: got {identity}, which cannot be read: {' '.join(str(error).split())}"
-        ) from None
-    return found
+        resource: dict[str, Any] = pulumi.runtime.invoke(f"azure-native:network:get{kind}", arguments, opts).value
+    except Exception as error:  # The SDK raises no more specific type.
+        raise SettingsError(f"{KEY}.vpc: cannot read {identity}: {' '.join(str(error).split())}") from None
+    return resource

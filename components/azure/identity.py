@@ -1,4 +1,4 @@
-"""The identity of a managed cluster on Azure."""
+"""Managed identities of an AKS cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,20 +12,20 @@ from kube_ha.components.azure.roles import Role, assign, settled
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """The inputs of an identity."""
-
     place: Place
     subnets: Mapping[str, pulumi.Input[str]]
-    """Name → ID of those in which the cluster has addresses."""
+    """Name → ID of the subnets that the cluster uses."""
 
 
 class Identity(pulumi.ComponentResource):
-    """Two identities, made before the cluster so that it may do what it has to from its first minute: the control
-    plane's, and that of the kubelets, which may do nothing but what somebody adds (pull images, say).
+    """Managed identities for the control plane and the kubelets.
+
+    The identities are created before the cluster, so that it has its permissions from the start. The kubelet identity
+    has no roles. Users add roles as needed, for example to pull images.
     """
 
     id: pulumi.Output[str]
-    """Known when it may do what a cluster has to: AKS checks it before it makes one."""
+    """ID of the control plane's identity. It resolves after the role assignments propagate, because AKS checks them."""
     principal_id: pulumi.Output[str]
     kubelet: managedidentity.UserAssignedIdentity
 
@@ -35,20 +35,20 @@ class Identity(pulumi.ComponentResource):
         control_plane = self.identity(f"{name}-control-plane")
         self.kubelet = self.identity(f"{name}-kubelet")
         self.principal_id = control_plane.principal_id
-        hands = assign(
+        operator_assignment = assign(
             f"{name}-hands-kubelets-theirs",
             Role.MANAGED_IDENTITY_OPERATOR,
             to=self.principal_id,
             on=self.kubelet.id,
             opts=self.child,
         )
-        joins = [
+        subnet_assignments = [
             assign(
-                f"{name}-joins-{subnet}", Role.NETWORK_CONTRIBUTOR, to=self.principal_id, on=identity, opts=self.child
+                f"{name}-joins-{subnet}", Role.NETWORK_CONTRIBUTOR, to=self.principal_id, on=subnet_id, opts=self.child
             )
-            for subnet, identity in args.subnets.items()
+            for subnet, subnet_id in args.subnets.items()
         ]
-        self.id = settled(control_plane.id, [hands, *joins])
+        self.id = settled(control_plane.id, [operator_assignment, *subnet_assignments])
         self.register_outputs({"id": self.id, "principalId": self.principal_id})
 
     def identity(self, name: str) -> managedidentity.UserAssignedIdentity:

@@ -1,6 +1,6 @@
-"""A stack's demand on an Azure subscription, as far as quotas and prices know it. Pure.
+"""Compute the Azure resources that a stack requires, for quota checks and cost estimates. Makes no API calls.
 
-tests/integration/azure/test_needs.py compares the list with what the stacks register.
+tests/integration/azure/test_needs.py compares the result with the resources that the stacks register.
 """
 
 from collections import Counter
@@ -15,48 +15,49 @@ from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.settings.stack import Settings
 
 CLUSTER_TAG: Final = "kube-ha:cluster"
-"""The tag on all resources of a stack, and on the scale sets that AKS makes for it."""
+"""Tag on all resources of a stack, including the scale sets that AKS creates."""
 
 DISKLESS_CORES: Final = 2
-"""So small sizes have less than 128 GiB of their own: AKS puts the system on a managed disk ("Storage options for
-applications in AKS").
+"""Number of vCPUs of the VM sizes that have less than 128 GiB of local storage.
+
+AKS gives these sizes a managed OS disk ("Storage options for applications in AKS").
 """
 
 
 @dataclass(frozen=True, kw_only=True)
 class Pool:
-    """Nodes that are alike."""
+    """Size and placement of a node pool."""
 
     setting: str
-    """The setting that names their size."""
+    """Name of the setting that selects the VM size."""
     type: str
     nodes: int
     zones: tuple[str, ...]
     spot: bool = False
-    """Azure counts these for themselves, and makes none beside them for an upgrade."""
+    """Whether the nodes are Spot VMs, which have a separate quota and get no surge nodes during upgrades."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """How much of what."""
+    """Azure resources that a stack requires."""
 
     pools: tuple[Pool, ...]
     tier: str
-    """Of the control plane."""
+    """AKS pricing tier."""
 
 
 def needs(settings: Settings, *, grown: bool = False) -> Needs:
-    """Of a stack with these settings; `grown` when each pool is as large as its autoscaler may make it."""
-    levers, zones = LEVERS[settings.scenario], settings.topology.zones
-    own = [tuple(zones), *([(zone,) for zone in zones] if levers.own_system_pool else [])]
+    """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
+    availability, zones = LEVERS[settings.scenario], settings.topology.zones
+    default_pool_zones = [tuple(zones), *([(zone,) for zone in zones] if availability.own_system_pool else [])]
     pools = [
         Pool(
             setting="nodes.type",
-            type=settings.nodes.type or levers.node_type,
-            nodes=settings.nodes.per_zone * len(places),
-            zones=places,
+            type=settings.nodes.type or availability.node_type,
+            nodes=settings.nodes.per_zone * len(pool_zones),
+            zones=pool_zones,
         )
-        for places in own
+        for pool_zones in default_pool_zones
     ]
     pools += [
         Pool(
@@ -66,13 +67,13 @@ def needs(settings: Settings, *, grown: bool = False) -> Needs:
             zones=tuple(pool.zones),
             spot=pool.spot,
         )
-        for pool in node_pools(settings, levers.node_type)
+        for pool in node_pools(settings, availability.node_type)
     ]
     return Needs(pools=tuple(pools), tier=PLANES[settings.cloud][settings.scenario].tier)
 
 
 def namespaces(levers: Levers) -> tuple[str, ...]:
-    """Resource providers of which a scenario needs something."""
+    """Return the Azure resource providers that a scenario uses."""
     return (
         *("Microsoft.Compute", "Microsoft.ContainerService", "Microsoft.Insights"),
         *("Microsoft.ManagedIdentity", "Microsoft.Network"),
@@ -88,19 +89,22 @@ def namespaces(levers: Levers) -> tuple[str, ...]:
 
 
 def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
-    """Its cost, dearest first; `balanced` if AKS makes a load balancer for outbound traffic."""
+    """Return the monthly cost, most expensive item first.
+
+    Set `has_load_balancer` if AKS creates a load balancer for outbound traffic.
+    """
     machines: Counter[tuple[str, bool]] = Counter()
     for pool in needs.pools:
         machines[pool.type, pool.spot] += pool.nodes
     items = []
-    for (kind, spot), count in machines.items():
-        hour = prices.machine(kind, region)
-        items.append(Item.of_machines(kind, count, hour and hour * prices.HOURS * count, spot=spot))
+    for (vm_size, spot), count in machines.items():
+        hourly_price = prices.machine(vm_size, region)
+        items.append(Item.of_machines(vm_size, count, hourly_price and hourly_price * prices.HOURS * count, spot=spot))
     if tier := prices.TIER_HOUR[needs.tier]:
         items.append(Item(f"AKS, {needs.tier}", tier * prices.HOURS))
     if balanced:
-        way_out = (prices.BALANCER_HOUR + prices.ADDRESS_HOUR) * prices.HOURS
-        items.append(Item("load balancer with its address, for what leaves the cluster: 1", way_out))
-    if small := sum(pool.nodes for pool in needs.pools if prices.size(pool.type)[1] == DISKLESS_CORES):
-        items.append(Item(f"disks of nodes: {small}", prices.DISK_MONTH * small))
+        outbound_cost = (prices.BALANCER_HOUR + prices.ADDRESS_HOUR) * prices.HOURS
+        items.append(Item("outbound load balancer and its public address: 1", outbound_cost))
+    if managed_disks := sum(pool.nodes for pool in needs.pools if prices.size(pool.type)[1] == DISKLESS_CORES):
+        items.append(Item(f"node OS disks: {managed_disks}", prices.DISK_MONTH * managed_disks))
     return Bill.of(items, f"Azure's price list of {prices.AS_OF} for {region}")

@@ -1,4 +1,4 @@
-"""The network of a control plane on Azure: one for the nodes over all zones, and the API server's own part of it."""
+"""Virtual network of an AKS cluster, with one subnet for the nodes and one for the API server."""
 
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -11,23 +11,24 @@ from kube_ha.components.azure.place import Place
 from kube_ha.components.azure.virtual_network import API_SERVER_PREFIX, DELEGATED, STORAGE, Outbound
 
 NODES_PREFIX: Final = 18
-"""16 thousand addresses: pods have their own, so nodes need one each, and one more for each that an upgrade adds."""
+"""Prefix length of the node subnet: about 16,000 addresses.
+
+Pods use a separate range, so only nodes and surge nodes need an address.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """The inputs of a network."""
-
     place: Place
     cidr: IPv4Network
-    """A /16."""
+    """Address range of the network, which must be a /16."""
 
 
 class Network(pulumi.ComponentResource):
-    """A virtual network with two subnets. Subnets of Azure span all zones of their region.
+    """Virtual network with two subnets. An Azure subnet spans all zones of its region.
 
-    They have no security group of their own: AKS keeps one on its nodes that lets in nothing from outside, and opens it
-    for a Service of type LoadBalancer alone; a second one on the subnet would close that again in silence.
+    The subnets have no network security group. AKS manages a group on its nodes that blocks inbound traffic, except for
+    Services of type LoadBalancer. A second group on the subnet would silently block those Services.
     """
 
     nodes_subnet: pulumi.Output[str]
@@ -37,7 +38,7 @@ class Network(pulumi.ComponentResource):
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Network", name, None, opts)
         self.args = args
-        whole = network.VirtualNetwork(
+        virtual_network = network.VirtualNetwork(
             name,
             **args.place.arguments,
             address_space=network.AddressSpaceArgs(address_prefixes=[str(args.cidr)]),
@@ -48,29 +49,29 @@ class Network(pulumi.ComponentResource):
             f"{name}-nodes",
             subnet_name="nodes",
             resource_group_name=args.place.resource_group,
-            virtual_network_name=whole.name,
+            virtual_network_name=virtual_network.name,
             address_prefix=str(nodes_cidr),
-            # Backups go to their account without leaving Azure's network.
+            # Backups reach their storage account without leaving Azure's network.
             service_endpoints=[network.ServiceEndpointPropertiesFormatArgs(service=STORAGE)],
-            opts=pulumi.ResourceOptions(parent=whole),
+            opts=pulumi.ResourceOptions(parent=virtual_network),
         )
         api_server = network.Subnet(
             f"{name}-api-server",
             subnet_name="api-server",
             resource_group_name=args.place.resource_group,
-            virtual_network_name=whole.name,
+            virtual_network_name=virtual_network.name,
             address_prefix=str(api_server_cidr),
             delegations=[
                 network.DelegationArgs(name="aks", service_name=DELEGATED),
             ],
-            # Azure changes one subnet of a network at a time.
-            opts=pulumi.ResourceOptions(parent=whole, depends_on=[nodes]),
+            # Azure changes only one subnet of a network at a time.
+            opts=pulumi.ResourceOptions(parent=virtual_network, depends_on=[nodes]),
         )
         self.nodes_subnet, self.api_server_subnet = nodes.id, api_server.id
         self.register_outputs({"nodesSubnet": self.nodes_subnet, "apiServerSubnet": self.api_server_subnet})
 
 
 def parts(cidr: IPv4Network) -> tuple[IPv4Network, IPv4Network]:
-    """The ranges of the nodes and of the API server: the first and the last of the network."""
+    """Return the node subnet (the first range of the network) and the API server subnet (the last range)."""
     *_, last = cidr.subnets(new_prefix=API_SERVER_PREFIX)
     return next(cidr.subnets(new_prefix=NODES_PREFIX)), last

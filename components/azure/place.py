@@ -1,4 +1,4 @@
-"""The location of a control plane's resources on Azure."""
+"""Resource group, region and tags that a control plane's Azure resources share."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ import pulumi
 
 
 class Arguments(TypedDict):
-    """A place, as the SDK's resources take it."""
+    """Keyword arguments that most resources of the Azure SDK take."""
 
     resource_group_name: pulumi.Input[str]
     location: str
@@ -17,7 +17,7 @@ class Arguments(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """A resource group, and what everything in it has in common."""
+    """A resource group, with the region and tags of its resources."""
 
     resource_group: pulumi.Input[str]
     location: str
@@ -25,5 +25,5 @@ class Place:
 
     @property
     def arguments(self) -> Arguments:
-        """For a resource that is in the group, in its region, and carries its tags."""
+        """Keyword arguments that put a resource in this group and region, with these tags."""
         return {"resource_group_name": self.resource_group, "location": self.location, "tags": self.tags}

@@ -1,4 +1,4 @@
-"""The registry's entry for Azure."""
+"""Platform registry entry for Azure."""
 
 from __future__ import annotations
 
@@ -38,11 +38,12 @@ AZURE: Final = CloudSpec(
         ),
         NETWORK_ID.format("<id>", "<group>", "<name>"),
     ),
-    # Azure Resource Manager, "Use tags": a storage account's keys have 128 characters, others' 512.
+    # Source: Azure Resource Manager, "Use tags". Keys have at most 128 characters on storage accounts, 512 elsewhere.
     tagging=Tagging(
         re.compile(r"[^<>%&\\?/]{1,128}"),
         re.compile(r".{0,256}"),
-        r"a tag of Azure has at most 128 characters in its key, none of < > % & \ ? / among them, and 256 in its value",
+        "an Azure tag key has at most 128 characters and must not contain < > % & \\ ? /. The value has at"
+        " most 256 characters",
     ),
     account=AccountSource(
         "Azure subscription",

@@ -1,6 +1,6 @@
-"""Azure's prices for things that cost by the hour whether they are used or not. Pure.
+"""Azure prices of the resources that are billed by time, whether or not they are used.
 
-Pay-as-you-go prices in US dollars without tax, from Azure's public list (https://prices.azure.com/api/retail/prices).
+Prices are pay-as-you-go, in US dollars, without tax (https://prices.azure.com/api/retail/prices).
 """
 
 import re
@@ -8,18 +8,18 @@ from collections.abc import Mapping
 from typing import Final
 
 HOURS: Final = 730
-"""In a month, as Azure counts."""
+"""Hours per month, as Azure counts them."""
 
 AS_OF: Final = "June 2026"
-"""Machines: the list of 18 June 2026, as Microsoft's karpenter-provider-azure has it."""
+"""Date of the prices. VM prices are from the list of 18 June 2026 in Microsoft's karpenter-provider-azure."""
 
 TIER_HOUR: Final[Mapping[str, float]] = {"Free": 0, "Standard": 0.10}
-"""Tier of AKS → a cluster."""
+"""AKS tier → hourly price of a cluster."""
 BALANCER_HOUR: Final = 0.025
-"""Of type Standard, with up to five rules."""
+"""Hourly price of a Standard load balancer with up to five rules."""
 ADDRESS_HOUR: Final = 0.005
 DISK_MONTH: Final = 19.71
-"""Premium SSD of 128 GiB (P10) in eastus; some percent more elsewhere."""
+"""Monthly price of a 128 GiB Premium SSD (P10) in eastus. Other regions cost a few percent more."""
 
 SERIES: Final = ("Dds_v5", "Dds_v6", "Dads_v6")
 CORE_HOUR: Final[Mapping[str, tuple[float, ...]]] = {
@@ -52,19 +52,19 @@ CORE_HOUR: Final[Mapping[str, tuple[float, ...]]] = {
     "westus2": (0.0565, 0.06225, 0.057),
     "westus3": (0.0565, 0.06225, 0.057),
 }
-"""Region → an hour of one vCPU of Linux, for each of `SERIES`: their larger sizes cost as much more as they have."""
+"""Region → hourly price of one Linux vCPU for each of `SERIES`. Prices are proportional to the number of vCPUs."""
 
 SIZE: Final = re.compile(r"Standard_(D)(\d+)(a?ds_v\d+)")
 
 
 def size(node_type: str) -> tuple[str, int]:
-    """Series and vCPUs of a type; nothing where it is of a series without prices here."""
-    found = SIZE.fullmatch(node_type)
-    series = f"{found[1]}{found[3]}" if found else ""
-    return (series, int(found[2])) if found and series in SERIES else ("", 0)
+    """Return the series and vCPU count of a VM size, or `("", 0)` if the series is not in `SERIES`."""
+    match = SIZE.fullmatch(node_type)
+    series = f"{match[1]}{match[3]}" if match else ""
+    return (series, int(match[2])) if match and series in SERIES else ("", 0)
 
 
 def machine(node_type: str, region: str) -> float | None:
-    """An hour of it; None where the price is not known here."""
+    """Return the hourly price of a VM size, or None if the price is unknown."""
     series, cores = size(node_type)
     return CORE_HOUR[region][SERIES.index(series)] * cores if series else None

@@ -1,4 +1,4 @@
-"""The public component for Azure."""
+"""Public Pulumi component for Azure."""
 
 from typing import Unpack
 

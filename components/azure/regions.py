@@ -1,10 +1,9 @@
-"""Regions of Azure with availability zones. Pure: no SDK.
+"""Azure regions that have availability zones. Does not import the Azure SDK.
 
-From the table "List of Azure regions" of Microsoft Learn (reliability/regions-list), those marked with availability
-zones; a region that is not here may have gained some since. Every such region has three, named "1", "2" and "3";
-which building a number means is each subscription's own.
+Source: "List of Azure regions" on Microsoft Learn (reliability/regions-list). Other regions may have gained zones
+since. Each region has the zones "1", "2" and "3". The mapping to physical zones differs between subscriptions.
 
-qatarcentral is left out: AKS has no API Server VNet Integration there (aks/api-server-vnet-integration).
+qatarcentral is omitted because AKS has no API Server VNet Integration there (aks/api-server-vnet-integration).
 """
 
 from collections.abc import Mapping

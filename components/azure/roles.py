@@ -1,4 +1,4 @@
-"""Azure's built-in roles that a control plane hands out, each on as little as it can be."""
+"""Assignments of Azure built-in roles, each with the narrowest possible scope."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -11,11 +11,14 @@ from pulumi_azure_native import authorization
 from kube_ha.control_plane.managed_delays import old_enough
 
 SPREADS_IN_SECONDS: Final = 120
-"""Until an assignment holds everywhere. Azure promises ten minutes and takes one or two ("Troubleshoot Azure RBAC")."""
+"""Time to wait for a role assignment to propagate.
+
+Azure documents up to ten minutes ("Troubleshoot Azure RBAC"), but usually takes one or two.
+"""
 
 
 class Role(StrEnum):
-    """By the identity that a role has in every subscription (Microsoft Learn, "Azure built-in roles")."""
+    """IDs of built-in roles, which are the same in all subscriptions (Microsoft Learn, "Azure built-in roles")."""
 
     AKS_RBAC_CLUSTER_ADMIN = "b1ff04bb-8a4e-4dc4-8eb5-8693973ce19b"
     CONTRIBUTOR = "b24988ac-6180-42a0-ab88-20f7382dd24c"
@@ -38,18 +41,19 @@ def assign(
     opts: pulumi.ResourceOptions,
     who: str | None = "ServicePrincipal",
 ) -> authorization.RoleAssignment:
-    """Let somebody do something with a resource.
+    """Assign a built-in role to a principal on a resource.
 
     Args:
-        to: principal ID, of a managed identity unless `who` says otherwise.
-        on: ID of the resource.
-        who: type of the principal; None lets Azure look it up.
+        to: Principal ID.
+        on: Resource ID.
+        principal_type: Type of the principal. The default suits managed identities. None lets Azure look it up.
     """
     return authorization.RoleAssignment(
         name,
         principal_id=to,
-        # An identity is new to the directory for a while; told its type, Azure does not look it up.
-        # The SDK takes None for a user; a deployer may as well be a pipeline.
+        # A new identity takes time to appear in the directory. With an explicit type, Azure skips the lookup.
+        # The SDK replaces a plain None with "User", but the deployer may be a pipeline, so None is wrapped in an
+        # output.
         principal_type=who or pulumi.Output.from_input(None),
         role_definition_id=pulumi.Output.from_input(on).apply(lambda scope: definition(scope, role)),
         scope=on,
@@ -58,29 +62,30 @@ def assign(
 
 
 def settled(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignment]) -> pulumi.Output[str]:
-    """A value that is known when these assignments hold: whoever needs them waits for it, and only after an `up` that
-    made them.
+    """Return `value` as an output that resolves after the role assignments have propagated.
+
+    Only an update that has just created the assignments waits.
     """
 
-    async def wait(known: Sequence[str]) -> str:
-        itself, *made = known
-        newest = max(map(datetime.fromisoformat, made))
+    async def wait(values: Sequence[str]) -> str:
+        result, *creation_times = values
+        newest = max(map(datetime.fromisoformat, creation_times))
         await old_enough(newest, SPREADS_IN_SECONDS, "role assignments hold everywhere in Azure")
-        return itself
+        return result
 
     return pulumi.Output.all(value, *[grant.created_on for grant in grants]).apply(wait)
 
 
 def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) -> pulumi.Output[str]:
-    """Principal ID of an identity that Azure makes with a resource.
+    """Return the principal ID of a resource's system-assigned identity.
 
-    It waits for the resource's ID: a preview shows the identity as it was asked for, without one.
+    The result depends on the resource's ID, because in a preview the identity has no principal ID yet.
     """
-    principal = identity.apply(lambda shown: shown.principal_id if shown else None)
-    return pulumi.Output.all(resource.id, principal).apply(lambda known: str(known[1]))
+    principal = identity.apply(lambda resolved: resolved.principal_id if resolved else None)
+    return pulumi.Output.all(resource.id, principal).apply(lambda values: str(values[1]))
 
 
 def definition(scope: str, role: Role) -> str:
-    """The ID of a built-in role in the subscription of a resource."""
+    """Return the ID of a built-in role definition in the subscription of `scope`."""
     subscription = scope.split("/")[2]
     return f"/subscriptions/{subscription}/providers/Microsoft.Authorization/roleDefinitions/{role}"

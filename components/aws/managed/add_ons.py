@@ -87,9 +87,7 @@ class AddOns(pulumi.ComponentResource):
         )
 
     def version(self, add_on: str) -> pulumi.Output[str] | None:
-        """Return the add-on's default version for the cluster's Kubernetes version. EKS never updates add-ons by
-        itself.
-        """
+        """Return the add-on's default version for this Kubernetes version. EKS does not update add-ons itself."""
         if self.args.version is None:
             return None
         result = eks.get_addon_version_output(

@@ -70,9 +70,7 @@ class ControlPlane(ControlPlaneOnAws):
         }
 
     def checked(self) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
-        """Validate the settings that require AWS lookups. Return the instance types of the nodes and of each worker
-        group.
-        """
+        """Validate the settings against AWS. Return the instance types of the nodes and of each worker group."""
         self.pools = tuple(node_pools(self.settings))
         network_settings = self.settings.network.existing
         self.existing = network_settings and self.look_up_network(

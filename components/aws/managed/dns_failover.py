@@ -79,7 +79,7 @@ class DnsFailover(pulumi.ComponentResource):
         )
 
     def watch(self, targets: WatchedTargets) -> route53.HealthCheck:
-        """Create a health check that follows a CloudWatch alarm, for a target that is not reachable from the internet."""
+        """Create a health check that follows a CloudWatch alarm, for a target without a public address."""
         dimensions = {"LoadBalancer": targets.load_balancer, "TargetGroup": targets.target_group}
         alarm = make(f"{self.name}-failover", without_targets(dimensions), self.args.topic_arn, self.child)
         return route53.HealthCheck(

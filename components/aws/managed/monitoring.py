@@ -104,7 +104,7 @@ def silent(cluster: dict[str, Any]) -> Alarm:
 
 
 def burning(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, Share]]:
-    """Yield the SLO burn rate alarms. The EKS metrics count failed requests, including watches, but not slow requests."""
+    """Yield the SLO burn rate alarms. EKS counts failed requests, including watches, but not slow requests."""
     for burn in objectives.BURNS:
         yield (
             "errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
@@ -132,7 +132,7 @@ def nearly_full(cluster: dict[str, Any]) -> Alarm:
 
 
 def unschedulable(cluster: dict[str, Any]) -> Alarm:
-    """Return an alarm for unschedulable pods, which indicate too few nodes or a zone outage without spare capacity."""
+    """Return an alarm for unschedulable pods: too few nodes, or a zone outage without spare capacity."""
     return Excess(
         namespace=EKS,
         metric="scheduler_pending_pods_UNSCHEDULABLE",

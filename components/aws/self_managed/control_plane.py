@@ -92,7 +92,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         }
 
     def provide_files(self) -> None:
-        """Collect the files that machines download from the bucket. During an upgrade, workers use a different version."""
+        """Collect the files that machines download from the bucket. During an upgrade, workers use another version."""
         probe_files = self.probe_files()
         provide = partial(
             user_data.provisions,

@@ -1,6 +1,6 @@
-"""By what AWS knows the tokens of a cluster's service accounts: two documents that everybody may read, and a provider.
+"""OIDC issuer that lets AWS verify a cluster's service account tokens: two public documents and an IAM provider.
 
-The bucket has nothing else in it. Its documents hold public keys: with those tokens are checked, not made.
+The bucket contains only these documents. Their public keys can verify tokens but cannot sign them.
 """
 
 from dataclasses import dataclass
@@ -16,31 +16,29 @@ from kube_ha.node.kubernetes import pod_identity
 
 @dataclass(frozen=True, kw_only=True)
 class IssuerArgs:
-    """The inputs of an issuer."""
-
     uid: pulumi.Output[str]
     region: str
     keys: pulumi.Output[str]
-    """Public, of all generations that are trusted, PEM."""
+    """PEM-encoded public keys of all trusted key generations."""
 
 
 class Issuer(pulumi.ComponentResource):
-    """Its keys are those of the stack at every `up`, so also at every step of a rotation."""
+    """OIDC issuer whose keys are published on every update, and therefore at every step of a key rotation."""
 
     url: pulumi.Output[str]
     provider_arn: pulumi.Output[str]
-    """By which a role says that it trusts the cluster's service accounts."""
+    """ARN of the IAM OIDC provider, which a role's trust policy names to trust the cluster's service accounts."""
 
     def __init__(self, name: str, args: IssuerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Issuer", name, None, opts)
         name = f"{name}-issuer"
         child = pulumi.ResourceOptions(parent=self)
         self.url = args.uid.apply(lambda uid: pod_identity.issuer(uid, args.region))
-        store = s3.Bucket(name, bucket=args.uid.apply(pod_identity.bucket), force_destroy=True, opts=child)
-        # Its policy alone says what is public.
+        bucket = s3.Bucket(name, bucket=args.uid.apply(pod_identity.bucket), force_destroy=True, opts=child)
+        # Only the bucket policy may grant public access. ACLs may not.
         block = s3.BucketPublicAccessBlock(
             name,
-            bucket=store.bucket,
+            bucket=bucket.bucket,
             block_public_acls=True,
             block_public_policy=False,
             ignore_public_acls=True,
@@ -51,16 +49,16 @@ class Issuer(pulumi.ComponentResource):
             issuer_documents.DISCOVERY: self.url.apply(issuer_documents.discovery),
             issuer_documents.KEYS: args.keys.apply(issuer_documents.keys),
         }
-        readable = s3.BucketPolicy(
+        bucket_policy = s3.BucketPolicy(
             name,
-            bucket=store.bucket,
-            policy=pulumi.Output.json_dumps(policies.published(store.arn, list(documents))),
+            bucket=bucket.bucket,
+            policy=pulumi.Output.json_dumps(policies.published(bucket.arn, list(documents))),
             opts=pulumi.ResourceOptions(parent=self, depends_on=[block]),
         )
-        published = [
+        objects = [
             s3.BucketObjectv2(
                 f"{name}-{key}",
-                bucket=store.bucket,
+                bucket=bucket.bucket,
                 key=key,
                 content=content,
                 content_type="application/json",
@@ -73,7 +71,7 @@ class Issuer(pulumi.ComponentResource):
             name,
             url=self.url,
             client_id_lists=[pod_identity.AUDIENCE],
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[readable, *published]),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[bucket_policy, *objects]),
         )
         self.provider_arn = provider.arn
         self.register_outputs({"url": self.url, "providerArn": self.provider_arn})

@@ -1,4 +1,4 @@
-"""The load balancer of a control plane on AWS: a network load balancer in front of the masters."""
+"""Network Load Balancer in front of the control plane nodes on AWS."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,49 +10,50 @@ from pulumi_aws import lb
 from kube_ha.node.health import AGENT_PORT, API_PORT, LOAD_BALANCER, READINESS_PATH
 
 DEREGISTRATION_SECONDS: Final = 30
-"""How long a master that leaves keeps the connections it has; then they are ended."""
+"""Time for which a deregistered node keeps its connections before the load balancer closes them."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class LoadBalancerArgs:
-    """The inputs of a load balancer."""
-
     vpc_id: pulumi.Input[str]
     subnets: Sequence[pulumi.Input[str]]
-    """One per zone."""
+    """Subnet IDs, one per zone."""
     security_group: pulumi.Input[str]
     public: bool
-    """Whether it has public addresses; who may reach them is the security group's affair. Machines and pods never take
-    this way: inside the VPC its name leads outside."""
+    """Whether the load balancer has public addresses. The security group decides who can reach them.
+
+    Machines and pods never use a public load balancer, because its name resolves to public addresses even inside the
+    VPC.
+    """
     asks_agents: bool = False
-    """Whether masters' agents are asked, who know of the user's own probe as well, and not their API servers."""
+    """Whether health checks go to the node's agent, which also runs the user's probe, instead of the API server."""
     needs: Sequence[pulumi.Resource] = ()
-    """The resources needed before it takes its addresses."""
+    """Resources that must exist before the load balancer gets its addresses."""
 
 
 class LoadBalancer(pulumi.ComponentResource):
-    """Sends TCP 6443 to the masters whose /readyz says yes."""
+    """Load balancer that forwards TCP port 6443 to the control plane nodes that pass /readyz."""
 
     dns_name: pulumi.Output[str]
     zone_id: pulumi.Output[str]
     """Hosted zone of `dns_name`, for alias records."""
     target_group_arn: pulumi.Output[str]
     dimensions: pulumi.Output[dict[str, str]]
-    """Of its target group's metrics."""
+    """CloudWatch dimensions of the target group's metrics."""
 
     def __init__(self, name: str, args: LoadBalancerArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:LoadBalancer", name, None, opts)
         child = pulumi.ResourceOptions(parent=self, delete_before_replace=args.public)
-        # AWS takes 32 characters, of which a name of Pulumi's own would take eight more.
-        called = name if args.public else None
+        # AWS limits names to 32 characters, and Pulumi's auto-naming would add eight.
+        explicit_name = name if args.public else None
         balancer = lb.LoadBalancer(
             name,
-            name=called,
+            name=explicit_name,
             load_balancer_type="network",
             internal=not args.public,
             subnets=args.subnets,
             security_groups=[args.security_group],
-            # Without it a zone whose only master is down answers nobody who asks in that zone.
+            # Without cross-zone balancing, requests to a zone fail while its only control plane node is down.
             enable_cross_zone_load_balancing=True,
             enable_deletion_protection=True,
             opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.needs)),
@@ -60,12 +61,12 @@ class LoadBalancer(pulumi.ComponentResource):
         self.arn = balancer.arn
         targets = lb.TargetGroup(
             name,
-            name=called,
+            name=explicit_name,
             vpc_id=args.vpc_id,
             target_type="instance",
             port=API_PORT,
             protocol="TCP",
-            # A master that reaches itself through the balancer would see its own address come from outside.
+            # With client IP preservation, a node cannot reach itself through the load balancer.
             preserve_client_ip="false",
             deregistration_delay=DEREGISTRATION_SECONDS,
             connection_termination=True,
@@ -90,7 +91,6 @@ class LoadBalancer(pulumi.ComponentResource):
 
 
 def health_check(*, asks_agents: bool) -> lb.TargetGroupHealthCheckArgs:
-    """How masters are asked whether they serve."""
     check = LOAD_BALANCER["aws"]
     return lb.TargetGroupHealthCheckArgs(
         enabled=True,
@@ -99,7 +99,7 @@ def health_check(*, asks_agents: bool) -> lb.TargetGroupHealthCheckArgs:
         port=str(AGENT_PORT if asks_agents else API_PORT),
         matcher="200",
         interval=int(check.interval_seconds),
-        # AWS refuses one that is not below the interval.
+        # AWS requires a timeout that is shorter than the interval.
         timeout=int(check.interval_seconds) - 1,
         healthy_threshold=check.threshold,
         unhealthy_threshold=check.threshold,

@@ -1,4 +1,4 @@
-"""The machines of a control plane on AWS: groups that replace what dies, and the volumes that outlive it."""
+"""Auto Scaling groups that replace failed control plane machines, and the etcd volumes that outlive the machines."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -15,18 +15,20 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.node.health import grace_period_seconds
 
 HOOK_SECONDS: Final = grace_period_seconds("aws") + 45
-"""How long a machine that ends may take to leave: an API server's whole grace period, then etcd's hand-over. No longer:
-it is also how long a dead machine keeps its member's volume."""
+"""Time that a terminating machine gets to shut down: the API server's grace period plus the etcd handover.
+
+Keep it short, because a failed machine also holds its etcd volume for this long.
+"""
 
 SHOWN: Final = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
-"""Keys of tags that the instance metadata can show, as EC2's own refusal has it."""
+"""Tag keys that EC2 allows in instance metadata, as stated by its error message."""
 
 METRICS: Final = (autoscaling.Metric.GROUP_DESIRED_CAPACITY, autoscaling.Metric.GROUP_IN_SERVICE_INSTANCES)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Durable:
-    """The resources that outlive the machine of a group of one."""
+    """Name and zone of the machine in a single-machine group, whose data volume survives replacement."""
 
     machine: str
     zone: str
@@ -34,25 +36,23 @@ class Durable:
 
 @dataclass(frozen=True, kw_only=True)
 class MachineGroupArgs(launching.Launched):
-    """The inputs of a group."""
-
     uid: pulumi.Input[str]
     role: Role
     count: int
     machine_type: str
     machine_type_is_chosen: bool
-    """Whether the stack names the type. If not, the one that the group began with stays, as its image does."""
+    """Whether the stack sets the instance type. If not, the group keeps its original type, like its image."""
     target_groups: Sequence[pulumi.Input[str]] = ()
     durable: Durable | None = None
 
 
 class MachineGroup(pulumi.ComponentResource):
-    """Machines of one role that come back by themselves; the resource is the group, not one incarnation."""
+    """Auto Scaling group of machines with one role. AWS replaces failed machines without a Pulumi update."""
 
     group_name: pulumi.Output[str]
     count: int
     volume_id: pulumi.Output[str] | None
-    """Of the volume that outlives the machine, where there is one."""
+    """ID of the etcd data volume, or None if the group has no volume."""
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:MachineGroup", name, None, opts)
@@ -70,20 +70,21 @@ class MachineGroup(pulumi.ComponentResource):
                 id=template.id, version=template.latest_version.apply(str)
             ),
             target_group_arns=args.target_groups,
-            # The machine's own check only. Judged by the API's, a lost quorum would have every master killed.
+            # Use only the EC2 health check. With the load balancer's check, a loss of quorum would terminate every
+            # control plane node.
             health_check_type="EC2",
-            # A machine whose check fails from its first minute on would stay for the provider's default of 300 s.
+            # With the provider's default, a machine that is unhealthy from the start would stay for 300 s.
             health_check_grace_period=60,
-            # Two machines of a member would fight for its volume: the old one goes first. Else the new one does; AWS
-            # takes no more than 100 between the two numbers.
+            # Only one machine can attach an etcd volume, so terminate the old machine first. Without a volume, launch
+            # the new machine first. AWS allows a difference of at most 100 between the two percentages.
             instance_maintenance_policy=autoscaling.GroupInstanceMaintenancePolicyArgs(
                 min_healthy_percentage=0 if args.durable else 90, max_healthy_percentage=100 if args.durable else 190
             ),
-            # `up` ends when a master answers, not when its machine exists.
+            # Make `up` wait until the API server responds, not only until the instance exists.
             wait_for_elb_capacity=args.count if args.target_groups else None,
             wait_for_capacity_timeout="15m",
-            # An account's first launch can fail on Auto Scaling's own role, which is seconds old, and any for want of
-            # capacity. The group tries again; the provider would give up at once.
+            # An account's first launch can fail because the Auto Scaling role is only seconds old, and any launch can
+            # fail for lack of capacity. The group retries, but the provider would fail immediately.
             ignore_failed_scaling_activities=True,
             enabled_metrics=METRICS,
             metrics_granularity="1Minute",
@@ -99,8 +100,8 @@ class MachineGroup(pulumi.ComponentResource):
             lifecycle_transition="autoscaling:EC2_INSTANCE_TERMINATING",
             heartbeat_timeout=HOOK_SECONDS,
             default_result="CONTINUE",
-            # It goes with its group. Deleted before it, it would hold no machine of a group that is deleted, and etcd
-            # would lose those members at once.
+            # AWS deletes the hook with its group. If Pulumi deleted the hook first, the group's machines would
+            # terminate without waiting, and etcd would lose those members abruptly.
             opts=pulumi.ResourceOptions(parent=group, retain_on_delete=True),
         )
         self.group_name, self.count = group.name, args.count
@@ -108,7 +109,7 @@ class MachineGroup(pulumi.ComponentResource):
 
     @property
     def tags(self) -> Mapping[str, pulumi.Input[str]]:
-        """By these a machine finds itself and its volume, and IAM tells this cluster's things from others'."""
+        """Tags that a machine uses to find its identity and volume, and that IAM policies use to match the cluster."""
         args = self.args
         machine = {MACHINE_TAG: args.durable.machine} if args.durable else {}
         return {CLUSTER_TAG: args.cluster, UID_TAG: args.uid, ROLE_TAG: str(args.role), "Name": self.name, **machine}
@@ -141,7 +142,10 @@ class MachineGroup(pulumi.ComponentResource):
         )
 
     def launched_tags(self, kind: str) -> Mapping[str, pulumi.Input[str]]:
-        """Of what comes and goes with a machine: not `MACHINE_TAG`, by which the volume that stays is found."""
+        """Return the tags of a resource that is launched with an instance.
+
+        `MACHINE_TAG` is omitted, because it must identify only the etcd data volume.
+        """
         tags = {**self.args.tags, **self.tags}
         return {
             key: value
@@ -151,6 +155,9 @@ class MachineGroup(pulumi.ComponentResource):
 
 
 def shown_to_machines(key: str) -> bool:
-    """Whether an instance can have a tag: agents read theirs from the instance metadata, and with tags in it EC2
-    refuses an instance with any other key. Its volumes and interfaces take them."""
+    """Return whether a tag key is allowed on an instance that exposes its tags in instance metadata.
+
+    Agents read their tags from the metadata, and EC2 then rejects other keys. Volumes and network interfaces accept all
+    keys.
+    """
     return SHOWN.fullmatch(key) is not None

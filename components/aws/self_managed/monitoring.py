@@ -1,4 +1,4 @@
-"""Monitoring of a control plane on AWS: alarms that fire in minutes, a topic to hear them, a dashboard."""
+"""CloudWatch alarms, an SNS topic and a dashboard for a self-managed control plane."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -15,16 +15,20 @@ from kube_ha.components.aws.self_managed.worker_group import JOIN_SECONDS, Worke
 from kube_ha.control_plane.topology import Topology
 
 CERTIFICATE_DAYS: Final = 30
-"""Leaves last a year and are renewed when a third of it is left: at 30 days renewal has failed for three months."""
+"""Alarm threshold for the remaining validity of a certificate.
+
+Leaf certificates last one year and are renewed with a third left. At 30 days, renewal has failed for three months.
+"""
 
 CONCERN_MINUTES: Final = 30
-"""Work that failed once is tried again every minute; what a restore drill found stays for an hour, until the next."""
+"""Time for which a warning must last to raise an alarm.
+
+Failed tasks are retried every minute. The result of a restore drill stays for an hour, until the next drill.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """The monitored resources."""
-
     region: str
     topology: Topology
     groups: Sequence[MachineGroup]
@@ -34,11 +38,11 @@ class MonitoringArgs:
     snapshots_prefix: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """The recipients of alarms, beside those who subscribe by themselves."""
+    """Email addresses to subscribe to the alarm topic."""
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Every alarm sends to one topic; people and pagers subscribe to it."""
+    """Alarms and a dashboard for a self-managed control plane. All alarms notify one SNS topic."""
 
     topic_arn: pulumi.Output[str]
 
@@ -69,61 +73,62 @@ class Monitoring(pulumi.ComponentResource):
             self.alarm(f"{group.name}-volume", stalled(group.name, group.volume_id))
 
     def snapshot_is_old(self) -> Alarm:
-        """No snapshot arrived in twice the time in which one should: counted by the bucket itself."""
-        arrivals = s3.BucketMetric(
+        """Create an S3 request metric, and return an alarm for two snapshot intervals without an upload."""
+        upload_metric = s3.BucketMetric(
             f"{self.name}-snapshots",
             bucket=self.args.bucket,
             name="snapshots",
             filter=s3.BucketMetricFilterArgs(prefix=self.args.snapshots_prefix),
             opts=self.child,
         )
-        twice = 2 * int(self.args.topology.snapshots.interval.total_seconds())
+        period_seconds = 2 * int(self.args.topology.snapshots.interval.total_seconds())
         return Alarm(
             namespace="AWS/S3",
             metric="PutRequests",
-            dimensions={"BucketName": arrivals.bucket, "FilterId": arrivals.name},
+            dimensions={"BucketName": upload_metric.bucket, "FilterId": upload_metric.name},
             statistic="Sum",
             comparison="LessThanThreshold",
             threshold=1,
-            minutes=twice // MINUTE,
-            period=twice,
-            says=f"no snapshot of etcd for {twice // MINUTE} minutes: a restore would lose more than it should",
+            minutes=period_seconds // MINUTE,
+            period=period_seconds,
+            says=f"no snapshot of etcd for {period_seconds // MINUTE} minutes: a restore would lose more than it should",
         )
 
     def alarm(self, name: str, alarm: Alarm) -> None:
         make(name, alarm, self.topic_arn, self.child)
 
     def graphs(self) -> dict[str, list[list[Any]]]:
-        shown = {
+        graphs = {
             "Machines in service": in_service(self.args.groups),
             "Agents that are not well": of_agents("Unwell", self.name),
             "What agents want people to know": of_agents("Concerns", self.name),
             "Days until the first certificate ends": of_agents("CertificateDays", self.name),
         }
         if self.args.load_balancer:
-            shown["Control plane nodes behind the load balancer"] = metrics_of_targets(self.args.load_balancer)
-        return shown
+            graphs["Control plane nodes behind the load balancer"] = metrics_of_targets(self.args.load_balancer)
+        return graphs
 
 
 def unhealthy(balancer: LoadBalancer, masters: int) -> Alarm:
-    """A master that the load balancer leaves out for longer than a replacement takes to be noticed."""
-    says = f"fewer than {masters} control plane nodes answer /readyz: one more loss may be an outage"
-    return fewer_serve(balancer, masters, "Minimum", 3, says)
+    """Return an alarm for a control plane node that fails the load balancer's health check for three minutes."""
+    description = f"fewer than {masters} control plane nodes answer /readyz: one more loss may be an outage"
+    return fewer_serve(balancer, masters, "Minimum", 3, description)
 
 
 def unavailable(cluster: str, balancer: LoadBalancer | None) -> Alarm:
-    """No API server that is ready, be it for want of machines or of an etcd leader: by the load balancer's word, and
-    where the cluster has none of ours by that of all agents.
+    """Return an alarm that fires when no API server is ready, for example because etcd has no leader.
+
+    The alarm uses the load balancer's health checks, or the agents' metrics if the stack has no load balancer.
     """
-    says = "no control plane node is ready: the API is down, or etcd has no leader"
+    description = "no control plane node is ready: the API is down, or etcd has no leader"
     if balancer is None:
-        everyone = said_by_agents(cluster, "Unwell", 3, says, missing="breaching")
-        return replace(everyone, statistic="Minimum")
-    return fewer_serve(balancer, 1, "Maximum", 2, says)
+        alarm = said_by_agents(cluster, "Unwell", 3, description, missing="breaching")
+        return replace(alarm, statistic="Minimum")
+    return fewer_serve(balancer, 1, "Maximum", 2, description)
 
 
 def fewer_serve(balancer: LoadBalancer, masters: int, statistic: str, minutes: int, says: str) -> Alarm:
-    """The load balancer finds fewer masters ready than so many."""
+    """Return an alarm that fires when the load balancer has fewer than `min_healthy` healthy targets."""
     return Alarm(
         namespace="AWS/NetworkELB",
         metric="HealthyHostCount",
@@ -137,7 +142,7 @@ def fewer_serve(balancer: LoadBalancer, masters: int, statistic: str, minutes: i
 
 
 def short(group: MachineGroup | WorkerGroup) -> Alarm:
-    """A group that cannot replace what died: no capacity, a wrong template, a used-up quota."""
+    """Return an alarm for a group that cannot replace a machine: no capacity, a bad template or an exhausted quota."""
     return Alarm(
         namespace="AWS/AutoScaling",
         metric="GroupInServiceInstances",
@@ -145,27 +150,26 @@ def short(group: MachineGroup | WorkerGroup) -> Alarm:
         statistic="Minimum",
         comparison="LessThanThreshold",
         threshold=group.count,
-        # A worker is in service only once its Node is Ready.
+        # A worker is in service only after its Node is Ready.
         minutes=JOIN_SECONDS // 60 if isinstance(group, WorkerGroup) else 5,
         says=f"{group.name} has fewer than {group.count} machines and does not get them back by itself",
     )
 
 
 def failed_check(group: MachineGroup) -> Alarm:
-    """A machine or its host that AWS finds broken; its group replaces it."""
+    """Return an alarm for a failed EC2 status check. The Auto Scaling group replaces the machine."""
     return Excess(
         namespace="AWS/EC2",
         metric="StatusCheckFailed",
         dimensions={"AutoScalingGroupName": group.group_name},
         minutes=3,
-        # Between two incarnations there is nothing to check.
+        # The metric has no data while a machine is being replaced.
         missing="notBreaching",
         says=f"a machine of {group.name} fails EC2's status check",
     )
 
 
 def stalled(machine: str, volume: pulumi.Input[str]) -> Alarm:
-    """A volume that takes no more writes."""
     return Excess(
         namespace="AWS/EBS",
         metric="VolumeStalledIOCheck",
@@ -176,7 +180,7 @@ def stalled(machine: str, volume: pulumi.Input[str]) -> Alarm:
 
 
 def said_by_agents(cluster: str, metric: str, minutes: int, says: str, *, missing: str = "notBreaching") -> Alarm:
-    """An agent counts something that should not be. Silence is the alarm `unwell`."""
+    """Return an alarm on a problem count that agents publish. `unhealthy_agents_alarm` covers missing data."""
     return Excess(
         namespace=METRICS_NAMESPACE,
         metric=metric,
@@ -188,13 +192,13 @@ def said_by_agents(cluster: str, metric: str, minutes: int, says: str, *, missin
 
 
 def unwell(cluster: str) -> Alarm:
-    """Agents say for minutes that something is not well: a member that does not join, an API server that ends."""
-    says = "a machine's agent is not well for ten minutes, or no agent speaks"
-    return said_by_agents(cluster, "Unwell", 10, says, missing="breaching")
+    """Return an alarm for agents that stay unhealthy, for example because an etcd member cannot join."""
+    description = "a machine's agent is not well for ten minutes, or no agent speaks"
+    return said_by_agents(cluster, "Unwell", 10, description, missing="breaching")
 
 
 def near_its_end(cluster: str) -> Alarm:
-    """A certificate that was not renewed when it was due; which one, the agents' own metrics say."""
+    """Return an alarm for a certificate whose renewal is overdue. The agents' metrics identify the certificate."""
     return Alarm(
         namespace=METRICS_NAMESPACE,
         metric="CertificateDays",
@@ -203,28 +207,31 @@ def near_its_end(cluster: str) -> Alarm:
         comparison="LessThanThreshold",
         threshold=CERTIFICATE_DAYS,
         minutes=10,
-        # Silence is the alarm of the agents.
+        # `unhealthy_agents_alarm` covers missing data.
         missing="notBreaching",
         says=f"a certificate of a machine ends in less than {CERTIFICATE_DAYS} days, and should have been renewed",
     )
 
 
 def concerned(cluster: str) -> Alarm:
-    """A snapshot that the restore drill found bad, snapshots that cannot be taken, a clock that is off: no machine is
-    unready because of it, and none of it mends itself.
+    """Return an alarm for agent warnings, such as a failed restore drill, failed snapshots or clock skew.
+
+    These problems do not make a machine unready, and they need an operator to fix them.
     """
-    says = "a machine's agent has a concern, such as a snapshot that could not be restored; its status says which"
-    return said_by_agents(cluster, "Concerns", CONCERN_MINUTES, says)
+    description = (
+        "a machine's agent has a concern, such as a snapshot that could not be restored; its status says which"
+    )
+    return said_by_agents(cluster, "Concerns", CONCERN_MINUTES, description)
 
 
 def outage(cluster: str) -> Alarm:
-    """No controller that leads, no name service, no Services: what the cluster's own users can do to it."""
-    says = "controllers, the name service or Services of the cluster do not work; a machine's status says why"
-    return said_by_agents(cluster, "Outages", 2, says)
+    """Return an alarm for in-cluster outages that users can cause: no controller leader, no DNS or no Services."""
+    description = "controllers, the name service or Services of the cluster do not work; a machine's status says why"
+    return said_by_agents(cluster, "Outages", 2, description)
 
 
 def of_agents(metric: str, cluster: str) -> list[list[Any]]:
-    """The worst that any agent says, as a dashboard spells it: the highest but for what runs out."""
+    """Return a dashboard series with the worst value of all agents: the maximum, or the minimum for days left."""
     return [
         [
             METRICS_NAMESPACE,
@@ -237,18 +244,18 @@ def of_agents(metric: str, cluster: str) -> list[list[Any]]:
 
 
 def in_service(groups: Sequence[MachineGroup]) -> list[list[Any]]:
-    """The metric of each group, as a dashboard spells it."""
+    """Return the dashboard series of in-service machines for each group."""
     return [
         ["AWS/AutoScaling", "GroupInServiceInstances", "AutoScalingGroupName", group.group_name] for group in groups
     ]
 
 
 def metrics_of_targets(balancer: LoadBalancer) -> list[list[Any]]:
-    """Healthy and unhealthy masters, as a dashboard spells it."""
+    """Return the dashboard series of healthy and unhealthy load balancer targets."""
     names = [
         "LoadBalancer",
-        balancer.dimensions.apply(lambda named: named["LoadBalancer"]),
+        balancer.dimensions.apply(lambda dimensions: dimensions["LoadBalancer"]),
         "TargetGroup",
-        balancer.dimensions.apply(lambda named: named["TargetGroup"]),
+        balancer.dimensions.apply(lambda dimensions: dimensions["TargetGroup"]),
     ]
     return [["AWS/NetworkELB", metric, *names] for metric in ("HealthyHostCount", "UnHealthyHostCount")]

@@ -1,4 +1,4 @@
-"""The secret store of a control plane on AWS: Secrets Manager, under the stack's own key."""
+"""Secrets Manager secrets of a control plane, encrypted with the stack's KMS key."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,13 +11,11 @@ from kube_ha.control_plane.secret_readers import readers
 from kube_ha.node.boot.machine import Role
 
 RECOVERY_DAYS: Final = 7
-"""How long a deleted secret can be brought back; the least that AWS takes."""
+"""Time for which a deleted secret can be restored. This is the minimum that AWS allows."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class SecretsArgs:
-    """The secrets, and their readers."""
-
     uid: pulumi.Output[str]
     values: Mapping[str, pulumi.Output[str]]
     key_arn: pulumi.Input[str]
@@ -25,10 +23,10 @@ class SecretsArgs:
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per CA or key; the machines' roles say who reads which."""
+    """One secret per CA or key. The machines' IAM roles control which secrets they can read."""
 
     readable: Mapping[Role, Sequence[pulumi.Output[str]]]
-    """Role → ARNs."""
+    """Role → ARNs of the secrets that its machines may read."""
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:Secrets", name, None, opts)
@@ -37,7 +35,8 @@ class Secrets(pulumi.ComponentResource):
         for secret in allowed:
             stored = secretsmanager.Secret(
                 f"{name}-{secret}",
-                # A name stays taken while a deleted secret can be brought back; the uid makes room for the next `up`.
+                # A deleted secret keeps its name during the recovery window. The UID lets a recreated stack use new
+                # names.
                 name=pulumi.Output.concat("kube-ha/", args.uid, "/", secret),
                 kms_key_id=args.key_arn,
                 recovery_window_in_days=RECOVERY_DAYS,
@@ -47,7 +46,8 @@ class Secrets(pulumi.ComponentResource):
                 f"{name}-{secret}",
                 secret_id=stored.id,
                 secret_string=args.values[secret],
-                # A dependency on the store covers its own children: a secret without content is not worth it.
+                # The version is a direct child, so that a dependency on this component also waits for the secret's
+                # value.
                 opts=pulumi.ResourceOptions(parent=self),
             )
             arns[secret] = stored.arn

@@ -1,31 +1,31 @@
-"""Security groups on AWS, which name each other, and the table of the traffic that they allow.
+"""Security groups of a self-managed cluster on AWS, and the traffic that they allow.
 
-| from | to | port | for |
+| from | to | port | purpose |
 |---|---|---|---|
-| clients' ranges, machines' network | load balancer | 6443 | the API |
-| load balancer | masters | 6443 | the API, and its check of /readyz |
-| clients' ranges, machines' network | Application Load Balancer | 443 | the API, with tokens |
-| Application Load Balancer | masters | 6443 | as the load balancer |
-| load balancers | masters | 9900 | their check, where the user has a probe |
-| masters | load balancer | 6443 | controllers and kubelets that go through the endpoint |
-| masters | a team's own load balancer | its port | the same, where the stack has none |
-| masters | masters, workers | all | the `kubernetes` Service, kubelets, webhooks, overlays |
-| workers | masters | UDP; TCP from 53, but for 2379 and 2380 | the same, DNS and metrics |
-| masters | the machines' network | 10250 | kubelets of workers |
-| pods | masters, and back | all | what is a pod's and what it talks to |
-| masters | members | 2379, 2381 | etcd, and the passthrough's check of it |
-| members | members | 2379 to 2381 | each other |
-| workers | members | 2381, 9900 | metrics |
-| masters, members | masters, members | 9900 | agents ask each other whether a machine may be replaced |
-| masters | everywhere | 443 | AWS, identity providers, registries |
-| members | everywhere | 443 | AWS, Debian's security updates |
-| the machines' network, pods | workers | all | kubelets, Services, other pods |
-| everywhere | workers | 30000 to 32767 | load balancers of Services, which keep their clients' addresses |
-| workers | everywhere | all | whatever runs on them |
+| client ranges, machine network | load balancer | 6443 | API |
+| load balancer | control plane | 6443 | API and /readyz health check |
+| client ranges, machine network | Application Load Balancer | 443 | API, with tokens |
+| Application Load Balancer | control plane | 6443 | API and /readyz health check |
+| load balancers | control plane | 9900 | health check, if the user has a probe |
+| control plane | load balancer | 6443 | controllers and kubelets that use the endpoint |
+| control plane | the user's own load balancer | its port | the same, if the stack has no load balancer |
+| control plane | control plane, workers | all | the `kubernetes` Service, kubelets, webhooks, overlays |
+| workers | control plane | UDP; TCP from 53, except 2379 and 2380 | the same, plus DNS and metrics |
+| control plane | machine network | 10250 | kubelets of workers |
+| pods | control plane, and back | all | pod traffic |
+| control plane | etcd | 2379, 2381 | etcd clients, and the local etcd proxy's health check |
+| etcd | etcd | 2379 to 2381 | traffic between members |
+| workers | etcd | 2381, 9900 | metrics |
+| control plane, etcd | control plane, etcd | 9900 | agents check whether a machine may be replaced |
+| control plane | anywhere | 443 | AWS APIs, identity providers, registries |
+| etcd | anywhere | 443 | AWS APIs, Debian security updates |
+| machine network, pods | workers | all | kubelets, Services, other pods |
+| anywhere | workers | 30000 to 32767 | load balancers of Services, which preserve client addresses |
+| workers | anywhere | all | workloads |
 
-A pod reaches other pods with its own address, and machines with that of its node.
-Every group also takes and sends ICMP "fragmentation needed": without it connections with large packets hang.
-Stacked masters are members too. Nothing listens for SSH.
+A pod uses its own address to reach other pods, and its node's address to reach machines.
+Every group allows ICMP "fragmentation needed" in both directions. Without it, connections with large packets hang.
+With stacked etcd, the etcd rules apply to the control plane nodes. No machine listens for SSH.
 """
 
 from collections.abc import Sequence
@@ -43,7 +43,7 @@ from kube_ha.node.health import AGENT_PORT, API_PORT
 from kube_ha.settings.load_balancer import numeric
 
 Ports = tuple[int, int] | None
-"""First and last; type and code for ICMP; None for all traffic."""
+"""First and last port, or ICMP type and code, or None for all traffic."""
 Rule = vpc.SecurityGroupIngressRule | vpc.SecurityGroupEgressRule
 
 KUBELET: Final = (10250, 10250)
@@ -51,49 +51,52 @@ API: Final = (API_PORT, API_PORT)
 ETCD_CLIENTS: Final = (CLIENT_PORT, CLIENT_PORT)
 ETCD_METRICS: Final = (METRICS_PORT, METRICS_PORT)
 ETCD: Final = (CLIENT_PORT, METRICS_PORT)
-"""With the peers' port between them."""
+"""etcd's client, peer and metrics ports."""
 STATUS: Final = (AGENT_PORT, AGENT_PORT)
 HTTPS: Final = (443, 443)
 NODE_PORTS: Final = (30000, 32767)
-"""Kubernetes' default range."""
+"""Default NodePort range of Kubernetes."""
 EVERY_PORT: Final = (0, 65535)
 BELOW_ETCD: Final = (53, CLIENT_PORT - 1)
 ABOVE_ETCD: Final = (METRICS_PORT, 65535)
-"""From DNS up, without the ports of its clients and peers."""
+"""Together with `BELOW_ETCD`: all ports from 53 (DNS) up, except etcd's client and peer ports."""
 ANYWHERE: Final = "0.0.0.0/0"
 
 
 @dataclass(frozen=True, kw_only=True)
 class SecurityGroupsArgs:
-    """The inputs of the groups."""
-
     vpc_id: pulumi.Input[str]
     machines_cidr: str
     pod_cidr: str
     client_cidrs: Sequence[str]
-    """Beside the machines' own network."""
+    """CIDR ranges that may reach the API, in addition to the machines' network."""
     external_etcd: bool
     load_balancer: bool
     application: bool = False
-    """Whether there is an Application Load Balancer too."""
+    """Whether the stack also has an Application Load Balancer."""
     asks_agents: bool = False
-    """Whether the load balancer asks the masters' agents."""
+    """Whether the load balancer's health checks go to the agents."""
     endpoint: str | None = None
-    """host:port of a load balancer that a team has itself."""
+    """`host:port` of the user's own load balancer."""
     services: bool = False
-    """Whether Services have load balancers, each of which says from where it is reached. Workers have no public
-    address."""
+    """Whether Services can have load balancers. Each of those restricts its own sources.
+
+    This opens node ports to all sources, but workers have no public address.
+    """
 
 
 class SecurityGroups(pulumi.ComponentResource):
-    """One group per role, one for the load balancer, one for the workers that join (`make worker` names it)."""
+    """Security groups for each machine role, the load balancers and the workers.
+
+    `kube-ha worker` prints the ID of the workers' group.
+    """
 
     masters: pulumi.Output[str]
     members: pulumi.Output[str]
-    """The masters' where they carry the members."""
+    """ID of the etcd members' group. With stacked etcd it is the control plane nodes' group."""
     load_balancer: pulumi.Output[str] | None
     application: pulumi.Output[str] | None
-    """The Application Load Balancer's."""
+    """ID of the Application Load Balancer's group."""
     workers: pulumi.Output[str]
 
     def __init__(self, name: str, args: SecurityGroupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -118,7 +121,6 @@ class SecurityGroups(pulumi.ComponentResource):
         self.register_outputs({"masters": self.masters, "members": self.members})
 
     def of_role(self, role: Role) -> pulumi.Output[str]:
-        """The group of a role's machines."""
         return self.members if role is Role.MEMBER else self.masters
 
     def balance(self, masters: ec2.SecurityGroup) -> pulumi.Output[str]:
@@ -127,7 +129,7 @@ class SecurityGroups(pulumi.ComponentResource):
         return balancer.id
 
     def lead(self, role: str, masters: ec2.SecurityGroup, port: tuple[int, int]) -> ec2.SecurityGroup:
-        """The group of a load balancer that clients reach at `port`."""
+        """Create the security group of a load balancer that clients reach on `port`."""
         balancer = self.group(role)
         self.admit_clients(role, balancer, port)
         self.allow(f"{role}-masters", balancer, masters, API)
@@ -136,13 +138,17 @@ class SecurityGroups(pulumi.ComponentResource):
         return balancer
 
     def admit_clients(self, role: str, group: ec2.SecurityGroup, port: tuple[int, int]) -> None:
-        """The machines' network, and the ranges that the stack names."""
+        """Allow ingress from the machines' network and the configured client ranges."""
         ranges = (self.args.machines_cidr, *self.args.client_cidrs)
         for cidr, alias in with_aliases(f"{self.name}-{role}-clients", ranges):
             self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
 
     def lead_to(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
-        """Let masters reach it; AWS knows no names in rules, and masters reach port 443 everywhere."""
+        """Allow control plane nodes to reach the user's own load balancer.
+
+        Rules cannot contain DNS names, so a named endpoint opens its port to all destinations. Port 443 is already
+        open.
+        """
         host, _, port = endpoint.partition(":")
         ports = (int(port), int(port))
         if ports != HTTPS:
@@ -174,7 +180,9 @@ class SecurityGroups(pulumi.ComponentResource):
     def rules_of_nodes(
         self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup, workers: ec2.SecurityGroup
     ) -> None:
-        """Ranges, since pods and network plugins choose their own ports."""
+        """Allow traffic between nodes. The rules use port ranges, because pods and network plugins choose their own
+        ports.
+        """
         self.allow("masters-all", masters, masters, None)
         self.egress("masters-workers-all", masters, None, group=workers)
         self.ingress("workers-masters-udp", masters, EVERY_PORT, group=workers, protocol="udp")
@@ -199,7 +207,7 @@ class SecurityGroups(pulumi.ComponentResource):
         return group
 
     def allow(self, name: str, source: ec2.SecurityGroup, target: ec2.SecurityGroup, ports: Ports) -> None:
-        """Both halves of a way: out of `source` and into `target`."""
+        """Create an egress rule on `source` and the matching ingress rule on `target`."""
         self.egress(name, source, ports, group=target)
         self.ingress(name, target, ports, group=source)
 
@@ -235,7 +243,7 @@ def properties(
     cidr: str | None = None,
     protocol: str = "tcp",
 ) -> dict[str, Any]:
-    """The properties of a rule that say who is at its other end; without ports it is for all traffic."""
+    """Return a rule's protocol and peer properties. Without ports, the rule covers all traffic."""
     return {
         "ip_protocol": protocol if ports else "-1",
         "referenced_security_group_id": group.id if group else None,

@@ -1,4 +1,4 @@
-"""The user data of machines on AWS, and the files that they fetch: a stock image has nothing of ours."""
+"""User data for EC2 machines, and the files that they download. The stock image contains no kube-ha files."""
 
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
@@ -15,9 +15,12 @@ from kube_ha.toolchain.image.catalogue import FOR_WORKERS, PROGRAMS
 from kube_ha.toolchain.platforms import here
 
 LIBRARIES: Final = "agent-libraries-aws"
-"""The archive that the agent's own process needs; the agent fetches the others."""
+"""Archive that the agent needs in order to start. The agent downloads the other artifacts."""
 AUTOSCALER: Final = "image-cluster-autoscaler"
-"""Left out unless a stack asks for it. The EBS CSI driver never is: switched off, it stays while there are volumes."""
+"""Artifact that is uploaded only if the stack enables the autoscaler.
+
+The EBS CSI driver is always uploaded, because it keeps running after it is disabled while volumes exist.
+"""
 
 CHECKSUMS: Final = "checksums"
 """Key of `Checksums` among the saved settings."""
@@ -27,36 +30,36 @@ Checksums = Mapping[str, Mapping[str, str]]
 
 @dataclass(frozen=True)
 class Provisions:
-    """Everything that machines fetch, and the cloud-init that makes them fetch it."""
+    """Files that machines download, and the cloud-init user data that downloads them."""
 
     files: Sequence[artifacts.Artifact]
-    """Binaries, container images and what the image's Debian lacks."""
+    """Binaries, container images and packages that the Debian image lacks."""
     libraries: artifacts.Artifact
-    """The libraries that the agent imports, AWS's SDK among them."""
+    """Python libraries that the agent imports, including the AWS SDK."""
     agent: bundle.Bundle
     checksums: Checksums = field(default_factory=dict)
 
     @property
     def uploads(self) -> Mapping[str, Upload]:
-        """Key in the bucket → file."""
+        """Object key → file."""
         files = uploads([*self.files, self.libraries])
         return {**files, self.agent.key: Upload(self.agent.file, self.agent.sha256)}
 
     @property
     def for_workers(self) -> Sequence[artifacts.Artifact]:
-        """The files that a worker's image lacks."""
+        """Files that workers download."""
         return [file for file in self.files if file.name in FOR_WORKERS]
 
     def user_data(self, cluster: Cluster, identity: Identity) -> str:
-        """The cloud-init of a machine, or of all machines of a group."""
-        wanted = [machine_document.artifact(file) for file in self.files if identity.role in file.roles]
+        """Return the cloud-init user data for a machine or a group of machines."""
+        role_files = [machine_document.artifact(file) for file in self.files if identity.role in file.roles]
         source = cloud_init.AgentSource(
             bundle_key=self.agent.key,
             bundle_sha256=self.agent.sha256,
             libraries_key=self.libraries.key,
             libraries_sha256=self.libraries.sha256,
         )
-        return cloud_init.render(document(cluster, identity, wanted), source)
+        return cloud_init.render(document(cluster, identity, role_files), source)
 
 
 def provisions(
@@ -67,31 +70,33 @@ def provisions(
     substitutes: bool = False,
     checksums: Checksums | None = None,
 ) -> Provisions:
-    """Return the files for machines of an architecture (default: this host's), and download the missing ones.
+    """Return the files for machines of an architecture (default: this host's), and download the missing files.
 
     A preview downloads nothing. It takes the checksums of missing files from the last update's `checksums`.
 
     Raises:
-        RunError: a download failed.
+        RunError: A download failed.
     """
     architecture = architecture or here().architecture
     with getting.shown(), versions.of(kubernetes, etcd):
-        found = cloud_artifacts.provide("aws", architecture, substitutes=substitutes, download=getting.needs_files())
+        provided = cloud_artifacts.provide("aws", architecture, substitutes=substitutes, download=getting.needs_files())
         fingerprint = cloud_artifacts.inputs("aws", architecture)
-    if (known := (checksums or {}).get(fingerprint)) and found[0].source == artifacts.NOT_DOWNLOADED:
-        found = tuple(replace(file, sha256=known[file.name]) for file in found if file.name in known)
-    libraries = next(file for file in found if file.name == LIBRARIES)
-    files = [*(program(name) for name in PROGRAMS), *(file for file in found if file is not libraries)]
+    if (saved_checksums := (checksums or {}).get(fingerprint)) and provided[0].source == artifacts.NOT_DOWNLOADED:
+        provided = tuple(
+            replace(file, sha256=saved_checksums[file.name]) for file in provided if file.name in saved_checksums
+        )
+    libraries = next(file for file in provided if file.name == LIBRARIES)
+    files = [*(program(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]
     return Provisions(
         files=files,
         libraries=libraries,
         agent=bundle.build(cache.root() / "agent"),
-        checksums={fingerprint: {file.name: file.sha256 for file in found}},
+        checksums={fingerprint: {file.name: file.sha256 for file in provided}},
     )
 
 
 def program(name: str) -> artifacts.Artifact:
-    """One of ours for workers, as a file that they fetch."""
+    """Write a kube-ha worker script to the cache, and return it as an artifact."""
     content = bare(PROGRAMS[name].program()).encode()
     sha256 = hashlib.sha256(content).hexdigest()
     source = cache.root() / "agent" / f"{name}-{sha256}.py"
@@ -103,5 +108,5 @@ def program(name: str) -> artifacts.Artifact:
 
 
 def uploads(files: Iterable[artifacts.Artifact]) -> Mapping[str, Upload]:
-    """Key in the bucket → file."""
+    """Return object key → file."""
     return {file.key: Upload(file.source, file.sha256) for file in files}

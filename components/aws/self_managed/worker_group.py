@@ -1,7 +1,7 @@
-"""A group of workers on AWS: one Auto Scaling group over its zones, which replaces and rolls its machines by itself.
+"""Worker group on AWS: one Auto Scaling group that replaces and updates its machines across its zones.
 
-AWS alone replaces workers, not an agent as with masters: what runs on them can run elsewhere, and leaves before its
-machine ends (`kube_ha/node/kubernetes/worker_drain.py`).
+AWS replaces workers without coordination by an agent, because their pods can run elsewhere. Each worker is drained
+before it terminates (`kube_ha/node/kubernetes/worker_drain.py`).
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,63 +23,67 @@ from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
 LEAST_PERCENT: Final = 100
 MOST_PERCENT: Final = 110
-"""Of a group that has its machines replaced: the new one comes first, one at a time or a tenth of them. AWS calls it
-"launch before terminating"."""
+"""Capacity limits during replacement ("launch before terminating"): one extra machine, or 10% of the group."""
 
 JOIN_SECONDS: Final = 600
-"""From a machine's power to its Node's being Ready, at most. The way back cancels a roll, which waits for this; the
-provider gives it 15 minutes."""
+"""Longest time from the start of an instance until its Node is Ready.
+
+A rollback cancels the instance refresh, which waits for this timeout. The provider allows 15 minutes for that.
+"""
 
 WARMUP_SECONDS: Final = 180
-"""From a Node's being Ready to the end of the machine that it replaces: DaemonSets start, load balancers find it."""
+"""Delay between a new Node becoming Ready and the termination of the old machine.
+
+DaemonSets start and load balancers register the new Node during this time.
+"""
 
 HOOK_SECONDS: Final = int(NOTICE_SECONDS + LEAVE_SECONDS)
-"""How long a machine that ends may take to drain; a dead one only delays its own end, not its successor."""
+"""Time that a terminating machine gets to drain. A failed machine does not delay its replacement."""
 
 REMOVAL: Final = "30m"
-"""A group that is removed drains first: longer than the provider waits by itself."""
+"""Timeout for deleting a group. Draining can take longer than the provider's default."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class WorkerGroupArgs(launching.Launched):
-    """The inputs of a group; with a subnet in each of its zones."""
+    """Inputs of a worker group. `subnets` has one subnet in each of the group's zones."""
 
     group_name: pulumi.Output[str]
-    """Of the Auto Scaling group, and of its hook: the machines are told it before there is one."""
+    """Name of the Auto Scaling group and its drain hook. The user data needs the name before the group exists."""
     settings: WorkerSettings
     types: Sequence[str]
-    """Of machines, the preferred one first."""
+    """Instance types, preferred type first."""
     balanced: bool
-    """Whether load balancers of Services lead to them."""
+    """Whether the load balancers of Services send traffic to these workers."""
 
 
 class WorkerGroup(pulumi.ComponentResource):
-    """As many workers as its settings say, or as an autoscaler wants between their limits."""
+    """Auto Scaling group with a fixed size, or with limits between which an autoscaler sets the size."""
 
     group_name: pulumi.Output[str]
     count: int
-    """At least."""
+    """Minimum number of workers."""
 
     def __init__(self, name: str, args: WorkerGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:WorkerGroup", name, None, opts)
         self.name, self.args = name, args
-        self.count, most = args.settings.sizes(len(args.subnets))
-        scaled = args.settings.min is not None
+        self.count, max_size = args.settings.sizes(len(args.subnets))
+        is_autoscaled = args.settings.min is not None
         group = autoscaling.Group(
             name,
             name=args.group_name,
             min_size=self.count,
-            max_size=most,
-            # Between two limits it is the autoscaler's: a number here would undo its work at every `up`.
-            desired_capacity=None if scaled else most,
-            # After a new minimum the provider would wait for exactly the size in its state, and fail.
-            wait_for_capacity_timeout="0" if scaled else None,
+            max_size=max_size,
+            # The autoscaler owns the size. Setting it here would reset it on every `up`.
+            desired_capacity=None if is_autoscaled else max_size,
+            # After a change of the minimum, the provider would wait for exactly the size in its state, and fail.
+            wait_for_capacity_timeout="0" if is_autoscaled else None,
             vpc_zone_identifiers=args.subnets,
             mixed_instances_policy=self.machines(self.template()),
-            # Replaces a spot machine that is likely to be taken before it is.
+            # Replace a Spot instance early when it is at risk of interruption.
             capacity_rebalance=args.settings.spot,
-            # An autoscaler reckons with the Nodes that there are; AWS would end some to balance the zones.
-            suspended_processes=["AZRebalance"] if scaled else None,
+            # Zone rebalancing would terminate Nodes that the autoscaler counts on.
+            suspended_processes=["AZRebalance"] if is_autoscaled else None,
             health_check_type="EC2",
             health_check_grace_period=60,
             default_instance_warmup=WARMUP_SECONDS,
@@ -91,17 +95,21 @@ class WorkerGroup(pulumi.ComponentResource):
                 preferences=autoscaling.GroupInstanceRefreshPreferencesArgs(
                     min_healthy_percentage=LEAST_PERCENT,
                     max_healthy_percentage=MOST_PERCENT,
-                    # An updated machine stays when a second change comes during the first.
+                    # Do not replace an up-to-date machine again when a second change arrives during a refresh.
                     skip_matching=True,
                 ),
             ),
-            # The group tries a failed launch again; the provider would give up at once.
+            # The group retries a failed launch, but the provider would fail immediately.
             ignore_failed_scaling_activities=True,
             enabled_metrics=METRICS,
             metrics_granularity="1Minute",
             tags=[
                 autoscaling.GroupTagArgs(key=key, value=value, propagate_at_launch=False)
-                for key, value in {**self.tags, ROLE_TAG: WORKER, **(self.autoscaled() if scaled else {})}.items()
+                for key, value in {
+                    **self.tags,
+                    ROLE_TAG: WORKER,
+                    **(self.autoscaled() if is_autoscaled else {}),
+                }.items()
             ],
             opts=pulumi.ResourceOptions(
                 parent=self, depends_on=args.needs, custom_timeouts=pulumi.CustomTimeouts(delete=REMOVAL)
@@ -114,11 +122,12 @@ class WorkerGroup(pulumi.ComponentResource):
             lifecycle_transition="autoscaling:EC2_INSTANCE_TERMINATING",
             heartbeat_timeout=HOOK_SECONDS,
             default_result="CONTINUE",
-            # It goes with its group. Deleted before it, it would hold no machine of a group that is deleted.
+            # AWS deletes the hook with its group. If Pulumi deleted the hook first, the machines would not be drained.
             opts=pulumi.ResourceOptions(parent=group, retain_on_delete=True),
         )
-        # To EC2 a machine that never joins is healthy: a roll would replace every worker by such a one. The hook comes
-        # after the first machines of a fixed count, which wait for a control plane, or for the user's network plugin.
+        # EC2 considers a machine healthy even if it never joins, so without this hook a refresh could replace all
+        # workers with broken machines. The hook is created after the first machines of a fixed-size group, because they
+        # may wait for the control plane or for the user's network plugin.
         autoscaling.LifecycleHook(
             f"{name}-ready",
             name=READY_HOOK,
@@ -133,28 +142,29 @@ class WorkerGroup(pulumi.ComponentResource):
 
     @property
     def tags(self) -> Mapping[str, str]:
-        """Of all that belongs to the group. By the cluster's, masters find the interface that a route to pods leads
-        to."""
+        """Tags of all the group's resources. The control plane finds the interfaces for pod routes by the cluster tag."""
         return {**self.args.tags, CLUSTER_TAG: self.args.cluster, "Name": self.name}
 
     def launched_tags(self, kind: str) -> Mapping[str, str]:
-        """Of what comes and goes with a machine."""
-        marked = kind == "instance" and self.args.balanced
-        return {**self.tags, **({kubernetes_tag(self.args.cluster): OWNED} if marked else {})}
+        """Return the tags of a resource that is launched with an instance."""
+        is_target = kind == "instance" and self.args.balanced
+        return {**self.tags, **({kubernetes_tag(self.args.cluster): OWNED} if is_target else {})}
 
     def autoscaled(self) -> Mapping[str, str]:
-        """The tags that cluster-autoscaler looks for (its README for AWS, "Auto-Discovery Setup")."""
+        """Return the tags that cluster-autoscaler looks for (its AWS README, "Auto-Discovery Setup")."""
         labels = {GROUP_LABEL: self.args.settings.name, **self.args.settings.labels}
         taints = map(Taint.read, self.args.settings.taints)
         return {
             f"{autoscaler.TAG}/enabled": "true",
             f"{autoscaler.TAG}/{self.args.cluster}": "owned",
             **{f"{autoscaler.TAG}/node-template/label/{key}": value for key, value in labels.items()},
-            **{f"{autoscaler.TAG}/node-template/taint/{one.key}": f"{one.value}:{one.effect}" for one in taints},
+            **{
+                f"{autoscaler.TAG}/node-template/taint/{taint.key}": f"{taint.value}:{taint.effect}" for taint in taints
+            },
         }
 
     def machines(self, template: ec2.LaunchTemplate) -> autoscaling.GroupMixedInstancesPolicyArgs:
-        """Of the first type that AWS has at that moment; spot machines where they are cheap and likely to stay."""
+        """Return a policy that launches the first available type, or cheap Spot capacity with few interruptions."""
         return autoscaling.GroupMixedInstancesPolicyArgs(
             instances_distribution=autoscaling.GroupMixedInstancesPolicyInstancesDistributionArgs(
                 on_demand_allocation_strategy="prioritized",

@@ -1,4 +1,4 @@
-"""The credentials of workers on AWS: a secret with a bootstrap token, and a role that reads only it and binaries."""
+"""Worker credentials on AWS: a secret with a bootstrap token, and a role that can read only the token and binaries."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,26 +13,27 @@ from kube_ha.components.aws.self_managed.secrets import RECOVERY_DAYS
 from kube_ha.node.kubernetes.bootstrap_token import SECRET
 
 SUFFIX: Final = "worker"
-"""Of the name of the instance profile, after the stack's."""
+"""Suffix after the stack name in the name of the instance profile."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class WorkersArgs:
-    """The inputs of the join credentials."""
-
     uid: pulumi.Output[str]
     region: str
     key_arn: pulumi.Output[str]
     bucket_arn: pulumi.Output[str]
     allowed: Sequence[policies.Statement] = ()
-    """Their role's permissions beside joining."""
+    """Policy statements for the workers' role, in addition to the permissions needed to join."""
 
 
 class Workers(pulumi.ComponentResource):
-    """The secret has no content from here: the masters write it, and renew it before it expires."""
+    """Token secret and IAM role for workers.
+
+    The secret is created empty. The control plane nodes write the token and renew it before it expires.
+    """
 
     secret: pulumi.Output[str]
-    """Name of the one with the token."""
+    """Name of the token secret."""
     token_arn: pulumi.Output[str]
     instance_profile_arn: pulumi.Output[str]
 
@@ -47,7 +48,7 @@ class Workers(pulumi.ComponentResource):
             opts=child,
         )
         self.secret, self.token_arn = token.name, token.arn
-        allowed = policies.worker(args.region, token.arn, args.bucket_arn, args.key_arn, *args.allowed)
-        self.identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=allowed), opts=child)
+        policy = policies.worker(args.region, token.arn, args.bucket_arn, args.key_arn, *args.allowed)
+        self.identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=policy), opts=child)
         self.instance_profile_arn = self.identity.instance_profile_arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

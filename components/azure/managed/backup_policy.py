@@ -1,4 +1,4 @@
-"""When Azure Backup copies a cluster, and how long it keeps what, in its own words. Pure but for the SDK's types."""
+"""Convert a backup plan to an Azure Backup policy. Makes no API calls."""
 
 from typing import Final
 
@@ -8,22 +8,22 @@ from kube_ha.components.azure.managed.levers import BackupPlan
 
 CLUSTERS: Final = "Microsoft.ContainerService/managedClusters"
 FIRST: Final = "2026-01-01T01:00:00+00:00"
-"""The schedule counts from here: an hour before the windows in which nodes are upgraded."""
+"""Start of the schedule, one hour before the maintenance windows for node upgrades."""
 TAG: Final = "Default"
 
 
 def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
-    """A schedule, and one life for all that it makes."""
+    """Return a policy with one schedule and one retention period."""
     snapshots = backup.DataStoreInfoBaseArgs(data_store_type="OperationalStore", object_type="DataStoreInfoBase")
-    everything = backup.TaggingCriteriaArgs(
+    default_criteria = backup.TaggingCriteriaArgs(
         is_default=True, tagging_priority=99, tag_info=backup.RetentionTagArgs(tag_name=TAG)
     )
     schedule = backup.ScheduleBasedTriggerContextArgs(
         object_type="ScheduleBasedTriggerContext",
         schedule=backup.BackupScheduleArgs(repeating_time_intervals=[f"R/{FIRST}/{interval(plan.every_hours)}"]),
-        tagging_criteria=[everything],
+        tagging_criteria=[default_criteria],
     )
-    life = backup.SourceLifeCycleArgs(
+    lifecycle = backup.SourceLifeCycleArgs(
         delete_after=backup.AbsoluteDeleteOptionArgs(
             object_type="AbsoluteDeleteOption", duration=f"P{plan.keep_days}D"
         ),
@@ -43,12 +43,12 @@ def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
                 trigger=schedule,
             ),
             backup.AzureRetentionRuleArgs(
-                name=TAG, object_type="AzureRetentionRule", is_default=True, lifecycles=[life]
+                name=TAG, object_type="AzureRetentionRule", is_default=True, lifecycles=[lifecycle]
             ),
         ],
     )
 
 
 def interval(hours: int) -> str:
-    """ISO 8601, as Azure Backup wants it: a day is a day."""
+    """Return the interval as an ISO 8601 duration. Azure Backup expects `P1D` for 24 hours."""
     return "P1D" if hours == 24 else f"PT{hours}H"

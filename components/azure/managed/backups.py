@@ -1,4 +1,4 @@
-"""Backups of a managed cluster on Azure: its objects in a storage account, its volumes as snapshots of disks."""
+"""Azure Backup for an AKS cluster: Kubernetes objects go to a storage account, and volumes to disk snapshots."""
 
 from dataclasses import dataclass
 from typing import Any, Final
@@ -14,16 +14,14 @@ from kube_ha.components.azure.roles import Role, assign, principal_of, settled
 
 CONTAINER: Final = "backups"
 EXTENSION: Final = "azure-aks-backup"
-"""The name that Azure's own tools give it, and look for."""
+"""Extension name that Azure's own tools use and look for."""
 DELETED_BLOBS_DAYS: Final = 14
 
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """The backups' source, schedule and identity."""
-
     place: Place
-    """Of what outlives the stack."""
+    """Resource group for the resources that are kept when the stack is destroyed."""
     plan: BackupPlan
     cluster: containerservice.ManagedCluster
     cluster_group: pulumi.Input[str]
@@ -35,9 +33,9 @@ class BackupsArgs:
 
 
 class Backups(pulumi.ComponentResource):
-    """A vault, a private storage account, a group for snapshots, and the agent in the cluster that fills them.
+    """Backup vault, private storage account, resource group for snapshots, and the cluster's backup extension.
 
-    The backups' storage outlives the stack: it is for the day on which the stack is gone.
+    The backup storage is kept when the stack is destroyed, so that the cluster can be restored afterwards.
     """
 
     vault_id: pulumi.Output[str]
@@ -46,7 +44,7 @@ class Backups(pulumi.ComponentResource):
         super().__init__("kube-ha:azure:Backups", name, None, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        # Its own removal takes nodes, which are on their way out.
+        # Uninstalling the extension needs running nodes, so let the deletion of the cluster remove it.
         self.within_cluster = pulumi.ResourceOptions(parent=self, deleted_with=args.cluster)
         self.kept = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
         self.vault = self.backup_vault()
@@ -55,8 +53,8 @@ class Backups(pulumi.ComponentResource):
             f"{name}-snapshots", location=args.place.location, tags=args.place.tags, opts=self.kept
         )
         self.account = self.storage_account()
-        trusted = self.trust_vault()
-        self.protect_cluster([*self.vault_may(), self.cluster_may(), self.agent()], trusted)
+        trusted_access = self.trust_vault()
+        self.protect_cluster([*self.vault_may(), self.cluster_may(), self.agent()], trusted_access)
         self.register_outputs({"vaultId": self.vault_id})
 
     def backup_vault(self) -> backup.BackupVault:
@@ -77,9 +75,9 @@ class Backups(pulumi.ComponentResource):
         )
 
     def storage_account(self) -> storage.StorageAccount:
-        """Over three zones, for the nodes alone, by their identity: it has no keys to leak."""
+        """Create a zone-redundant storage account that only the node subnet can reach. Shared keys are disabled."""
         account = storage.StorageAccount(
-            # Names of accounts are letters and digits, 24 at most, eight of which Pulumi adds.
+            # Account names have at most 24 letters and digits, and Pulumi's auto-naming adds eight.
             self.name.replace("-", "")[:16],
             **self.args.place.arguments,
             kind="StorageV2",
@@ -98,7 +96,7 @@ class Backups(pulumi.ComponentResource):
             ),
             opts=self.kept,
         )
-        within = pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(parent=account))
+        account_child = pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(parent=account))
         storage.BlobServiceProperties(
             f"{self.name}-versions",
             blob_services_name="default",
@@ -106,7 +104,7 @@ class Backups(pulumi.ComponentResource):
             resource_group_name=self.args.place.resource_group,
             is_versioning_enabled=True,
             delete_retention_policy=storage.DeleteRetentionPolicyArgs(enabled=True, days=DELETED_BLOBS_DAYS),
-            opts=within,
+            opts=account_child,
         )
         self.container = storage.BlobContainer(
             f"{self.name}-backups",
@@ -114,12 +112,12 @@ class Backups(pulumi.ComponentResource):
             account_name=account.name,
             resource_group_name=self.args.place.resource_group,
             public_access=storage.PublicAccess.NONE,
-            opts=within,
+            opts=account_child,
         )
         return account
 
     def trust_vault(self) -> pulumi.Resource:
-        """The vault speaks with its agent in the cluster."""
+        """Allow the vault to communicate with the backup extension in the cluster."""
         return containerservice.TrustedAccessRoleBinding(
             self.name,
             trusted_access_role_binding_name="backup",
@@ -131,16 +129,16 @@ class Backups(pulumi.ComponentResource):
         )
 
     def vault_may(self) -> list[authorization.RoleAssignment]:
-        """The vault reads the cluster and the group of its snapshots."""
-        itself = principal_of(self.vault, self.vault.identity)
-        reads = {"cluster": self.args.cluster.id, "snapshots": self.snapshots.id}
+        """Allow the vault to read the cluster and the snapshots' resource group."""
+        vault_principal = principal_of(self.vault, self.vault.identity)
+        scopes = {"cluster": self.args.cluster.id, "snapshots": self.snapshots.id}
         return [
-            assign(f"{self.name}-vault-reads-{what}", Role.READER, to=itself, on=on, opts=self.child)
-            for what, on in reads.items()
+            assign(f"{self.name}-vault-reads-{label}", Role.READER, to=vault_principal, on=scope, opts=self.child)
+            for label, scope in scopes.items()
         ]
 
     def cluster_may(self) -> authorization.RoleAssignment:
-        """The cluster keeps snapshots of its disks."""
+        """Allow the cluster to create disk snapshots."""
         return assign(
             f"{self.name}-cluster-keeps-snapshots",
             Role.CONTRIBUTOR,
@@ -150,7 +148,7 @@ class Backups(pulumi.ComponentResource):
         )
 
     def agent(self) -> authorization.RoleAssignment:
-        """The extension that copies the cluster's objects; it has an identity of its own."""
+        """Install the backup extension, and return the role assignment that lets it write to the storage account."""
         extension = kubernetesconfiguration.Extension(
             self.name,
             extension_name=EXTENSION,
@@ -170,7 +168,7 @@ class Backups(pulumi.ComponentResource):
                 "configuration.backupStorageLocation.config.storageAccount": self.account.name,
                 "configuration.backupStorageLocation.config.storageAccountURI": self.account.primary_endpoints.blob,
                 "configuration.backupStorageLocation.config.subscriptionId": self.args.subscription,
-                # The account takes no keys: the agent comes as itself.
+                # Shared keys are disabled, so the extension authenticates with its own identity.
                 "configuration.backupStorageLocation.config.useAAD": "true",
                 "credentials.tenantId": self.args.tenant,
             },
@@ -185,7 +183,7 @@ class Backups(pulumi.ComponentResource):
         )
 
     def protect_cluster(self, may: list[authorization.RoleAssignment], trusted: pulumi.Resource) -> None:
-        """Begin: Azure checks what everybody may do before it says yes."""
+        """Start the backups. Azure validates the role assignments first, so they must have propagated."""
         plan = backup.BackupPolicy(
             self.name,
             resource_group_name=self.args.place.resource_group,
@@ -201,7 +199,7 @@ class Backups(pulumi.ComponentResource):
             "resource_location": self.args.place.location,
             "datasource_type": CLUSTERS,
         }
-        everything = backup.KubernetesClusterBackupDatasourceParametersArgs(
+        backup_parameters = backup.KubernetesClusterBackupDatasourceParametersArgs(
             object_type="KubernetesClusterBackupDatasourceParameters",
             include_cluster_scope_resources=True,
             snapshot_volumes=True,
@@ -224,10 +222,10 @@ class Backups(pulumi.ComponentResource):
                 policy_info=backup.PolicyInfoArgs(
                     policy_id=settled(plan.id, may),
                     policy_parameters=backup.PolicyParametersArgs(
-                        backup_datasource_parameters_list=[everything], data_store_parameters_list=[snapshots]
+                        backup_datasource_parameters_list=[backup_parameters], data_store_parameters_list=[snapshots]
                     ),
                 ),
             ),
-            # To delete it is to delete the backups that it made.
+            # Deleting the backup instance would delete its backups.
             opts=pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(depends_on=[trusted, *may])),
         )

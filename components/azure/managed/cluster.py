@@ -1,4 +1,4 @@
-"""The managed cluster itself: everything that AKS takes at once."""
+"""AKS cluster with its node pools and maintenance windows."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,21 +20,19 @@ from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.settings.network import NetworkSettings
 
 DNS_ADDRESS: Final = 10
-"""Of the Service network, which of its addresses is the cluster's DNS; AKS' own habit."""
+"""Offset of the cluster DNS address in the Service range. This is the AKS convention."""
 
 WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
-"""Names that AKS gives its windows → day: working days, when somebody is there, and never both on one."""
+"""AKS maintenance schedule name → weekday. The schedules use different working days, when operators are available."""
 WINDOW_START: Final = "02:00"
 WINDOW_HOURS: Final = 4
-"""The least that AKS takes; UTC."""
+"""Length of a maintenance window, which is the AKS minimum. `WINDOW_START` is in UTC."""
 
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """The inputs of a cluster."""
-
     place: Place
     tier: str
     levers: Levers
@@ -42,38 +40,38 @@ class ClusterArgs:
     nodes: Nodes
     workers: Sequence[NodePool]
     version: str | None
-    """A minor one; None leaves it to AKS."""
+    """Kubernetes minor version. None lets AKS choose."""
     ranges: NetworkSettings
     public_to: Sequence[IPv4Network]
-    """The ranges that may reach the API from the internet; empty means nobody, and that it has no public address."""
+    """CIDR ranges that may reach the API from the internet. If empty, the API has no public address."""
     administrators: Sequence[str]
     network: Network | ExistingNetwork
     identity: Identity
     encryption: Encryption | None
     logs: pulumi.Input[str] | None
-    """ID of the workspace that Container insights writes to."""
+    """ID of the workspace to which Container insights writes."""
 
 
 class Cluster(pulumi.ComponentResource):
-    """A cluster, its pools, and when it may be upgraded."""
-
     resource: aks.ManagedCluster
     host: pulumi.Output[str]
-    """Name of the API's endpoint."""
+    """DNS name of the API endpoint."""
     issuer: pulumi.Output[dict[str, str]]
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Cluster", name, None, opts)
         self.name, self.args = name, args
         self.resource = self.managed_cluster()
-        # AKS deletes them with the cluster: one by one they would wait for each other.
-        within = pulumi.ResourceOptions(parent=self, deleted_with=self.resource)
+        # AKS deletes these resources with the cluster. Separate deletions would have to wait for each other.
+        deleted_with_cluster = pulumi.ResourceOptions(parent=self, deleted_with=self.resource)
         if args.levers.own_system_pool:
-            node_pools.workload_pools(name, args.nodes, args.zones, self.resource.name, within)
+            node_pools.workload_pools(name, args.nodes, args.zones, self.resource.name, deleted_with_cluster)
         for pool in args.workers:
-            node_pools.worker_pool(f"{name}-workers-{pool.group}", args.nodes, pool, self.resource.name, within)
+            node_pools.worker_pool(
+                f"{name}-workers-{pool.group}", args.nodes, pool, self.resource.name, deleted_with_cluster
+            )
         for window, day in WINDOWS.items():
-            self.maintenance(window, day, within)
+            self.maintenance(window, day, deleted_with_cluster)
         host = self.resource.fqdn if args.public_to else self.resource.private_fqdn
         self.host = host.apply(str)
         self.issuer = pulumi.Output.all(url=self.resource.oidc_issuer_profile.issuer_url)
@@ -107,7 +105,7 @@ class Cluster(pulumi.ComponentResource):
             security_profile=self.security(),
             disk_encryption_set_id=args.encryption.disk_encryption_set if args.encryption else None,
             auto_upgrade_profile=aks.ManagedClusterAutoUpgradeProfileArgs(
-                # A stack that names its minor version stays on it, and gets its patches.
+                # A stack that sets a minor version stays on that version and gets only its patches.
                 upgrade_channel="patch" if args.version else "stable",
                 node_os_upgrade_channel="NodeImage",
             ),
@@ -127,12 +125,12 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def access(self) -> aks.ManagedClusterAPIServerAccessProfileArgs:
-        """Nodes reach the API in the stack's own network, whoever else does."""
+        """Return the API access profile. Nodes always reach the API through the virtual network."""
         public = bool(self.args.public_to)
         return aks.ManagedClusterAPIServerAccessProfileArgs(
             enable_vnet_integration=True,
             subnet_id=self.args.network.api_server_subnet,
-            # The way in from a desk (`make connect`), for whom Azure's roles let; named ranges need none.
+            # `kube-ha connect` uses the run command, subject to Azure RBAC. A public API does not need it.
             disable_run_command=public,
             enable_private_cluster=not public,
             enable_private_cluster_public_fqdn=None if public else False,
@@ -141,8 +139,9 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def network_profile(self) -> aks.ContainerServiceNetworkProfileArgs:
-        """Pods have addresses of their own range; what leaves does so by a zone-redundant load balancer, or as an
-        existing network has it.
+        """Return an overlay network profile, in which pods have their own address range.
+
+        Egress uses a zone-redundant load balancer, or the outbound type of an existing network.
         """
         ranges = self.args.ranges
         return aks.ContainerServiceNetworkProfileArgs(
@@ -158,9 +157,9 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def security(self) -> aks.ManagedClusterSecurityProfileArgs:
-        own_key = None
+        kms = None
         if self.args.encryption:
-            own_key = aks.AzureKeyVaultKmsArgs(
+            kms = aks.AzureKeyVaultKmsArgs(
                 enabled=True,
                 key_id=self.args.encryption.etcd_key,
                 key_vault_resource_id=self.args.encryption.vault_id,
@@ -168,7 +167,7 @@ class Cluster(pulumi.ComponentResource):
             )
         return aks.ManagedClusterSecurityProfileArgs(
             workload_identity=aks.ManagedClusterSecurityProfileWorkloadIdentityArgs(enabled=True),
-            azure_key_vault_kms=own_key,
+            azure_key_vault_kms=kms,
         )
 
     def metrics(self) -> aks.ManagedClusterAzureMonitorProfileArgs | None:

@@ -1,4 +1,4 @@
-"""A managed control plane on Azure: a private AKS cluster over zones, its keys, its backups, and what watches it."""
+"""Managed control plane on Azure: an AKS cluster across zones, with encryption keys, backups and monitoring."""
 
 import re
 from base64 import b64decode
@@ -41,31 +41,33 @@ NO_BACKUPS: Final = "none"
 
 
 class ControlPlane(control_plane.ControlPlane):
-    """Everything of a stack; done when AKS says that the cluster runs."""
+    """All resources of an AKS stack. Creation completes when AKS reports that the cluster is running."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         check_administrators(name, args.settings.administrators)
         provider = providers.callers_provider(opts, "azure-native")
         if provider is None:
-            said = provider_settings.chosen("azure-native", azure.ProviderArgs, {"location"})
-            provider = azure.Provider(name, location=args.settings.region, **said, opts=provider_options(args))
+            provider_config = provider_settings.chosen("azure-native", azure.ProviderArgs, {"location"})
+            provider = azure.Provider(
+                name, location=args.settings.region, **provider_config, opts=provider_options(args)
+            )
             opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(providers={"azure-native": provider}))
         else:
-            said = providers.config_of(provider).arguments(azure.ProviderArgs, {"location"})
+            provider_config = providers.config_of(provider).arguments(azure.ProviderArgs, {"location"})
         super().__init__(name, args, opts)
         self.levers = LEVERS[self.topology.scenario]
         self.tags: Mapping[str, str] = {**self.settings.tags, CLUSTER_TAG: name}
         self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
         self.account = authorization.get_client_config(opts=self.asking)
         check_account(name, args, self.account.subscription_id)
-        existing = self.look_at_existing(said)
+        existing = self.look_at_existing(provider_config)
         self.place = self.group(name, self.child)
 
         self.network = existing or Network(
             name, NetworkArgs(place=self.place, cidr=self.settings.network.cidr), opts=self.child
         )
         self.identity = self.make_identity()
-        # Resources that outlive the stack have a resource group of their own.
+        # Resources that are kept when the stack is destroyed need a separate resource group.
         self.kept = self.group(f"{name}-kept", self.keep()) if self.levers.etcd_key or self.levers.backup else None
         self.logs = self.make_logs()
         self.cluster = self.make_cluster()
@@ -96,32 +98,35 @@ class ControlPlane(control_plane.ControlPlane):
         }
 
     def look_at_existing(self, said: Mapping[str, Any]) -> ExistingNetwork | None:
-        """The network that the stack names, looked at before anything is made; None where it makes its own.
+        """Look up the existing network, or return None if the stack creates its own.
 
-        Args:
-            said: what the provider is told. It asks in its own subscription alone.
+        A provider reads only its own subscription, so a network in another subscription gets a second provider with the
+        same `provider_config`.
         """
-        named, asking = self.settings.network.existing, self.asking
-        if named is None:
+        network_settings, invoke_options = self.settings.network.existing, self.asking
+        if network_settings is None:
             return None
-        subscription = ResourceId.of(named.vpc).subscription
+        subscription = ResourceId.of(network_settings.vpc).subscription
         if (
             self.args.network is not NetworkSource.UNKNOWN
             and subscription.lower() != self.account.subscription_id.lower()
         ):
-            there = {**said, "subscription_id": subscription}
-            other = azure.Provider(f"{self.name}-network", location=self.settings.region, **there, opts=self.child)
-            asking = pulumi.InvokeOptions(parent=self, provider=other)
+            network_config = {**said, "subscription_id": subscription}
+            network_provider = azure.Provider(
+                f"{self.name}-network", location=self.settings.region, **network_config, opts=self.child
+            )
+            invoke_options = pulumi.InvokeOptions(parent=self, provider=network_provider)
         return self.look_up_network(
-            partial(existing_network.look, self.settings, named, asking), partial(existing_network.assumed, named)
+            partial(existing_network.look, self.settings, network_settings, invoke_options),
+            partial(existing_network.assumed, network_settings),
         )
 
     def keep(self) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
 
     def group(self, name: str, opts: pulumi.ResourceOptions) -> Place:
-        made = resources.ResourceGroup(name, location=self.settings.region, tags=self.tags, opts=opts)
-        return Place(resource_group=made.name, location=self.settings.region, tags=self.tags)
+        resource_group = resources.ResourceGroup(name, location=self.settings.region, tags=self.tags, opts=opts)
+        return Place(resource_group=resource_group.name, location=self.settings.region, tags=self.tags)
 
     def make_identity(self) -> Identity:
         subnets = {"nodes": self.network.nodes_subnet, "api-server": self.network.api_server_subnet}
@@ -176,8 +181,10 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
     def let_the_deployer_in(self) -> None:
-        """The cluster's creator administers it, as on other clouds: it has no local account, and AKS gives nobody a
-        role. The next one who runs `up` is in `administrators`, or is not.
+        """Make the cluster's creator an administrator, as on the other clouds.
+
+        Local accounts are disabled, and AKS assigns no role by default. Other people who run `up` later have access
+        only if they are in `administrators`.
         """
         assign(
             f"{self.name}-deployer",
@@ -190,24 +197,24 @@ class ControlPlane(control_plane.ControlPlane):
 
     def watch(self) -> None:
         cluster = self.cluster.resource.id
-        watched = MonitoringArgs(place=self.place, cluster=cluster, emails=self.settings.monitoring.emails)
-        alerts = Monitoring(self.name, watched, opts=self.child)
+        monitoring_args = MonitoringArgs(place=self.place, cluster=cluster, emails=self.settings.monitoring.emails)
+        alerts = Monitoring(self.name, monitoring_args, opts=self.child)
         self.action_group = alerts.action_group
         if self.logs:
             self.logs.collect(cluster, self.levers.control_plane_logs)
         if self.levers.insights:
-            told = PrometheusArgs(
+            prometheus_args = PrometheusArgs(
                 place=self.place,
                 scenario=self.topology.scenario,
                 cluster=cluster,
                 action_group=alerts.action_group,
             )
-            Prometheus(self.name, told, opts=self.child)
+            Prometheus(self.name, prometheus_args, opts=self.child)
 
     def make_backups(self) -> pulumi.Output[str]:
         if self.kept is None or self.levers.backup is None:
             return pulumi.Output.from_input(NO_BACKUPS)
-        made = Backups(
+        backups = Backups(
             self.name,
             BackupsArgs(
                 place=self.kept,
@@ -221,41 +228,42 @@ class ControlPlane(control_plane.ControlPlane):
             ),
             opts=self.child,
         )
-        return made.vault_id
+        return backups.vault_id
 
     def credentials(self) -> pulumi.Output[str]:
-        """A kubeconfig that asks kubelogin who its user is: there is nothing in it that opens the cluster by itself,
-        but it is a secret all the same, as those of other control planes are.
+        """Return a kubeconfig that authenticates with kubelogin.
+
+        The kubeconfig contains no credentials. It is a Pulumi secret for consistency with the other platforms.
         """
-        answer = containerservice.list_managed_cluster_user_credentials_output(
+        credentials = containerservice.list_managed_cluster_user_credentials_output(
             resource_group_name=self.place.resource_group,
             resource_name=self.cluster.resource.name,
             format="exec",
             opts=pulumi.InvokeOutputOptions(parent=self, provider=self.asking.provider),
         )
-        return pulumi.Output.secret(answer.kubeconfigs.apply(lambda found: by_azure_cli(b64decode(found[0].value))))
+        return pulumi.Output.secret(
+            credentials.kubeconfigs.apply(lambda kubeconfigs: by_azure_cli(b64decode(kubeconfigs[0].value)))
+        )
 
 
 def by_azure_cli(kubeconfig: bytes) -> str:
-    """A kubeconfig whose user is whoever `az` is logged in as. AKS writes one that shows a code to type into a browser,
-    which nobody does in a pipeline, and Conditional Access forbids.
+    """Change a kubeconfig to use the Azure CLI's login.
+
+    AKS returns a kubeconfig with device code login, which does not work in pipelines and which Conditional Access
+    blocks.
     """
     document = yaml.safe_load(kubeconfig)
-    asking = document["users"][0]["user"]["exec"]
-    server = asking["args"][asking["args"].index("--server-id") + 1]
-    asking["args"] = ["get-token", "--login", "azurecli", "--server-id", server]
+    exec_config = document["users"][0]["user"]["exec"]
+    server = exec_config["args"][exec_config["args"].index("--server-id") + 1]
+    exec_config["args"] = ["get-token", "--login", "azurecli", "--server-id", server]
     return str(yaml.safe_dump(document, sort_keys=False))
 
 
 def check_administrators(stack: str, given: Sequence[str]) -> None:
-    """AKS takes object IDs, and says so only after it has made the cluster.
-
-    Raises:
-        RunError: one is something else.
-    """
+    """Raise `RunError` unless each administrator is an object ID. AKS checks this only after creating the cluster."""
     for administrator in given:
         if not OBJECT_ID.fullmatch(administrator):
             raise pulumi.RunError(
-                f"stack {stack}:\nkube-ha:administrators: got {administrator!r}; AKS takes the object IDs of groups of "
-                "Entra ID, such as 6f1d8f0c-0b5e-4a53-9a29-0c2d1b3e4f50."
+                f"stack {stack}:\nkube-ha:administrators: invalid value {administrator!r}. AKS expects the"
+                " object ID of an Entra ID group, such as 6f1d8f0c-0b5e-4a53-9a29-0c2d1b3e4f50."
             )

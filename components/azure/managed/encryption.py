@@ -1,4 +1,4 @@
-"""The keys under which a managed cluster on Azure is encrypted."""
+"""Customer-managed encryption keys of an AKS cluster."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -10,33 +10,31 @@ from kube_ha.components.azure.place import Place
 from kube_ha.components.azure.roles import Role, assign, principal_of, settled
 
 SOFT_DELETE_DAYS: Final = 90
-"""How long a deleted key can be brought back: the most that Azure takes, since with it everything is lost."""
+"""Time for which a deleted key can be recovered. It is Azure's maximum, because a lost key means lost data."""
 KEY_SIZE: Final = 4096
 DISK_KEY_LIFETIME: Final = "P1Y"
-"""After which Key Vault makes its next version, and the disks follow."""
+"""Age at which Key Vault rotates the disk key. Disks switch to the new version automatically."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class EncryptionArgs:
-    """The inputs of keys."""
-
     place: Place
     tenant: pulumi.Input[str]
     cluster_principal: pulumi.Input[str]
     disks: bool
-    """Whether disks have a key too."""
+    """Whether to create a key for disks too."""
 
 
 class Encryption(pulumi.ComponentResource):
-    """A key vault that nothing but Azure's own services and the cluster's network reaches, with a key for Secrets in
-    etcd and, where disks are encrypted, one for them.
+    """Key vault with a key for Secrets in etcd and, optionally, a key for disks.
 
-    All of it outlives the stack: with the keys go etcd, disks, and the snapshots of disks.
+    Only Azure services and the cluster's network can reach the vault. The vault and its keys are kept when the stack is
+    destroyed, because etcd, disks and disk snapshots are unreadable without them.
     """
 
     vault_id: pulumi.Output[str]
     etcd_key: pulumi.Output[str]
-    """With its version: the next one is taken over by `pulumi up --refresh`. Known when the cluster may use it."""
+    """Versioned key URI, which resolves after the cluster has access. `pulumi up --refresh` adopts a new version."""
     disk_encryption_set: pulumi.Output[str] | None
 
     def __init__(self, name: str, args: EncryptionArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -48,17 +46,17 @@ class Encryption(pulumi.ComponentResource):
         self.vault_id = self.vault.id
         etcd = self.key(f"{name}-etcd", "etcd", None)
         # The second role lets AKS connect its private endpoint to the vault.
-        may = [
-            assign(f"{name}-{what}", role, to=args.cluster_principal, on=self.vault_id, opts=self.child)
-            for role, what in ((Role.KEY_VAULT_CRYPTO_USER, "decrypts"), (Role.KEY_VAULT_CONTRIBUTOR, "connects"))
+        assignments = [
+            assign(f"{name}-{label}", role, to=args.cluster_principal, on=self.vault_id, opts=self.child)
+            for role, label in ((Role.KEY_VAULT_CRYPTO_USER, "decrypts"), (Role.KEY_VAULT_CONTRIBUTOR, "connects"))
         ]
-        self.etcd_key = settled(etcd.key_uri_with_version, may)
+        self.etcd_key = settled(etcd.key_uri_with_version, assignments)
         self.disk_encryption_set = self.disk_encryption() if args.disks else None
         self.register_outputs({"vaultId": self.vault_id, "etcdKey": self.etcd_key})
 
     def key_vault(self) -> keyvault.Vault:
         return keyvault.Vault(
-            # Key Vault's names have 24 characters at most, eight of which Pulumi adds.
+            # Vault names have at most 24 characters, and Pulumi's auto-naming adds eight.
             self.name[:16].rstrip("-"),
             **self.args.place.arguments,
             properties=keyvault.VaultPropertiesArgs(
@@ -90,34 +88,33 @@ class Encryption(pulumi.ComponentResource):
         encryption = compute.DiskEncryptionSet(
             self.name,
             **self.args.place.arguments,
-            # The type that AKS' own storage classes ask for: a set of another type would refuse them.
+            # The built-in storage classes of AKS require this encryption type.
             encryption_type="EncryptionAtRestWithCustomerKey",
             identity=compute.EncryptionSetIdentityArgs(type="SystemAssigned"),
             active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key.key_uri_with_version),
             rotation_to_latest_key_version_enabled=True,
-            # Another type is another set, and another set another cluster.
+            # Changing the type would replace the encryption set, and therefore the cluster.
             opts=pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
         )
-        encrypts = assign(
+        key_access = assign(
             f"{self.name}-encrypts-disks",
             Role.KEY_VAULT_CRYPTO_SERVICE_ENCRYPTION_USER,
             to=principal_of(encryption, encryption.identity),
             on=self.vault_id,
             opts=self.child,
         )
-        uses = assign(
+        cluster_access = assign(
             f"{self.name}-uses-disk-encryption",
             Role.READER,
             to=self.args.cluster_principal,
             on=encryption.id,
             opts=self.child,
         )
-        # A disk that is made before the set may use its key is refused.
-        return settled(encryption.id, [encrypts, uses])
+        # Creating a disk fails until the encryption set has access to its key.
+        return settled(encryption.id, [key_access, cluster_access])
 
 
 def yearly() -> keyvault.RotationPolicyArgs:
-    """A new version of a key each year."""
     return keyvault.RotationPolicyArgs(
         lifetime_actions=[
             keyvault.LifetimeActionArgs(

@@ -1,7 +1,6 @@
-"""AKS' availability settings, and their values in each scenario. Pure: no SDK.
+"""AKS availability settings and their values in each scenario. Does not import the Azure SDK.
 
-docs/levers.md has `LEVERS` with `WORTH` beside it, and `ALWAYS`; the tier itself and Microsoft's
-agreement are in `kube_ha/control_plane/managed.py`.
+The pricing tier and Microsoft's SLA are defined in `kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping
@@ -14,34 +13,34 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class BackupPlan:
-    """When Azure Backup copies the cluster's objects and volumes."""
+    """Schedule and retention for backups of the cluster's objects and volumes."""
 
     every_hours: int
-    """Of those that AKS can be backed up in: 4, 6, 8, 12 or 24."""
+    """Backup interval. Azure Backup for AKS supports 4, 6, 8, 12 or 24 hours."""
     keep_days: int
     soft_delete: str
-    """Of the backup vault; `AlwaysOn` is never off again."""
+    """Soft delete state of the backup vault. `AlwaysOn` is irreversible."""
     soft_delete_days: int
 
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """A scenario's availability settings. Each field is a key of `WORTH`."""
+    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
 
     own_system_pool: bool
-    """Whether system pods have nodes of their own, and workloads a pool in each zone."""
+    """Whether system pods have dedicated nodes, and workloads have one pool per zone."""
     node_type: str
-    """The larger one has room for the system on a disk of its own, which makes a new node boot sooner."""
+    """Default VM size. The larger size can hold the OS on its local disk, so new nodes boot faster."""
     etcd_key: bool
-    """Whether Secrets in etcd are encrypted under a key of the stack's own."""
+    """Whether Secrets in etcd are encrypted with a customer-managed key."""
     disk_key: bool
-    """Whether nodes' disks and volumes are."""
+    """Whether node disks and volumes are encrypted with a customer-managed key."""
     control_plane_logs: tuple[str, ...]
-    """Categories of AKS' diagnostic settings."""
+    """Log categories for the cluster's diagnostic setting."""
     log_days: int
-    """How long logs are kept; 0 where there are none."""
+    """Log retention in days. 0 disables logs."""
     insights: bool
-    """Managed Prometheus and Container insights."""
+    """Whether to enable managed Prometheus and Container insights."""
     backup: BackupPlan | None
 
 
@@ -89,80 +88,96 @@ LEVERS: Final[Mapping[Scenario, Levers]] = {
 
 WORTH: Final[Mapping[str, Lever]] = {
     "own_system_pool": Lever(
-        worth="a workload that eats its node's memory takes DNS and metrics with it otherwise; and a pool in each zone "
-        "has its nodes where its volumes are",
-        cost="a node more in each zone",
+        worth="A workload that exhausts its node's memory cannot stop DNS or metrics. One workload pool per zone"
+        " keeps nodes in the same zones as their volumes.",
+        cost="One more node per zone.",
     ),
     "node_type": Lever(
-        worth="two cores are enough for system pods and little beside them", cost="four cost twice as much as two"
+        worth="Four vCPUs leave room for workloads. Two vCPUs are enough for little more than the system pods.",
+        cost="Four vCPUs cost twice as much as two.",
     ),
     "etcd_key": Lever(
-        worth="a copy of etcd is worth nothing without a key that you can revoke",
-        cost="a key vault and its requests; a lost key is a lost cluster, so none can be purged for 90 days",
+        worth="Secrets in a copy of etcd are unreadable without a key that you can revoke.",
+        cost="A key vault and its requests. If you lose the key, you lose the cluster, so deleted keys cannot be"
+        " purged for 90 days.",
     ),
-    "disk_key": Lever(worth="the same for nodes' disks and volumes", cost="another key and its requests"),
+    "disk_key": Lever(
+        worth="Node disks and volumes are unreadable without a key that you can revoke.",
+        cost="A second key and its requests.",
+    ),
     "control_plane_logs": Lever(
-        worth="what the control plane did is known afterwards; in critical every request, reads too",
-        cost="Azure Monitor by the gigabyte; kube-audit is the largest by far",
+        worth="You can investigate past control plane activity. The critical scenario logs every request,"
+        " including reads.",
+        cost="Azure Monitor, billed per gigabyte. kube-audit is by far the largest log.",
     ),
-    "log_days": Lever(worth="how far back one can look", cost="by the gigabyte, beyond the first 31 days"),
+    "log_days": Lever(
+        worth="Logs are available for this number of days.", cost="Billed per gigabyte after the first 31 days."
+    ),
     "insights": Lever(
-        worth="a zone without a ready node, a pod that does not start: seen here first",
-        cost="managed Prometheus by samples, Container insights by the gigabyte",
+        worth="Alerts report a zone without a ready node, and system pods that do not start.",
+        cost="Managed Prometheus, billed per sample, and Container insights, billed per gigabyte.",
     ),
     "backup": Lever(
-        worth="AKS keeps etcd's snapshots to itself: what somebody deleted comes back from here alone",
-        cost="Azure Backup by namespaces, and the snapshots of volumes",
+        worth="AKS gives no access to its etcd snapshots, so only these backups can restore deleted objects.",
+        cost="Azure Backup, billed per namespace, and volume snapshots.",
     ),
 }
-"""The worth and cost of each availability setting. The tier is in `kube_ha.control_plane.managed.PLANES`: Premium adds
-support for old versions, and no uptime."""
+"""Benefit and cost of each availability setting, published in the reference documentation.
+
+No scenario uses the Premium tier, which adds support for old versions but no uptime.
+"""
 
 ALWAYS: Final[Mapping[str, Lever]] = {
-    "availability zones of every pool": Lever(
-        worth="without them a zone's loss takes all nodes along", cost="a node in each, and traffic between them"
+    "availability zones for every pool": Lever(
+        worth="A zone outage does not stop all nodes.", cost="One node per zone, and traffic between zones."
     ),
     "Standard load balancer": Lever(
-        worth="it spans the zones: what leaves the cluster survives the loss of one", cost="by the hour and by traffic"
+        worth="The load balancer is zone-redundant, so outbound traffic survives a zone outage.",
+        cost="Billed per hour and by traffic.",
     ),
     "API server in the stack's network": Lever(
-        worth="nodes reach the API by an internal load balancer: no tunnel, no DNS, no internet between them",
-        cost="a delegated subnet",
+        worth="Nodes reach the API through an internal load balancer, without a tunnel, DNS or the internet.",
+        cost="A delegated subnet.",
     ),
     "private endpoint": Lever(
-        worth="the API has no address in the internet, unless kube-ha:loadBalancer.public says so, for named ranges",
-        cost="a way into the network for what `az aks command invoke` cannot do: VPN, ExpressRoute or a bastion",
+        worth="The API has no public address, unless `kube-ha:loadBalancer.public` enables one for the listed CIDR"
+        " ranges.",
+        cost="For tasks that `az aks command invoke` cannot do, clients need a VPN, ExpressRoute or a bastion host.",
     ),
     "`az aks command invoke`": Lever(
-        worth="kubectl for whom Azure's roles let, without a way into the network; off where the API is public",
-        cost="none; Azure Policy can forbid it",
+        worth="Users with the required Azure roles can run kubectl without network access to the cluster. It is"
+        " disabled if the API is public.",
+        cost="No charge. Azure Policy can forbid the command.",
     ),
     "Entra ID with Azure RBAC, local accounts off": Lever(
-        worth="no shared administrator's certificate, which names nobody and cannot be taken from one person",
-        cost="kubelogin beside kubectl",
+        worth="There is no shared administrator certificate, which would identify no user and could not be revoked"
+        " for one person.",
+        cost="Users need kubelogin in addition to kubectl.",
     ),
     "upgrade channel and node images": Lever(
-        worth="patches and a minor version behind the newest come by themselves; patches only where the stack names a "
-        "version",
-        cost="none",
+        worth="AKS automatically installs patches and upgrades to the second-newest minor version. If the stack"
+        " sets a version, AKS installs only patches.",
+        cost="No charge.",
     ),
     "maintenance windows": Lever(
-        worth="upgrades on Tuesday, node images on Wednesday, 02:00 to 06:00 UTC, when somebody is there soon",
-        cost="none",
+        worth="Upgrades run on Tuesday and node image updates on Wednesday, from 02:00 to 06:00 UTC, so problems"
+        " appear on a working day.",
+        cost="No charge.",
     ),
     "surge upgrades": Lever(
-        worth="a new node is ready before an old one is drained; one that cannot be drained is set aside",
-        cost="one node of each pool for some minutes",
+        worth="A new node is ready before an old node is drained. A node that cannot be drained is cordoned.",
+        cost="One extra node per pool for a few minutes.",
     ),
     "auto-repair": Lever(
-        worth="AKS restarts, then remakes a node that is not ready for ten minutes; an alert says when that is no help",
-        cost="none; there is no switch for it",
+        worth="AKS reboots and then reimages a node that is not ready for ten minutes. An alert fires if the"
+        " repair fails.",
+        cost="No charge. It cannot be disabled.",
     ),
-    "workload identity": Lever(worth="pods have permissions of their own, not their node's", cost="none"),
+    "workload identity": Lever(worth="Pods have their own permissions instead of their node's.", cost="No charge."),
     "alerts": Lever(
-        worth="the API server's CPU and memory, etcd's size and nodes are told to the subscription's owners",
-        cost="cents for each",
+        worth="The subscription's owners get alerts on API server CPU and memory, etcd size and node health.",
+        cost="A few cents per alert.",
     ),
-    "deletion protection": Lever(worth="a destroy refuses before it takes the cluster along", cost="none"),
+    "deletion protection": Lever(worth="`pulumi destroy` fails instead of deleting the cluster.", cost="No charge."),
 }
-"""Pulled in every scenario."""
+"""Availability features that every scenario enables."""

@@ -1,4 +1,4 @@
-"""The log workspace of a managed cluster on Azure."""
+"""Log Analytics workspace of an AKS cluster."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,20 +10,18 @@ from pulumi_azure_native import monitor, operationalinsights
 from kube_ha.components.azure.place import Place
 
 CONTAINER_INSIGHTS: Final = "Microsoft-ContainerInsights-Group-Default"
-"""The streams of Container insights, all in one."""
+"""Stream group that contains all Container insights streams."""
 DESTINATION: Final = "workspace"
 
 
 @dataclass(frozen=True, kw_only=True)
 class LogsArgs:
-    """The inputs of a workspace."""
-
     place: Place
     days: int
 
 
 class Logs(pulumi.ComponentResource):
-    """A workspace, made before the cluster that is told of it."""
+    """Log Analytics workspace. It is created before the cluster, which references it."""
 
     workspace_id: pulumi.Output[str]
 
@@ -42,12 +40,12 @@ class Logs(pulumi.ComponentResource):
         self.register_outputs({"workspaceId": self.workspace_id})
 
     def collect(self, cluster: pulumi.Input[str], categories: Sequence[str]) -> None:
-        """Have a cluster write here: its control plane by categories, its nodes and pods by Container insights."""
+        """Send a cluster's control plane logs (`categories`) and its Container insights data to the workspace."""
         monitor.DiagnosticSetting(
             f"{self.name}-control-plane",
             resource_uri=cluster,
             workspace_id=self.workspace_id,
-            # A table for each kind, rather than all of them in one.
+            # Use a separate table for each log type instead of one shared table.
             log_analytics_destination_type="Dedicated",
             logs=[monitor.DiagnosticsLogSettingsArgs(category=category, enabled=True) for category in categories],
             opts=self.child,

@@ -1,4 +1,4 @@
-"""Alerts on the metrics that AKS has of every cluster for nothing, and who is told."""
+"""Alerts on the free platform metrics of AKS, and the action group that receives them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,22 +12,22 @@ from kube_ha.components.azure.roles import Role
 
 NAMESPACE: Final = "Microsoft.ContainerService/managedClusters"
 GLOBAL: Final = "global"
-"""The location of what has none."""
+"""Location of resources that belong to no region."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Alert:
-    """When a metric means that somebody should look."""
+    """Definition of a metric alert."""
 
     metric: str
     above: float
     aggregation: str = "Maximum"
     lasts: str = "PT15M"
-    """How long it is looked at; ISO 8601."""
+    """Evaluation window, as an ISO 8601 duration."""
     only: Mapping[str, str] = field(default_factory=dict)
-    """Dimension → value."""
+    """Dimension → value to filter by."""
     severity: int = 2
-    """Azure's: 0 is critical, 4 verbose."""
+    """Azure alert severity, from 0 (critical) to 4 (verbose)."""
     says: str
 
 
@@ -61,17 +61,15 @@ ALERTS: Final[Mapping[str, Alert]] = {
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """The monitored resources."""
-
     place: Place
     cluster: pulumi.Input[str]
-    """ID."""
+    """Resource ID of the cluster."""
     emails: Sequence[str] = ()
-    """The recipients of mail beside the subscription's owners."""
+    """Email addresses to notify in addition to the subscription's owners."""
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Every alert goes to one action group: mail to the subscription's owners, until somebody adds a pager to it."""
+    """Metric alerts and one action group, which emails the subscription's owners. Users can add a pager to it."""
 
     action_group: pulumi.Output[str]
 
@@ -84,13 +82,13 @@ class Monitoring(pulumi.ComponentResource):
             resource_group_name=args.place.resource_group,
             location=GLOBAL,
             tags=args.place.tags,
-            # The prefix of a text message; twelve characters at most.
+            # The short name prefixes SMS messages and has at most 12 characters.
             group_short_name=name[:12],
             enabled=True,
             arm_role_receivers=[
                 monitor.ArmRoleReceiverArgs(name="owners", role_id=Role.OWNER.value, use_common_alert_schema=True)
             ],
-            # Named by the address: a list that grows changes nobody else's.
+            # Name each receiver after its address, so that adding an address does not change the other receivers.
             email_receivers=[
                 monitor.MicrosoftCommonEmailReceiverArgs(name=email, email_address=email, use_common_alert_schema=True)
                 for email in args.emails
@@ -98,8 +96,8 @@ class Monitoring(pulumi.ComponentResource):
             opts=self.child,
         )
         self.action_group = group.id
-        for what, alert in ALERTS.items():
-            self.alert(f"{name}-{what}", alert)
+        for suffix, alert in ALERTS.items():
+            self.alert(f"{name}-{suffix}", alert)
         self.register_outputs({"actionGroup": self.action_group})
 
     def alert(self, name: str, alert: Alert) -> None:

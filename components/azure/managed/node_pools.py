@@ -1,6 +1,4 @@
-"""The nodes of a managed cluster on Azure: for system pods one pool over all zones, for workloads one in each, and one
-for each group of workers.
-"""
+"""AKS node pools: one system pool across all zones, one workload pool per zone, and one pool per worker group."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -16,26 +14,26 @@ SYSTEM_PODS_ONLY: Final = "CriticalAddonsOnly=true:NoSchedule"
 
 SPOT_KEY: Final = "kubernetes.azure.com/scalesetpriority"
 SPOT_TAINT: Final = Taint(SPOT_KEY, "spot", "NoSchedule")
-"""The taint that AKS gives spot nodes by itself: named here too, so that it shows as no diff."""
+"""Taint that AKS adds to Spot nodes. It is declared here too, so that it does not appear as a diff."""
 
 DRAIN_MINUTES: Final = 30
-"""How long an upgrade waits for a node's pods to leave as their disruption budgets let them; AKS' own default."""
+"""Time that an upgrade waits for pods to be evicted within their disruption budgets. This is the AKS default."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Nodes:
-    """The settings that all pools share."""
+    """Settings that all node pools share."""
 
     place: Place
     subnet: pulumi.Input[str]
     type: str
     per_zone: int
     version: str | None
-    """Of Kubernetes; None leaves it as it is."""
+    """Kubernetes version. None leaves the version unchanged."""
 
 
 def settings(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:
-    """A pool's properties, as both a cluster's first pool and later ones take them."""
+    """Return the properties of a node pool, for both the cluster's initial pool and separate pool resources."""
     return {
         "mode": mode,
         "type": "VirtualMachineScaleSets",
@@ -53,7 +51,7 @@ def settings(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str
             max_surge="1",
             max_unavailable="0",
             drain_timeout_in_minutes=DRAIN_MINUTES,
-            # A node whose pods may not leave is set aside for somebody to look at; the others go on.
+            # Cordon a node that cannot be drained, so that an operator can inspect it while the upgrade continues.
             undrainable_node_behavior="Cordon",
         ),
     }
@@ -62,11 +60,7 @@ def settings(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str
 def system_pool(
     nodes: Nodes, zones: Sequence[str], *, exclusive: bool
 ) -> containerservice.ManagedClusterAgentPoolProfileArgs:
-    """The pool that a cluster is made with.
-
-    Args:
-        exclusive: whether workloads are kept out.
-    """
+    """Return the cluster's initial pool. If `exclusive` is set, a taint keeps workloads off its nodes."""
     taints = [SYSTEM_PODS_ONLY] if exclusive else []
     return containerservice.ManagedClusterAgentPoolProfileArgs(
         name="system", **settings(nodes, "System", zones, taints)
@@ -76,8 +70,9 @@ def system_pool(
 def workload_pools(
     name: str, nodes: Nodes, zones: Sequence[str], cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
-    """A pool in each zone: one pool over all of them has its nodes where there is room, which is not always where its
-    volumes are.
+    """Create one pool per zone.
+
+    A pool that spans zones places nodes where there is capacity, which may not be where the volumes are.
     """
     for zone in zones:
         containerservice.AgentPool(
@@ -93,30 +88,26 @@ def workload_pools(
 def worker_pool(
     name: str, nodes: Nodes, pool: NodePool, cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
-    """A pool of a group of workers, over its zones.
-
-    Args:
-        nodes: what all pools have in common; type and number are the group's own.
-    """
-    said = settings(replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints])
-    said |= {"node_labels": dict(pool.labels), "count": pool.fewest}
+    """Create the pool of a worker group. The group's VM size and node count override the values in `nodes`."""
+    properties = settings(replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints])
+    properties |= {"node_labels": dict(pool.labels), "count": pool.fewest}
     if pool.scaled:
-        # Their number is the autoscaler's to say: each update would set it back.
-        said |= {"count": None, "enable_auto_scaling": True, "min_count": pool.fewest, "max_count": pool.most}
+        # The autoscaler owns the node count. Setting it here would reset it on every update.
+        properties |= {"count": None, "enable_auto_scaling": True, "min_count": pool.fewest, "max_count": pool.most}
     if pool.spot:
-        said |= {
+        properties |= {
             "scale_set_priority": "Spot",
             "scale_set_eviction_policy": "Delete",
-            "spot_max_price": -1,  # up to that of other machines
+            "spot_max_price": -1,  # Pay up to the on-demand price.
             "node_labels": {**pool.labels, SPOT_KEY: SPOT_TAINT.value},
-            "node_taints": [*said["node_taints"], str(SPOT_TAINT)],
-            "upgrade_settings": None,  # AKS has no surge for them, and refuses one
+            "node_taints": [*properties["node_taints"], str(SPOT_TAINT)],
+            "upgrade_settings": None,  # AKS rejects surge settings for Spot pools.
         }
     containerservice.AgentPool(
         name,
         agent_pool_name=pool.name,
         resource_group_name=nodes.place.resource_group,
         resource_name_=cluster,
-        **said,
+        **properties,
         opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(delete_before_replace=False)),
     )

@@ -1,4 +1,4 @@
-"""Managed Prometheus for a cluster on Azure: where samples go, and which of them mean that somebody should look."""
+"""Azure Monitor managed Prometheus for an AKS cluster: metric collection and alert rules."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -17,19 +17,19 @@ STREAM: Final = "Microsoft-PrometheusMetrics"
 DESTINATION: Final = "workspace"
 
 ZONE: Final = "label_topology_kubernetes_io_zone"
-"""As kube-state-metrics spells the label of a zone."""
+"""Name of the zone label in kube-state-metrics."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Rule:
-    """When samples mean that somebody should look."""
+    """Definition of a Prometheus alert rule."""
 
     name: str
     expression: str
     lasts: str
-    """How long it has to be so; ISO 8601."""
+    """Time for which the expression must be true, as an ISO 8601 duration."""
     severity: int
-    """Azure's: 0 is critical, 4 verbose."""
+    """Azure alert severity, from 0 (critical) to 4 (verbose)."""
     says: str
 
 
@@ -60,7 +60,7 @@ SEVERITIES: Final = {"critical": 0, "warning": 2}
 
 
 def burning(objective: float) -> Iterator[Rule]:
-    """The SLO's, as a Prometheus of the team's own has them."""
+    """Yield the SLO burn rate rules, which match the rules for a user's own Prometheus."""
     for burn in objectives.BURNS:
         yield Rule(
             name=f"BadRequests{burn.long}",
@@ -73,17 +73,15 @@ def burning(objective: float) -> Iterator[Rule]:
 
 @dataclass(frozen=True, kw_only=True)
 class PrometheusArgs:
-    """The monitored cluster, and the recipients of alerts."""
-
     place: Place
     scenario: Scenario
     cluster: pulumi.Input[str]
-    """ID."""
+    """Resource ID of the cluster."""
     action_group: pulumi.Input[str]
 
 
 class Prometheus(pulumi.ComponentResource):
-    """A workspace for samples, the cluster's way to it, and rules over them."""
+    """Azure Monitor workspace, with a data collection rule and alert rules for one cluster."""
 
     def __init__(self, name: str, args: PrometheusArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Prometheus", name, None, opts)
@@ -105,7 +103,6 @@ class Prometheus(pulumi.ComponentResource):
         self.register_outputs({"workspaceId": self.workspace.id})
 
     def collection(self) -> monitor.DataCollectionRule:
-        """The way that samples take."""
         place = self.args.place
         endpoint = monitor.DataCollectionEndpoint(
             self.name,
@@ -127,11 +124,11 @@ class Prometheus(pulumi.ComponentResource):
         )
 
     def rules(self) -> None:
-        told = alertsmanagement.PrometheusRuleGroupActionArgs(action_group_id=self.args.action_group)
+        action = alertsmanagement.PrometheusRuleGroupActionArgs(action_group_id=self.args.action_group)
         alertsmanagement.PrometheusRuleGroup(
             self.name,
             **self.args.place.arguments,
-            # Rules see the samples of this cluster only, also where a workspace has those of others.
+            # Evaluate only this cluster's metrics, even if the workspace also stores those of other clusters.
             scopes=[self.workspace.id, self.args.cluster],
             enabled=True,
             interval="PT1M",
@@ -142,7 +139,7 @@ class Prometheus(pulumi.ComponentResource):
                     for_=rule.lasts,
                     severity=rule.severity,
                     annotations={"description": rule.says},
-                    actions=[told],
+                    actions=[action],
                     enabled=True,
                 )
                 for rule in (*RULES, *burning(objectives.of_managed(Cloud.AZURE, self.args.scenario)))
