@@ -1,4 +1,4 @@
-"""The base of the component that creates a platform's resources, and the outputs that all platforms have."""
+"""Base class of the component that creates a platform's resources, and the outputs that all platforms have."""
 
 import asyncio
 import time
@@ -20,33 +20,33 @@ from kube_ha.settings.stack import Settings, SettingsError
 T = TypeVar("T")
 
 NETWORK_SECONDS: Final = 60
-"""How long an update waits for the rest of a network that it creates itself."""
+"""Time to wait for the rest of a network that the same update creates."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ControlPlaneArgs:
-    """The validated inputs of a control plane, in every cloud."""
+    """The validated inputs of a control plane."""
 
     settings: Settings
     topology: Topology
     workers_version: str = ""
-    """Kubernetes version of the workers; empty if it is the control plane's."""
+    """Kubernetes version of the workers, or empty if it equals the control plane's version."""
     saved: Mapping[str, Any] = field(default_factory=dict)
-    """The values that the last complete update saved."""
+    """Values saved by the last successful update."""
     account: str = ""
-    """The account that the running control plane is in; empty for a new one."""
+    """Cloud account of the running control plane, or empty for a new control plane."""
     network: NetworkSource = NetworkSource.LITERAL
     parent: pulumi.Resource | None = None
-    """The public component around the control plane; None for a stack file."""
+    """The public component that wraps the control plane, or None if the settings come from a stack file."""
 
 
 class IncompleteNetworkError(SettingsError):
-    """A network lacks a part that the same update may still be creating."""
+    """A network lacks a resource that the same update may still be creating."""
 
 
 @contextmanager
 def checking(stack: str) -> Iterator[None]:
-    """End the program with a message that names the stack if a setting is refused."""
+    """Convert a SettingsError to a RunError that names the stack."""
     try:
         yield
     except SettingsError as error:
@@ -54,31 +54,31 @@ def checking(stack: str) -> Iterator[None]:
 
 
 def provider_options(args: ControlPlaneArgs) -> pulumi.ResourceOptions:
-    """Return the options of a provider that kube-ha creates. Up to 0.2.0 the provider had no parent."""
+    """Return the options for a provider that kube-ha creates. In 0.2.0 and earlier, the provider had no parent."""
     if args.parent is None:
         return pulumi.ResourceOptions()
     return pulumi.ResourceOptions(parent=args.parent, aliases=[pulumi.Alias(parent=pulumi.ROOT_STACK_RESOURCE)])
 
 
 def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> None:
-    """Raise `RunError` unless the provider's account is known, and is that of the running control plane."""
+    """Raise `RunError` if the provider's account is unknown or differs from the running control plane's."""
     source = CLOUDS[args.settings.cloud].account
     noun = source.noun if source else "account"
     if not account and not getting.is_mocked():
         raise pulumi.RunError(
-            f"stack {name}:\nthe provider's {noun} is not known yet, so nothing can be looked up in it. Create the"
-            " resources that the provider's settings come from first, with `pulumi up --target`."
+            f"stack {name}:\nthe provider's {noun} is not known yet, so kube-ha cannot look up resources."
+            " First create the resources that the provider's settings depend on, with `pulumi up --target`."
         )
     if account and args.account and args.account.lower() != account.lower():
         raise pulumi.RunError(
-            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}. A cluster"
-            f" cannot move, so kube-ha did not touch it. Use a provider or credentials for {args.account}. Before"
-            " 0.3.0, kube-ha ignored a provider in the component's options (docs/upgrades.md)."
+            f"stack {name}:\nthe cluster is in {noun} {args.account}, but its provider is for {account}. A"
+            f" cluster cannot move, so nothing was changed. Use a provider or credentials for {args.account}."
+            " Before 0.3.0, kube-ha ignored a provider in the component's options (docs/upgrades.md)."
         )
 
 
 class ControlPlane(pulumi.ComponentResource):
-    """Registers a control plane's declaration, which the policy pack reads, and sets the topology's outputs.
+    """Base component that registers the declaration for the policy pack and sets the topology outputs.
 
     A platform's subclass creates the resources, sets `endpoint`, `kubeconfig` and `backups`, and calls `complete()`.
     """
@@ -103,9 +103,9 @@ class ControlPlane(pulumi.ComponentResource):
         self.settings, self.topology = settings, topology
         self.child = pulumi.ResourceOptions(parent=self)
         self.members_at: Mapping[str, str] = {}
-        """Machine → its fixed address; empty for a managed control plane."""
+        """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
-        """Values that the next run gets as `args.saved`."""
+        """Values that the next run receives as `args.saved`."""
         self.zones = pulumi.Output.from_input(list(topology.zones))
         self.masters = pulumi.Output.from_input([master.name for master in topology.masters])
         self.members = pulumi.Output.from_input([member.name for member in topology.members])
@@ -114,9 +114,9 @@ class ControlPlane(pulumi.ComponentResource):
         self.application = pulumi.Output.from_input("")
 
     def look_up_network(self, look: Callable[[], T], assume: Callable[[], T]) -> T:
-        """Return the result of checking an existing network, or `assume()` if only the update can check it."""
+        """Return the result of looking up an existing network, or `assume()` if a preview cannot look it up."""
         if self.args.network is NetworkSource.UNKNOWN:
-            pulumi.info("The network does not exist yet. The update checks it.", self)
+            pulumi.info("The network does not exist yet. It will be checked during the update.", self)
             return assume()
         # The caller's `depends_on` is satisfied once this component is registered.
         wait(self.urn.future())
@@ -135,7 +135,7 @@ class ControlPlane(pulumi.ComponentResource):
                 wait(asyncio.sleep(1))
 
     def attachments(self) -> Mapping[str, Any]:
-        """Return the outputs that the platform's public class has beside `OUTPUTS`."""
+        """Return the outputs that the platform's public class has in addition to `OUTPUTS`."""
         return {}
 
     def complete(self) -> None:
@@ -146,6 +146,5 @@ OUTPUTS = ("endpoint", "kubeconfig", "zones", "masters", "members", "survives", 
 
 
 def export(control_plane: ControlPlane) -> None:
-    """Make a control plane's outputs the stack's outputs."""
     for name in OUTPUTS:
         pulumi.export(name, getattr(control_plane, name))

@@ -1,4 +1,4 @@
-"""`ControlPlane`, which picks a platform by its arguments, and the base of all public components."""
+"""The base of all public components, and `ControlPlane`, which selects a platform from its arguments."""
 
 import json
 from collections.abc import Mapping
@@ -33,11 +33,11 @@ class Component(pulumi.ComponentResource):
     members: pulumi.Output[list[str]]
     """Names of the etcd members; empty for a managed control plane."""
     survives: pulumi.Output[list[str]]
-    """The failures that the API survives, in words."""
+    """Descriptions of the failures that the API survives."""
     backups: pulumi.Output[str]
     """Location of the etcd snapshots, or of the cloud's backups."""
     issuer: pulumi.Output[dict[str, str]]
-    """Issuer of service account tokens: `url`, and the cloud's other values for pod identity. May be empty."""
+    """Issuer of service account tokens: its `url`, and cloud-specific values for pod identity. May be empty."""
     application: pulumi.Output[str]
     """DNS name of the Application Load Balancer on AWS; empty if there is none."""
 
@@ -53,11 +53,11 @@ class Component(pulumi.ComponentResource):
         with checking(name):
             resolver = Resolver(cloud.placeholders if cloud else {}, str(settings.get("region")), previous)
             inputs = resolver.resolve(settings)
-        ours = pulumi.ResourceOptions(
+        extra_options = pulumi.ResourceOptions(
             depends_on=list(inputs.dependencies),
             transformations=[inputs.hide_placeholders] if inputs.placeholders else None,
         )
-        super().__init__(type_, name, None, pulumi.ResourceOptions.merge(opts, ours))
+        super().__init__(type_, name, None, pulumi.ResourceOptions.merge(opts, extra_options))
         plane = program.control_plane(
             name,
             {f"{NAMESPACE}:{key}": config_text(value) for key, value in inputs.settings.items()},
@@ -73,20 +73,21 @@ class Component(pulumi.ComponentResource):
 
 
 class ControlPlaneArgs(TypedDict):
-    """The inputs of a control plane, in the words of a stack file."""
+    """The inputs of a control plane. They have the same names as in a stack file."""
 
     cloud: str
-    """aws, azure, gcp or local."""
+    """Cloud to deploy to: aws, azure, gcp or local."""
     scenario: str
-    """development, production or critical."""
+    """Level of availability: development, production or critical."""
     region: NotRequired[str]
     """Cloud region, such as eu-west-1. Default: the provider's region."""
     settings: NotRequired[dict[str, Any]]
-    """Any other setting of a stack file, without `kube-ha:` (docs/settings.md). IDs, ARNs and tags may be Outputs."""
+    """Other stack file settings, without the `kube-ha:` prefix (docs/settings.md). IDs, ARNs and tags may be Outputs.
+    """
 
 
 class ControlPlane(Component):
-    """A highly available Kubernetes control plane on any platform. The classes for each cloud have more outputs."""
+    """A highly available Kubernetes control plane on any platform. The cloud-specific classes have more outputs."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         settings = args.get("settings", {})
@@ -97,7 +98,7 @@ class ControlPlane(Component):
 
 
 def with_region(settings: Mapping[str, Any], opts: pulumi.ResourceOptions) -> Mapping[str, Any]:
-    """Return the settings, with the provider's region if they name none."""
+    """Return the settings, with the provider's region if no region is set."""
     cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
     if cloud is None or settings.get("region") is not None:
         return settings

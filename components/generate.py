@@ -1,4 +1,4 @@
-"""Writes `components/arguments.py` from the settings, and then `docs/component-reference.md` from the components.
+"""Generate `components/arguments.py` from the settings, and `docs/component-reference.md` from the components.
 
 Run `python -m kube_ha.components.generate` after changing a setting or an output.
 """
@@ -49,9 +49,9 @@ def typed_dict(name: str, description: str, arguments: Sequence[Argument]) -> It
         return textwrap.fill(f'"""{text}"""', 120, initial_indent="    ", subsequent_indent="    ")
 
     yield from ("", "", f"class {name}(TypedDict, total=False):", docstring(description), "")
-    for one in arguments:
-        yield f"    {one.name}: {f'Required[{one.annotation}]' if one.required else one.annotation}"
-        yield docstring(one.description)
+    for argument in arguments:
+        yield f"    {argument.name}: {f'Required[{argument.annotation}]' if argument.required else argument.annotation}"
+        yield docstring(argument.description)
 
 
 def arguments_module() -> str:
@@ -67,9 +67,9 @@ def arguments_module() -> str:
 
 def argument_table(arguments: Sequence[Argument]) -> Iterator[str]:
     yield from ("| argument | type | meaning |", "|---|---|---|")
-    for one in arguments:
-        annotation = one.annotation.replace("pulumi.", "")
-        yield f"| `{one.name}` | `{annotation}` | {'**Required.** ' * one.required}{one.description} |"
+    for argument in arguments:
+        annotation = argument.annotation.replace("pulumi.", "")
+        yield f"| `{argument.name}` | `{annotation}` | {'**Required.** ' * argument.required}{argument.description} |"
     yield ""
 
 
@@ -82,7 +82,7 @@ def output_table(component: type) -> Iterator[str]:
 
 
 def reference_page() -> str:
-    # The components import the module that this program has just written.
+    # Import late, because the components import the module that this program has just generated.
     from kube_ha.components.control_plane import Component  # noqa: PLC0415
     from kube_ha.components.package import TYPED  # noqa: PLC0415
 

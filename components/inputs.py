@@ -1,8 +1,9 @@
-"""Turns the `pulumi.Input` values among a component's settings into plain values.
+"""Resolve the `pulumi.Input` values in a component's settings to plain values.
 
-The settings are validated, and an existing network is looked up, before the first resource is registered. So a
-component waits for its inputs. If a preview does not know an input yet, a placeholder of the right format passes the
-validation, and `Resolved.hide_placeholders` turns it into an unknown value again in the inputs of every resource.
+Settings are validated, and an existing network is looked up, before the first resource is registered. A component
+therefore waits for its inputs. If an input is unknown in a preview, a placeholder in the right format passes
+validation. `Resolved.hide_placeholders` then turns the placeholder back into an unknown value in every resource's
+inputs.
 """
 
 import copy
@@ -40,14 +41,14 @@ PLACEHOLDERS: Final[Mapping[str, str]] = {
     "network.existing.vpc": UNKNOWN,
     "tags.*": UNKNOWN,
 }
-"""The settings that accept an Output, with their placeholders. `*` stands for any key or index."""
+"""Settings that accept an Output, with their placeholders. `*` matches any key or index."""
 
 ASSUMED_RANGE: Final = IPv4Network("10.255.0.0/16")
-"""The addresses that a preview shows for a network that does not exist yet."""
+"""Address range that a preview shows for a network that does not exist yet."""
 
 NETWORK: Final = ("network", "existing")
 IMMUTABLE: Final = (NETWORK, ("loadBalancer", "endpoint"))
-"""If a preview does not know these, it assumes the values of the last update, which the update then checks."""
+"""Settings for which a preview assumes the last update's value if the new value is unknown. The update checks it."""
 
 
 class NetworkSource(Enum):
@@ -55,13 +56,13 @@ class NetworkSource(Enum):
 
     LITERAL = auto()
     PROGRAM = auto()
-    """Outputs. The same update may still be changing the network."""
+    """The IDs are Outputs, so the same update may still be changing the network."""
     UNKNOWN = auto()
-    """Outputs that this preview does not know."""
+    """The IDs are Outputs that are unknown in this preview."""
 
 
 def wait(awaitable: Awaitable[T]) -> T:
-    """Return a result as the SDK's blocking lookups do: other resources keep being created meanwhile."""
+    """Wait for a result as the SDK's blocking lookups do. Other resources continue to be created meanwhile."""
     result: T = _sync_await(awaitable)
     return result
 
@@ -81,7 +82,7 @@ class Resolved:
     network: NetworkSource = NetworkSource.LITERAL
 
     def hide(self, value: Any) -> Any:
-        """Return a value in which every string that contains a placeholder is unknown."""
+        """Return a copy in which every string that contains a placeholder is replaced by an unknown Output."""
         if not self.placeholders:
             return value
         if isinstance(value, str) and any(placeholder in value for placeholder in (UNKNOWN, *self.placeholders)):
@@ -98,16 +99,16 @@ class Resolved:
         return value
 
     def hide_placeholders(self, args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
-        """A resource transformation that applies `hide` to the resource's inputs."""
+        """Apply `hide` to a resource's inputs. This method is a resource transformation."""
         return pulumi.ResourceTransformationResult(self.hide(dict(args.props)), args.opts)
 
 
 class Resolver:
-    """Waits for the Outputs in one component's settings.
+    """Resolver for the Outputs in one component's settings.
 
     Args:
-        placeholders: the cloud's own entries for `PLACEHOLDERS`.
-        previous: the settings of the component's last update.
+        placeholders: Cloud-specific entries that override `PLACEHOLDERS`.
+        previous: The settings of the component's last update.
     """
 
     def __init__(self, placeholders: Mapping[str, str], region: str, previous: Mapping[str, Any]) -> None:
@@ -116,7 +117,7 @@ class Resolver:
         self.result = Resolved()
 
     def resolve(self, settings: Mapping[str, Any]) -> Resolved:
-        """Raises `SettingsError` for a secret, and for an Output in a setting that must be plain."""
+        """Wait for all Outputs. Raise `SettingsError` for a secret, or for an Output where none is allowed."""
         self.result.settings = self.value(settings, ())
         return self.result
 
@@ -127,7 +128,7 @@ class Resolver:
             return {key: self.value(item, (*path, key)) for key, item in given.items() if item is not None}
         if isinstance(given, list | tuple):
             return [self.value(item, (*path, index)) for index, item in enumerate(given)]
-        # Other languages send whole numbers as 3.0.
+        # SDKs for other languages send the integer 3 as 3.0.
         return int(given) if isinstance(given, float) and given.is_integer() else given
 
     def output(self, output: pulumi.Output[Any], path: Path) -> Any:
@@ -140,8 +141,8 @@ class Resolver:
                 "got a secret, which would be stored unencrypted. If that is fine, pass pulumi.Output.unsecret(value)",
             )
         self.result.dependencies |= wait(output.resources())
-        of_network = path[:2] == NETWORK
-        if of_network and self.result.network is NetworkSource.LITERAL:
+        is_network_setting = path[:2] == NETWORK
+        if is_network_setting and self.result.network is NetworkSource.LITERAL:
             self.result.network = NetworkSource.PROGRAM
         if wait(output.is_known()):
             return wait(output.future())
@@ -149,7 +150,7 @@ class Resolver:
             raise refusal(path, "its value is unknown, because this update skips the resource that it comes from")
         if path[:2] in IMMUTABLE and (before := at(self.previous, path)):
             return before
-        if of_network:
+        if is_network_setting:
             self.result.network = NetworkSource.UNKNOWN
         placeholder = template.format(key=path[-1], region=self.region)
         self.result.placeholders.add(placeholder)

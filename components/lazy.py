@@ -1,4 +1,4 @@
-"""Exports a cloud's public classes on first use.
+"""Export a cloud's public classes on first use, to avoid a circular import.
 
 The settings import each cloud's package for its regions, and the public classes import the settings.
 """
@@ -8,7 +8,7 @@ from importlib import import_module
 
 
 def exports(module: str, names: Collection[str]) -> Callable[[str], object]:
-    """Return a package's `__getattr__`, which takes `names` from `module`."""
+    """Return a package-level `__getattr__` that imports `names` from `module`."""
 
     def attribute(name: str) -> object:
         if name not in names:

@@ -1,7 +1,7 @@
-"""The keys of a control plane: every CA apart from the others, made by Pulumi, kept as secrets of its state.
+"""Create a control plane's CAs and keys. The CAs are independent, and their keys are secrets in Pulumi's state.
 
-Leaf certificates are not made here but on the machines, so that their keys never leave them; the one exception is the
-administrator's, who has no machine.
+Machines issue their own leaf certificates, so those private keys never leave the machines. Only the administrator's
+certificate is created here.
 """
 
 from base64 import b64encode
@@ -18,11 +18,11 @@ from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
 
 CA_HOURS: Final = 10 * 365 * 24
-"""Ten years, kubeadm's own lifetime of a CA (CertificateValidityPeriod in its v1beta4 configuration)."""
+"""Ten years, the same CA lifetime as in kubeadm (v1beta4 configuration)."""
 
 ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
-"""An `up` in the last 60 days of the administrator's certificate makes a new one."""
+"""An update in the last 60 days of the administrator's certificate renews it."""
 
 AUTHORITIES: Final = {
     "kubernetes-ca": "kubernetes",
@@ -30,38 +30,36 @@ AUTHORITIES: Final = {
     "etcd-client-ca": "etcd-client-ca",
     "etcd-peer-ca": "etcd-peer-ca",
 }
-"""Name in the secret store → common name."""
+"""Map from secret name to the CA's common name."""
 
 
 @dataclass(frozen=True)
 class Authority:
-    """A certificate authority; `key` is secret."""
+    """A certificate authority. `key` is a secret."""
 
     certificate: pulumi.Output[str]
-    """Of the generation that signs, PEM."""
+    """PEM certificate of the signing generation."""
     key: pulumi.Output[str]
     trusted: pulumi.Output[str]
-    """Certificates of all generations that are trusted, PEM, the signing one first."""
+    """PEM certificates of all trusted generations, starting with the signing generation."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class PkiArgs:
-    """The inputs of the keys."""
-
     authorities: AuthoritySettings = field(default_factory=AuthoritySettings)
     keys: AuthoritySettings = field(default_factory=AuthoritySettings)
-    """Of service accounts, and of Secrets at rest."""
+    """Generations of the service account keys and of the keys that encrypt Secrets at rest."""
 
 
 class Pki(pulumi.ComponentResource):
-    """Authorities, service-account keys, encryption keys, bootstrap token, and the cluster's identity."""
+    """A cluster's CAs, service account keys, encryption keys, bootstrap token and unique ID."""
 
     uid: pulumi.Output[str]
-    """16 hexadecimal digits that no other cluster has: the name of this one in the object store."""
+    """Unique ID of 16 hexadecimal digits. It identifies the cluster in the object store."""
     secrets: dict[str, pulumi.Output[str]]
-    """Name → JSON text, as the secret stores keep it and the agent reads it."""
+    """Map from secret name to the JSON text that the secret store holds and the agent reads."""
     account_keys: pulumi.Output[str]
-    """Public keys of all generations that sign service accounts' tokens or did, PEM."""
+    """PEM public keys of all trusted generations of the service account key."""
 
     def __init__(self, name: str, args: PkiArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:index:Pki", name, None, opts)
@@ -70,9 +68,9 @@ class Pki(pulumi.ComponentResource):
         self.keys = args.keys
         self.recovered = recovered()
         self.uid = random.RandomId(f"{name}-uid", byte_length=8, opts=self.child).hex
-        self.authorities = {secret: self.authority(secret, common) for secret, common in AUTHORITIES.items()}
+        self.authorities = {secret: self.authority(secret, common_name) for secret, common_name in AUTHORITIES.items()}
         self.secrets = {
-            **{secret: self.pair(authority) for secret, authority in self.authorities.items()},
+            **{secret: self.pair(ca) for secret, ca in self.authorities.items()},
             "service-account": self.service_accounts(),
             "encryption-at-rest": self.encryption_keys(),
             "bootstrap-token": self.bootstrap_token(),
@@ -89,16 +87,16 @@ class Pki(pulumi.ComponentResource):
         return tls.PrivateKey(f"{self.name}-{name}", algorithm="ECDSA", ecdsa_curve="P256", opts=self.child)
 
     def authority(self, name: str, common_name: str) -> Authority:
-        """All generations of it that are trusted, as one."""
-        made = {number: self.generation(name, common_name, number) for number in self.generations.trusted}
-        certificate, key = made.pop(self.generations.signing)
-        others = [other for other, _ in made.values()]
+        """Create all trusted generations of a CA, and return them as one bundle."""
+        by_generation = {number: self.generation(name, common_name, number) for number in self.generations.trusted}
+        certificate, key = by_generation.pop(self.generations.signing)
+        others = [other for other, _ in by_generation.values()]
         return Authority(certificate, key, pulumi.Output.concat(certificate, *others))
 
     def generation(self, name: str, common_name: str, number: int) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
-        """Certificate and key of one generation. The first is the recovered one where there is one."""
-        if number == FIRST and (kept := self.recovered.get(name)) is not None:
-            return pulumi.Output.from_input(kept["certificate"]), pulumi.Output.secret(kept["key"])
+        """Return the certificate and key of one CA generation. Generation 1 uses the recovery keys, if they are set."""
+        if number == FIRST and (recovered_keys := self.recovered.get(name)) is not None:
+            return pulumi.Output.from_input(recovered_keys["certificate"]), pulumi.Output.secret(recovered_keys["key"])
         name = numbered(name, number)
         key = self.private_key(name)
         certificate = tls.SelfSignedCert(
@@ -117,31 +115,31 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps({"certificate": authority.trusted, "key": authority.key}))
 
     def service_accounts(self) -> pulumi.Output[str]:
-        """All generations that are trusted: public keys, the signing one first, and the key that signs."""
-        made = {number: self.service_account(number) for number in self.keys.trusted}
-        public, key = made.pop(self.keys.signing)
-        others = [other for other, _ in made.values()]
+        """Return the service account secret: all trusted public keys, signing key first, and its private key."""
+        by_generation = {number: self.service_account(number) for number in self.keys.trusted}
+        public, key = by_generation.pop(self.keys.signing)
+        others = [other for other, _ in by_generation.values()]
         self.account_keys = pulumi.Output.concat(public, *others)
         document = {"public": self.account_keys, "key": key}
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def service_account(self, number: int) -> tuple[pulumi.Input[str], pulumi.Input[str]]:
-        """Public and private key of one generation. A recovered one keeps its number."""
-        kept = self.recovered.get("service-account")
-        if kept is not None and number == recovery.generation(self.recovered):
-            return kept["public"], kept["key"]
+        """Return the public and private key of one generation. A recovered key keeps its generation number."""
+        recovered_keys = self.recovered.get("service-account")
+        if recovered_keys is not None and number == recovery.generation(self.recovered):
+            return recovered_keys["public"], recovered_keys["key"]
         key = self.private_key(numbered("service-account", number))
         return key.public_key_pem, key.private_key_pem
 
     def encryption_keys(self) -> pulumi.Output[str]:
-        """All generations that there ever were: a snapshot of before a rotation is read with the key of then."""
-        kept = self.recovered.get("encryption-at-rest")
-        made: dict[str, pulumi.Input[str]] = dict(encryption.named(kept) if kept else {})
+        """Return the secret with the encryption keys of all generations, since old snapshots need the old keys."""
+        recovered_keys = self.recovered.get("encryption-at-rest")
+        by_generation: dict[str, pulumi.Input[str]] = dict(encryption.named(recovered_keys) if recovered_keys else {})
         for number in range(FIRST, max(self.keys.trusted) + 1):
-            if encryption.name(number) not in made:
-                made[encryption.name(number)] = self.encryption_key(number)
-        signing = made[encryption.name(self.keys.signing)]
-        document = {"key": signing, **(made if len(made) > 1 else {})}
+            if encryption.name(number) not in by_generation:
+                by_generation[encryption.name(number)] = self.encryption_key(number)
+        signing = by_generation[encryption.name(self.keys.signing)]
+        document = {"key": signing, **(by_generation if len(by_generation) > 1 else {})}
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def encryption_key(self, number: int) -> pulumi.Output[str]:
@@ -158,7 +156,7 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps({"token": token}))
 
     def administrator(self) -> tls.LocallySignedCert:
-        authority = self.authorities["kubernetes-ca"]
+        ca = self.authorities["kubernetes-ca"]
         request = tls.CertRequest(
             f"{self.name}-admin",
             private_key_pem=self.admin_key.private_key_pem,
@@ -168,8 +166,8 @@ class Pki(pulumi.ComponentResource):
         return tls.LocallySignedCert(
             f"{self.name}-admin",
             cert_request_pem=request.cert_request_pem,
-            ca_cert_pem=authority.certificate,
-            ca_private_key_pem=authority.key,
+            ca_cert_pem=ca.certificate,
+            ca_private_key_pem=ca.key,
             validity_period_hours=ADMIN_HOURS,
             early_renewal_hours=ADMIN_RENEWAL_HOURS,
             allowed_uses=["client_auth", "digital_signature"],
@@ -177,24 +175,24 @@ class Pki(pulumi.ComponentResource):
         )
 
     def kubeconfig(self, cluster: str, endpoint: pulumi.Input[str]) -> pulumi.Output[str]:
-        """A kubeconfig of the administrator, valid for a year; secret.
+        """Return the administrator's kubeconfig as a secret. Its certificate is valid for one year.
 
         Args:
-            cluster: the name of cluster, user and context in it.
-            endpoint: `host:port` that clients use.
+            cluster: Name of the cluster, user and context.
+            endpoint: `host:port` that clients connect to.
         """
-        authority = self.authorities["kubernetes-ca"].trusted
-        parts = pulumi.Output.all(endpoint, authority, self.admin.cert_pem, self.admin_key.private_key_pem)
+        ca = self.authorities["kubernetes-ca"].trusted
+        parts = pulumi.Output.all(endpoint, ca, self.admin.cert_pem, self.admin_key.private_key_pem)
         return pulumi.Output.secret(parts.apply(lambda args: with_certificate(cluster, *args)))
 
 
 def numbered(name: str, number: int) -> str:
-    """The name of a generation's key. That of the first is older than rotations."""
+    """Return the resource name for a key generation. Generation 1 has no suffix, to keep existing names."""
     return name if number == FIRST else f"{name}-{number}"
 
 
 def recovered() -> Mapping[str, Mapping[str, str]]:
-    """The keys of the cluster that this one goes on from, if it does."""
+    """Return the recovery keys of the cluster that this stack restores, or an empty mapping."""
     try:
         return recovery.parse(pulumi.Config(recovery.NAMESPACE).get(recovery.NAME))
     except recovery.RecoveryKeysError as error:
@@ -202,7 +200,6 @@ def recovered() -> Mapping[str, Mapping[str, str]]:
 
 
 def with_certificate(cluster: str, endpoint: str, authority: str, certificate: str, key: str) -> str:
-    """The text of a kubeconfig whose user is a certificate."""
 
     def encoded(text: str) -> str:
         return b64encode(text.encode()).decode()

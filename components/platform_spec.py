@@ -1,4 +1,4 @@
-"""A platform's description for shared code. Each folder's `platforms.py` provides one, without a cloud SDK."""
+"""Platform descriptions for shared code. Each cloud's `platforms.py` provides them without importing an SDK."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from kube_ha.components.base import ControlPlane
 
 UNKNOWN: Final = "knownafterupdate"
-"""Part of every placeholder for a value that a preview does not know yet (`inputs.py`)."""
+"""Text in every placeholder for a value that is unknown in a preview (`inputs.py`)."""
 
 
 @dataclass(frozen=True)
@@ -22,18 +22,18 @@ class Tagging:
     key: re.Pattern[str]
     value: re.Pattern[str]
     accepted: str
-    """The rules in words, for error messages."""
+    """Description of the rules, for error messages."""
 
 
 @dataclass(frozen=True)
 class AccountSource:
-    """The resource output that shows a control plane's account in a stack's state."""
+    """The resource output that contains a control plane's account in a stack's state."""
 
     noun: str
-    """The cloud's word for an account."""
+    """The cloud's term for an account, such as "subscription"."""
     type: str
     name: str
-    """Resource name; `{}` stands for the control plane's name."""
+    """Resource name. `{}` is replaced by the control plane's name."""
     output: str
     pattern: str
     """Regular expression whose first group is the account."""
@@ -50,25 +50,25 @@ class NetworkArgument:
 
 @dataclass(frozen=True, kw_only=True)
 class CloudSpec:
-    """The facts that all kinds of control plane in a cloud share."""
+    """Properties that all kinds of control plane in a cloud share."""
 
     regions: Mapping[str, tuple[str, ...]]
-    """Region → zones, first choice first."""
+    """Map from region to its zones, in order of preference."""
     provider: str
     """Name of the Pulumi package, such as `azure-native`."""
     region_key: str = "region"
-    """The provider's setting for its region."""
+    """Name of the provider's region setting."""
     machine_type: tuple[re.Pattern[str], str] | None = None
     """Pattern and example of a machine type. None if the cloud has no types."""
     network_id: tuple[re.Pattern[str], str] | None = None
     """Pattern and example of a network ID. None if a control plane always creates its network."""
     tagging: Tagging | None = None
-    """None if the cloud has no tags."""
+    """Rules for tags. None if the cloud has no tags."""
     account: AccountSource | None = None
     placeholders: Mapping[str, str] = field(default_factory=dict)
-    """Setting → a valid value for a preview, for the settings whose format depends on the cloud."""
+    """Preview placeholders for the settings whose format depends on the cloud."""
     commands: Callable[[], CloudCommands] | None = None
-    """Returns the cloud's part of the command line. None if the defaults are enough."""
+    """Function that returns the cloud-specific CLI commands. None if the defaults are enough."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,5 +77,5 @@ class Platform:
 
     cloud: CloudSpec
     component: Callable[[], type[ControlPlane]]
-    """Imports the cloud's SDK, which is slow, and returns the class that creates the resources."""
+    """Function that returns the class that creates the resources. It imports the cloud's SDK, which is slow."""
     network_arguments: Mapping[str, NetworkArgument] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""Implements `deletionProtection: false`."""
+"""Implement `deletionProtection: false`."""
 
 from copy import copy
 from typing import Final
@@ -6,7 +6,7 @@ from typing import Final
 import pulumi
 
 SWITCHES: Final = ("deletion_protection", "enable_deletion_protection")
-"""Inputs with which a cloud or its provider refuses to delete a cluster or a load balancer."""
+"""Resource inputs that make a cloud or its provider refuse to delete a cluster or a load balancer."""
 
 
 def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
@@ -14,5 +14,5 @@ def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransfo
     opts = copy(args.opts)
     if opts.protect and args.type_.rpartition(":")[2] != "ControlPlane":
         opts.protect = None
-    switched_off = {name: False for name in SWITCHES if args.props.get(name)}
-    return pulumi.ResourceTransformationResult({**args.props, **switched_off}, opts)
+    disabled = {name: False for name in SWITCHES if args.props.get(name)}
+    return pulumi.ResourceTransformationResult({**args.props, **disabled}, opts)

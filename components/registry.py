@@ -21,14 +21,14 @@ class Cloud(StrEnum):
 
 
 class Management(StrEnum):
-    """The operator of the control plane's machines."""
+    """The party that runs the control plane's machines: the user or the cloud."""
 
     SELF_MANAGED = "self-managed"
     MANAGED = "managed"
 
     @property
     def module(self) -> str:
-        """Name of the folder for this kind, below a cloud's folder."""
+        """Name of this kind's subpackage in a cloud's package."""
         return self.replace("-", "_")
 
 

@@ -1,4 +1,4 @@
-"""The parts that every self-managed control plane assembles in the same way."""
+"""Code that all self-managed control planes share."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -13,7 +13,11 @@ from kube_ha.toolchain.artifacts import Artifact
 
 
 class SelfManaged(ControlPlane):
-    """A subclass sets `members_at`, calls `create_pki()`, creates its network, stores and machines, and `finish()`."""
+    """Base class of self-managed control planes.
+
+    A subclass sets `member_addresses`, calls `create_pki()`, creates its network, stores and machines, and then calls
+    `finish()`.
+    """
 
     def create_pki(self) -> None:
         args = PkiArgs(authorities=self.settings.authorities, keys=self.settings.keys)
@@ -25,11 +29,11 @@ class SelfManaged(ControlPlane):
             return probe.artifacts(self.settings.load_balancer.probe)
 
     def size_file(self) -> Path:
-        """Write the file from which machines learn the cluster's size. It belongs in the bucket, at `size.KEY`."""
+        """Write the file that gives machines the cluster's size. The caller uploads it to the bucket at `size.KEY`."""
         return machine_document.size(self.settings, self.topology, self.members_at).write(cache.root() / "agent")
 
     def describe(self, uid: str, bucket: str, host: str, names: Sequence[str]) -> machine_document.Cluster:
-        """Return the part of the machine document that all machines share. `names` go into the API's certificate."""
+        """Return the part of the machine document that all machines share. `names` are the API certificate's SANs."""
         return machine_document.Cluster(
             name=self.name,
             uid=uid,
@@ -42,7 +46,7 @@ class SelfManaged(ControlPlane):
         )
 
     def finish(self, host: pulumi.Output[str], backups: pulumi.Output[str]) -> None:
-        """Set the outputs. `host` is the API's host and port, and should resolve only when the API answers."""
+        """Set the outputs. `host` is the API's host:port, and should resolve only after the API responds."""
         self.endpoint = pulumi.Output.concat("https://", host)
         self.kubeconfig = self.pki.kubeconfig(self.name, host)
         self.backups = backups

@@ -1,4 +1,4 @@
-"""The base of the typed components: translates between their arguments and the settings of a stack file."""
+"""Base class of the typed components. It translates between their arguments and the settings of a stack file."""
 
 import re
 from collections.abc import Mapping
@@ -34,9 +34,9 @@ class TypedComponent(control_plane.Component):
         for argument in args.keys() - accepted.keys():
             similar = get_close_matches(argument, accepted, n=1)
             hint = f"did you mean {similar[0]}?" if similar else f"accepted: {', '.join(accepted)}"
-            raise TypeError(f"{title}: no argument {argument}; {hint}")
+            raise TypeError(f"{title}: unknown argument {argument}; {hint}")
         settings = {"cloud": cloud, "controlPlane": management, **to_settings(args, platform)}
-        # A program can switch from `ControlPlane` to a typed class without replacing anything.
+        # The alias lets a program switch from `ControlPlane` to a typed class without replacing resources.
         alias = pulumi.ResourceOptions(aliases=[pulumi.Alias(type_=control_plane.TYPE)])
         try:
             attachments = self._create(self._resource_type, name, settings, pulumi.ResourceOptions.merge(opts, alias))
@@ -48,24 +48,25 @@ class TypedComponent(control_plane.Component):
 
 
 def to_settings(args: Mapping[str, Any], platform: Platform) -> dict[str, Any]:
-    """Return a typed component's arguments as settings."""
-    given = {name: value for name, value in args.items() if value is not None}
-    settings = camel_case({name: value for name, value in given.items() if name not in platform.network_arguments}, ())
+    provided = {name: value for name, value in args.items() if value is not None}
+    settings = camel_case(
+        {name: value for name, value in provided.items() if name not in platform.network_arguments}, ()
+    )
     existing: dict[str, Any] = {}
-    for name in given.keys() & platform.network_arguments.keys():
+    for name in provided.keys() & platform.network_arguments.keys():
         argument = platform.network_arguments[name]
         group, _, key = argument.key.rpartition(".")
-        (existing.setdefault(group, {}) if group else existing)[key] = given[name]
+        (existing.setdefault(group, {}) if group else existing)[key] = provided[name]
     if existing and isinstance(network := settings.get("network", {}), Mapping):
         settings["network"] = {**network, "existing": existing}
-    subnets = given.get("private_subnet_ids")
+    subnets = provided.get("private_subnet_ids")
     if isinstance(subnets, Mapping) and subnets:
         settings.setdefault("zones", sorted(subnets))
     return dict(settings)
 
 
 def camel_case(value: Any, path: tuple[str, ...]) -> Any:
-    """Rename the keys of groups of settings. Keys that users choose, such as those of tags, stay as they are."""
+    """Convert the keys of setting groups to camelCase. User-defined keys, such as tag keys, are unchanged."""
     if isinstance(value, list | tuple):
         return [camel_case(item, path) for item in value]
     if isinstance(value, Mapping) and group_at(Settings, path):
@@ -74,7 +75,7 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
 
 
 def in_arguments(message: str, platform: Platform) -> str:
-    """Return a message about settings with the names of the arguments that set them."""
+    """Replace the setting names in a message with the names of the corresponding arguments."""
     names = {f"{EXISTING}.{argument.key}": name for name, argument in platform.network_arguments.items()}
 
     def argument(setting: re.Match[str]) -> str:

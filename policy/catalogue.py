@@ -37,7 +37,6 @@ GROUPS: Final[Mapping[str, ModuleType]] = {
 
 
 def rules_of(module: ModuleType) -> tuple[Rule, ...]:
-    """Return the rules that a module defines, in source order."""
     return tuple(value for value in vars(module).values() if isinstance(value, Rule))
 
 

@@ -8,7 +8,6 @@ from kube_ha.control_plane.scenarios import SHAPES, Scenario, Shape
 from kube_ha.policy.resources import Resource
 
 UNDECLARED: Final = Scenario.PRODUCTION
-"""Default scenario for a program that declares none."""
 
 
 @dataclass(frozen=True)
@@ -18,13 +17,11 @@ class Placed:
 
 
 def scenario(plane: Resource) -> Scenario | None:
-    """Return the declared scenario, or None if there is no valid scenario."""
     name = plane.properties.text("scenario")
     return Scenario(name) if name in list(Scenario) else None
 
 
 def shape(plane: Resource) -> Shape:
-    """Return the requirements of the declared scenario."""
     return SHAPES[scenario(plane) or UNDECLARED]
 
 

@@ -40,7 +40,6 @@ def page() -> str:
 
 
 def summary() -> Iterator[str]:
-    """Yield a table with one row per rule."""
     yield "| rule | severity | development | production | critical |"
     yield "|---|---|---|---|---|"
     for module in GROUPS.values():

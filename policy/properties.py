@@ -35,7 +35,6 @@ class Properties:
     path: str = ""
 
     def named(self, path: str) -> str:
-        """Return the full path of a property, for messages."""
         return f"{self.path}.{path}" if self.path else path
 
     def has(self, path: str) -> bool:
@@ -94,7 +93,6 @@ class Properties:
         return value
 
     def texts(self, path: str) -> Sequence[str]:
-        """Return the strings in a list."""
         return [item for item in self.items(path) if isinstance(item, str)]
 
     def one_or_many(self, *paths: str) -> list[str]:

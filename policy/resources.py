@@ -41,8 +41,7 @@ class Resource:
     parent: str = ""
     """URN of the parent, or empty for a root resource."""
     component: Properties = field(default_factory=lambda: Properties({}))
-    """Inputs of the kube-ha component that created the resource. They are known even if the resource's values are not.
-    """
+    """Inputs of the kube-ha component that created the resource. They are known even in a preview."""
     dependencies: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Map from property to the URNs of the resources that its value came from. It is only set for stack rules."""
 
@@ -62,7 +61,7 @@ class Resource:
 
     @property
     def label(self) -> str:
-        """The resource's names, tags and labels in lower case. Rules search this text to infer the resource's purpose."""
+        """The resource's names, tags and labels in lower case. Rules search this text to infer its purpose."""
         words = [self.name]
         for path in ("name", "bucket", "tags", "labels"):
             try:
@@ -101,7 +100,7 @@ class Stack:
         return (source for source in self.of(*patterns) if source.urn in urns)
 
     def about(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
-        """Yield the resources of these types whose property refers to `subject`, by dependency or else by name or ID."""
+        """Yield the resources of these types whose property refers to `subject`, by dependency, name or ID."""
         for resource in self.of(*patterns):
             if subject.urn in resource.dependencies.get(path, ()):
                 yield resource

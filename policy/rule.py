@@ -123,5 +123,4 @@ def stack_rule(**facts: Any) -> Callable[[StackCheck], StackRule]:
 
 
 def identity(check: Callable[..., Iterator[str]]) -> dict[str, Any]:
-    """Return a rule's name and description from its function's name and docstring."""
     return {"name": check.__name__.replace("_", "-"), "why": " ".join((check.__doc__ or "").split())}

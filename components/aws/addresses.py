@@ -1,8 +1,8 @@
-"""The addresses in the network of a control plane on AWS. Pure arithmetic.
+"""Address plan of a control plane's network on AWS.
 
-x.y.0.0/20          public subnets, one /24 per zone: NAT gateways, and the load balancer where it is public
-x.y.16·i.0/20       private subnet of the i-th zone, from 1 on: machines
-  … .16/28 in it    reserved: the addresses of members, which outlive their machines
+- x.y.0.0/20: public subnets, one /24 per zone, for NAT gateways and a public load balancer.
+- x.y.(16 * i).0/20: private subnet of zone i, counted from 1, for machines.
+- The second /28 of each private subnet: reserved for etcd members, which keep their addresses when replaced.
 """
 
 from collections.abc import Mapping
@@ -21,25 +21,21 @@ RESERVED_PREFIX: Final = 28
 
 @dataclass(frozen=True)
 class Subnets:
-    """The ranges of a zone."""
-
     private: IPv4Network
     public: IPv4Network
     reserved: IPv4Network
-    """Within `private`: AWS gives none of these to a machine that did not ask for it by number."""
+    """Range within `private` whose addresses AWS assigns only on explicit request."""
 
 
 @dataclass(frozen=True)
 class Addresses:
-    """The plan of a control plane's network."""
-
     zones: Mapping[str, Subnets]
     members: Mapping[str, str]
-    """Member → the address reserved for it. A stacked member's is its master's too."""
+    """Map from etcd member to its reserved address. With stacked etcd, this is also the node's address."""
 
 
 def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
-    """Ranges of the zones and addresses of the members within a /16."""
+    """Divide a /16 into subnets for each zone, and assign the members' addresses."""
     first, *private = islice(cidr.subnets(new_prefix=ZONE_PREFIX), len(topology.zones) + 1)
     zones = {
         zone: Subnets(private=block, public=public, reserved=reserved(block))
@@ -49,16 +45,16 @@ def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
 
 
 def reserved(private: IPv4Network) -> IPv4Network:
-    """The part of a private subnet that is for members.
+    """Return the range of a private subnet that is reserved for etcd members.
 
     Raises:
-        ValueError: the subnet has no such part; it is smaller than a /27.
+        ValueError: The subnet is smaller than a /27.
     """
     if private.prefixlen >= RESERVED_PREFIX:
-        raise ValueError(f"{private} has no room for members; a private subnet is a /{RESERVED_PREFIX - 1} or larger")
+        raise ValueError(f"{private} is too small for etcd members; use a /{RESERVED_PREFIX - 1} or larger")
     return IPv4Network((private.network_address + 2 ** (32 - RESERVED_PREFIX), RESERVED_PREFIX))
 
 
 def members(reserved: Mapping[str, IPv4Network], topology: Topology) -> Mapping[str, str]:
-    """Member → its address, in order, from its zone's reserved range."""
+    """Assign each etcd member the next address in its zone's reserved range."""
     return in_order(topology.members, reserved)

@@ -1,4 +1,4 @@
-"""Alarms and graphs of CloudWatch: what every control plane on AWS says of itself with."""
+"""CloudWatch alarms and dashboards, shared by all control planes on AWS."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ MINUTE: Final = 60
 
 @dataclass(frozen=True, kw_only=True)
 class Alarm:
-    """When a metric of AWS means that somebody should look."""
+    """Definition of a CloudWatch alarm on one metric."""
 
     namespace: str
     metric: str
@@ -22,16 +22,16 @@ class Alarm:
     comparison: str
     threshold: float
     minutes: int
-    """How long it has to be so."""
+    """Time for which the threshold must be breached."""
     period: int = MINUTE
     missing: str = "breaching"
-    """How CloudWatch treats missing data."""
+    """CloudWatch's treatment of missing data."""
     says: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class Excess(Alarm):
-    """Of something that should not be there; no data is none of it."""
+    """An alarm on a metric that should be zero. Missing data counts as zero."""
 
     statistic: str = "Maximum"
     comparison: str = "GreaterThanOrEqualToThreshold"
@@ -41,7 +41,7 @@ class Excess(Alarm):
 
 @dataclass(frozen=True, kw_only=True)
 class Share:
-    """When too much of what one metric counts is in another one, too."""
+    """An alarm on the ratio of two metrics, `part` divided by `whole`."""
 
     namespace: str
     part: str
@@ -49,26 +49,26 @@ class Share:
     dimensions: Any
     above: float
     seconds: int
-    """How far it looks back: a week at most."""
+    """Length of the evaluation window. The maximum is one week."""
     says: str
 
 
 def topic(name: str, key_arn: pulumi.Input[str], emails: Sequence[str], opts: pulumi.ResourceOptions) -> sns.Topic:
-    """The topic for alarms; each address has to confirm its subscription by mail."""
-    made = sns.Topic(name, kms_master_key_id=key_arn, opts=opts)
+    """Create the SNS topic for alarms. Each recipient must confirm the subscription by email."""
+    sns_topic = sns.Topic(name, kms_master_key_id=key_arn, opts=opts)
     for email in emails:
         sns.TopicSubscription(
             f"{name}-{email}",
-            topic=made.arn,
+            topic=sns_topic.arn,
             protocol="email",
             endpoint=email,
-            opts=pulumi.ResourceOptions(parent=made),
+            opts=pulumi.ResourceOptions(parent=sns_topic),
         )
-    return made
+    return sns_topic
 
 
 def make(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
-    """An alarm that says so on a topic, and when it is over."""
+    """Create an alarm that notifies the topic when it fires and when it resolves."""
     return MetricAlarm(
         name,
         namespace=alarm.namespace,
@@ -88,9 +88,9 @@ def make(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.Res
 
 
 def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
-    """An alarm on a share, which looks at its whole window each time."""
+    """Create an alarm on a ratio. Each evaluation covers the whole window."""
 
-    def counted(name: str, metric: str) -> cloudwatch.MetricAlarmMetricQueryArgs:
+    def sum_query(name: str, metric: str) -> cloudwatch.MetricAlarmMetricQueryArgs:
         sums = cloudwatch.MetricAlarmMetricQueryMetricArgs(
             namespace=share.namespace,
             metric_name=metric,
@@ -103,9 +103,9 @@ def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulu
     return MetricAlarm(
         name,
         metric_queries=[
-            counted("part", share.part),
-            counted("whole", share.whole),
-            # A part that is not there is none.
+            sum_query("part", share.part),
+            sum_query("whole", share.whole),
+            # Missing data for `part` counts as zero.
             cloudwatch.MetricAlarmMetricQueryArgs(
                 id="share", expression="FILL(part, 0) / whole", label="share", return_data=True
             ),
@@ -122,14 +122,13 @@ def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulu
 
 
 def dashboard(name: str, region: str, shown: Mapping[str, list[list[Any]]], opts: pulumi.ResourceOptions) -> None:
-    """A graph for each title, of its metrics."""
-    widgets = [graph(region, title, metrics, place) for place, (title, metrics) in enumerate(shown.items())]
+    widgets = [graph(region, title, metrics, position) for position, (title, metrics) in enumerate(shown.items())]
     body = pulumi.Output.json_dumps({"widgets": widgets})
     cloudwatch.Dashboard(name, dashboard_name=name, dashboard_body=body, opts=opts)
 
 
 def graph(region: str, title: str, metrics: list[list[Any]], place: int) -> dict[str, Any]:
-    """A widget of a dashboard: two beside each other, in the order of their places."""
+    """Return a dashboard widget. Widgets are laid out two per row, in order of `position`."""
     return {
         "type": "metric",
         "x": 12 * (place % 2),

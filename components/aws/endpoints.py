@@ -1,7 +1,7 @@
-"""The services of AWS that have private endpoints in a control plane's network, by the endpoints' names. Pure.
+"""AWS services that get interface VPC endpoints in a control plane's network.
 
-Each costs as much in every zone as a fifth of a NAT gateway, and every zone has one of those. S3 has a gateway of its
-own, which costs nothing.
+In each zone, an endpoint costs about a fifth as much as the NAT gateway that the zone already has. S3 uses a gateway
+endpoint, which is free.
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,8 +14,9 @@ SELF_MANAGED: Final[Mapping[Scenario, Sequence[str]]] = {
     Scenario.PRODUCTION: (),
     Scenario.CRITICAL: ("autoscaling", "ec2", "secretsmanager"),
 }
-"""The services that a booting machine calls. With them a lost one is replaced even if its zone's way to the internet
-is cut; without them it waits for that. Those that run need neither."""
+"""Services that a machine calls while it boots. With these endpoints, a failed machine can be replaced even if its zone
+has lost internet access. Running machines need neither the endpoints nor the internet.
+"""
 
 EKS: Final = (
     "autoscaling",
@@ -31,4 +32,4 @@ EKS: Final = (
     "ssmmessages",
     "sts",
 )
-"""The services that AWS lists for private clusters, and those that the add-ons call."""
+"""Services that AWS lists for private EKS clusters, and services that the add-ons call."""

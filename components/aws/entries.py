@@ -1,7 +1,7 @@
-"""Entries of a list in the settings, each of which is a resource.
+"""Name the resources that are created for the entries of a list setting.
 
-Their resources are named by content. Pulumi deletes last: named by place, an entry that moves up would be made again
-while it is still there, which AWS refuses.
+Resources are named by content, not by position. Pulumi deletes resources last, so with positional names an entry that
+moves up would be created while it still exists, which AWS rejects.
 """
 
 from collections.abc import Iterable, Iterator
@@ -10,6 +10,6 @@ import pulumi
 
 
 def with_aliases(prefix: str, entries: Iterable[str]) -> Iterator[tuple[str, pulumi.Alias]]:
-    """Each entry once, with the name by its place that a stack's state may have for it."""
+    """Yield each distinct entry, with an alias for the positional name that an older state may have."""
     for number, entry in enumerate(dict.fromkeys(entries), 1):
         yield entry, pulumi.Alias(name=f"{prefix}-{number}")

@@ -1,4 +1,4 @@
-"""A network that is there already: its subnets looked at before anything is made, and used instead of our own."""
+"""Validate an existing VPC and its subnets before any resource is created, and use it for the cluster."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,8 +18,6 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True)
 class Subnet:
-    """A private subnet, as AWS describes it."""
-
     id: str
     range: IPv4Network
     table_id: str
@@ -27,30 +25,28 @@ class Subnet:
 
     @property
     def reserved(self) -> IPv4Network:
-        """The ranges of the members' addresses."""
+        """Address range reserved for etcd members."""
         return addresses.reserved(self.range)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Found:
-    """AWS's description of the network that a stack names."""
-
     named: ExistingNetworkSettings
     range: IPv4Network
     private: Mapping[str, Subnet]
-    """Zone → subnet, of the zones that are used."""
+    """Map from zone to private subnet, for the stack's zones."""
 
     @property
     def reserved(self) -> Mapping[str, IPv4Network]:
-        """Zone → where its members have their addresses."""
+        """Map from zone to the address range reserved for etcd members."""
         return {zone: subnet.reserved for zone, subnet in self.private.items()}
 
 
 def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Found:
-    """Ask AWS about the network that the settings name.
+    """Look up the existing network in AWS.
 
     Raises:
-        SettingsError: a subnet is in another zone or network than named, or too small; or ranges overlap.
+        SettingsError: A subnet is in the wrong zone or VPC or is too small, or address ranges overlap.
     """
     ranges = {"podCidr": settings.network.pod_cidr, "serviceCidr": settings.network.service_cidr}
     vpc = range_of(named, ranges, opts)
@@ -59,7 +55,7 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
 
 
 def assumed(settings: Settings, named: ExistingNetworkSettings) -> Found:
-    """Return a typical network, for a preview that cannot look at the real one."""
+    """Return a typical network, for a preview that cannot look up the real network."""
     private = {
         zone: Subnet(named.private_subnets[zone], block, f"rtb-{UNKNOWN}-{zone}", f"arn:aws:ec2:::{UNKNOWN}-{zone}")
         for zone, block in zip(settings.chosen_zones, ASSUMED_RANGE.subnets(new_prefix=20), strict=False)
@@ -70,54 +66,57 @@ def assumed(settings: Settings, named: ExistingNetworkSettings) -> Found:
 def range_of(
     named: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
 ) -> IPv4Network:
-    """The VPC's, which none of the `others` of the cluster, by setting, overlaps.
+    """Return the VPC's address range. `others` maps setting names to the cluster's other ranges.
 
     Raises:
-        SettingsError: one does.
+        SettingsError: One of the other ranges overlaps the VPC.
     """
     vpc = IPv4Network(ec2.get_vpc(id=named.vpc, opts=opts).cidr_block)
     for name, other in others.items():
         if other.overlaps(vpc):
-            raise SettingsError(f"kube-ha:network.{name}: {other} overlaps {vpc} of {named.vpc}; choose another.")
+            raise SettingsError(f"kube-ha:network.{name}: {other} overlaps {vpc} of {named.vpc}; choose another range.")
     return vpc
 
 
 def described(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> tuple[str, ec2.GetSubnetResult]:
-    """The setting that names a zone's private subnet, and what AWS says of it.
+    """Look up a zone's private subnet. Return the name of its setting and AWS's description.
 
     Raises:
-        SettingsError: it is in another zone or network.
+        SettingsError: The subnet is in another zone or VPC.
     """
     setting = f"kube-ha:network.existing.privateSubnets.{zone}"
-    found = ec2.get_subnet(id=named.private_subnets[zone], opts=opts)
-    if (found.vpc_id, found.availability_zone) != (named.vpc, zone):
-        raise SettingsError(f"{setting}: {found.id} is in {found.availability_zone} of {found.vpc_id}; name another.")
-    return setting, found
+    result = ec2.get_subnet(id=named.private_subnets[zone], opts=opts)
+    if (result.vpc_id, result.availability_zone) != (named.vpc, zone):
+        raise SettingsError(
+            f"{setting}: {result.id} is in {result.availability_zone} of {result.vpc_id}; choose a subnet in this"
+            " zone and VPC."
+        )
+    return setting, result
 
 
 def subnet_of(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Subnet:
-    """A zone's private subnet.
+    """Return a zone's private subnet with its route table.
 
     Raises:
-        SettingsError: it is not what the settings say, or too small for members.
+        SettingsError: The subnet is in another zone or VPC, has no route table, or is too small for etcd members.
     """
-    setting, found = described(zone, named, opts)
+    setting, result = described(zone, named, opts)
     try:
-        table = ec2.get_route_table(subnet_id=found.id, opts=opts)
-    except Exception as error:  # The SDK has no narrower class.
+        table = ec2.get_route_table(subnet_id=result.id, opts=opts)
+    except Exception as error:  # The SDK raises no more specific exception.
         raise IncompleteNetworkError(
-            f"{setting}: no route table found for {found.id}; associate one with it ({' '.join(str(error).split())})."
+            f"{setting}: no route table found for {result.id}; associate one with it ({' '.join(str(error).split())})."
         ) from None
-    subnet = Subnet(found.id, IPv4Network(found.cidr_block), table.route_table_id, table.arn)
+    subnet = Subnet(result.id, IPv4Network(result.cidr_block), table.route_table_id, table.arn)
     try:
         addresses.reserved(subnet.range)
     except ValueError as error:
-        raise SettingsError(f"{setting}: {found.id}: {error}.") from None
+        raise SettingsError(f"{setting}: {result.id}: {error}.") from None
     return subnet
 
 
 class ExistingNetwork(pulumi.ComponentResource):
-    """`Network` for an existing network: reserves addresses, marks route tables, makes nothing else."""
+    """Counterpart of `Network` for an existing VPC. It only reserves addresses and tags route tables."""
 
     vpc_id: pulumi.Output[str]
     machines_cidr: str
@@ -137,10 +136,13 @@ class ExistingNetwork(pulumi.ComponentResource):
         }
         tables = {subnet.table_id: subnet.table_arn for subnet in found.private.values()}
         self.route_tables = [pulumi.Output.from_input(arn) for arn in tables.values()]
-        self.groundwork = [reserve(name, zone, one.id, one.reserved, child) for zone, one in found.private.items()]
-        # By these the machines find the tables that they write the routes to their pods into.
-        marks = {policies.CLUSTER_TAG: name, policies.PODS_TAG: "routed"}
+        self.groundwork = [
+            reserve(name, zone, private_subnet.id, private_subnet.reserved, child)
+            for zone, private_subnet in found.private.items()
+        ]
+        # Machines use these tags to find the route tables for their pod routes.
+        tags = {policies.CLUSTER_TAG: name, policies.PODS_TAG: "routed"}
         for number, table in enumerate(tables, 1):
-            for key, value in marks.items():
+            for key, value in tags.items():
                 ec2.Tag(f"{name}-{key.split(':')[1]}-{number}", resource_id=table, key=key, value=value, opts=child)
         self.register_outputs({"vpcId": self.vpc_id})

@@ -1,4 +1,4 @@
-"""The base of every control plane on AWS: its provider, its account and its key."""
+"""Base class of all control planes on AWS. It sets up the provider, the account and the KMS key."""
 
 from typing import Final
 
@@ -13,11 +13,14 @@ from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 
 OURS: Final = frozenset({"region", "default_tags"})
-"""The provider's arguments that `kube-ha:region` and `kube-ha:tags` set."""
+"""Provider arguments that come from `kube-ha:region` and `kube-ha:tags`."""
 
 
 class ControlPlaneOnAws(ControlPlane):
-    """Uses the caller's provider, or else creates one from the stack's configuration. Tags every resource."""
+    """A control plane that uses the caller's AWS provider, or creates one from the stack's configuration.
+
+    Every resource gets the cluster's tags.
+    """
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         region, tags = args.settings.region, {**args.settings.tags, policies.CLUSTER_TAG: name}
@@ -30,13 +33,15 @@ class ControlPlaneOnAws(ControlPlane):
             provider = aws.Provider(
                 name, region=region, default_tags=default_tags, **self.said, opts=provider_options(args)
             )
-            ours = pulumi.ResourceOptions(providers={"aws": provider})
+            extra_options = pulumi.ResourceOptions(providers={"aws": provider})
         else:
             config = providers.config_of(provider)
             self.said = config.arguments(aws.ProviderArgs, OURS)
             provider_region = config.values.get("region", "")
-            ours = pulumi.ResourceOptions(transformations=[providers.default_tags(tags, "tags", takes_default_tags)])
-        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
+            extra_options = pulumi.ResourceOptions(
+                transformations=[providers.default_tags(tags, "tags", takes_default_tags)]
+            )
+        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
         self.frugal = self.topology.scenario is Scenario.DEVELOPMENT
         self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
         self.account = aws.get_caller_identity(opts=self.asking).account_id
@@ -54,7 +59,6 @@ class ControlPlaneOnAws(ControlPlane):
         return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.asking).value["region"])
 
     def make_key(self) -> Key:
-        """Create the key that encrypts everything."""
         return Key(
             self.name,
             KeyArgs(

@@ -1,4 +1,4 @@
-"""The key under which everything of a control plane on AWS is encrypted."""
+"""The KMS key that encrypts a control plane's data on AWS."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -9,22 +9,20 @@ from pulumi_aws import kms
 from kube_ha.components.aws import policies
 
 DELETION_DAYS: Final = 30
-"""How long a deleted key can be brought back: the most that AWS takes, since with it everything is lost."""
+"""Days for which a key deletion can be cancelled. This is AWS's maximum, because losing the key loses all data."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class KeyArgs:
-    """The inputs of a key."""
-
     partition: str
     region: str
     account: str
     outlives_the_stack: bool
-    """As the bucket does whose snapshots it opens."""
+    """Whether to keep the key when the stack is destroyed. It must outlive the snapshots that it encrypts."""
 
 
 class Key(pulumi.ComponentResource):
-    """One customer-managed key, rotated every year by AWS."""
+    """A customer-managed KMS key that AWS rotates every year."""
 
     arn: pulumi.Output[str]
 
@@ -42,7 +40,7 @@ class Key(pulumi.ComponentResource):
             name,
             name=f"alias/kube-ha/{name}",
             target_key_id=key.id,
-            # A name that outlived the stack would be taken when the stack comes again.
+            # Always delete the alias. A retained alias would conflict when the stack is created again.
             opts=pulumi.ResourceOptions(parent=key, protect=False, retain_on_delete=False),
         )
         self.arn = key.arn

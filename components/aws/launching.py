@@ -1,4 +1,4 @@
-"""The common part of all launch templates on AWS."""
+"""Code that all EC2 launch templates share."""
 
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
@@ -15,21 +15,21 @@ MONITORING: Final = ec2.LaunchTemplateMonitoringArgs(enabled=True)
 
 @dataclass(frozen=True, kw_only=True)
 class Launched:
-    """The inputs of an Auto Scaling group of the cluster's machines, for any role."""
+    """Inputs that the Auto Scaling groups of all machine roles share."""
 
     cluster: str
     subnets: Sequence[pulumi.Input[str]]
     image: pulumi.Input[str]
     image_is_chosen: bool
-    """Whether the stack names the image. If not, the one that the group began with stays."""
+    """Whether the stack sets the image. If not, the group keeps its first image."""
     user_data: pulumi.Output[str]
     instance_profile_arn: pulumi.Input[str]
     security_group: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
-    """Of the user's: a provider's default tags do not reach what a group launches."""
+    """The user's tags. A provider's default tags do not apply to instances that a group launches."""
     needs: Sequence[pulumi.Resource]
-    """Prerequisites of the first machine; children do not inherit a component's dependencies."""
+    """Resources that must exist before the first machine. Children do not inherit a component's dependencies."""
 
 
 def template(
@@ -43,12 +43,12 @@ def template(
     machine_type: str | None = None,
     opts: pulumi.ResourceOptions,
 ) -> ec2.LaunchTemplate:
-    """The launch template of a machine that makes itself a node by its user data.
+    """Create the launch template for machines that configure themselves from their user data.
 
     Args:
-        launched_tags: of a kind of thing that comes and goes with a machine.
-        shows_tags: to the machine itself.
-        machine_type: None where its group chooses among several.
+        launched_tags: Function that returns the tags for a resource type, such as `instance` or `volume`.
+        tags_in_metadata: Whether the machine can read its tags from the instance metadata service.
+        machine_type: Instance type, or None if the group chooses among several types.
     """
     return ec2.LaunchTemplate(
         name,
@@ -71,7 +71,6 @@ def template(
 def tagged(
     launched_tags: Callable[[str], Mapping[str, pulumi.Input[str]]],
 ) -> list[ec2.LaunchTemplateTagSpecificationArgs]:
-    """Tags of all that comes and goes with a machine."""
     return [
         ec2.LaunchTemplateTagSpecificationArgs(resource_type=kind, tags=launched_tags(kind))
         for kind in ("instance", "network-interface", "volume")
@@ -79,20 +78,19 @@ def tagged(
 
 
 def metadata(*, tags: bool) -> ec2.LaunchTemplateMetadataOptionsArgs:
-    """The metadata service for the machine alone; `tags`: with its own."""
+    """Return IMDSv2 options that allow access only from the host. `tags` also exposes the instance's tags."""
     return ec2.LaunchTemplateMetadataOptionsArgs(
         http_endpoint="enabled",
         http_tokens="required",
-        # Pods are one hop further away: none of them can speak with the machine's role.
+        # Pods are one hop further away, so they cannot get the machine's credentials.
         http_put_response_hop_limit=1,
         instance_metadata_tags="enabled" if tags else None,
     )
 
 
 def root_volume(gib: int, key_arn: pulumi.Input[str]) -> ec2.LaunchTemplateBlockDeviceMappingArgs:
-    """An encrypted disk that goes with its machine."""
     return ec2.LaunchTemplateBlockDeviceMappingArgs(
-        # The root of Debian's images. Of an image with another it would be a second disk.
+        # This is the root device of Debian images. With another root device name, this would add a second disk.
         device_name=ROOT_DEVICE,
         ebs=ec2.LaunchTemplateBlockDeviceMappingEbsArgs(
             volume_type="gp3",

@@ -13,11 +13,11 @@ def make_network(name: str, provider: aws.Provider) -> tuple[aws.ec2.Vpc, dict[s
 
     def subnet(label: str, zone: str, cidr: str, **target: pulumi.Output[str]) -> pulumi.Output[str]:
         """Return a subnet's ID, which resolves once its route to the internet works."""
-        made = aws.ec2.Subnet(label, vpc_id=vpc.id, availability_zone=zone, cidr_block=cidr, opts=opts)
+        resource = aws.ec2.Subnet(label, vpc_id=vpc.id, availability_zone=zone, cidr_block=cidr, opts=opts)
         table = aws.ec2.RouteTable(label, vpc_id=vpc.id, opts=opts)
         route = aws.ec2.Route(label, route_table_id=table.id, destination_cidr_block="0.0.0.0/0", opts=opts, **target)
-        link = aws.ec2.RouteTableAssociation(label, subnet_id=made.id, route_table_id=table.id, opts=opts)
-        return pulumi.Output.all(made.id, route.id, link.id).apply(lambda ids: str(ids[0]))
+        link = aws.ec2.RouteTableAssociation(label, subnet_id=resource.id, route_table_id=table.id, opts=opts)
+        return pulumi.Output.all(resource.id, route.id, link.id).apply(lambda ids: str(ids[0]))
 
     gateway = aws.ec2.InternetGateway(name, vpc_id=vpc.id, opts=opts)
     subnets = {}

@@ -21,8 +21,6 @@ class Item:
 
 @dataclass(frozen=True)
 class Bill:
-    """All cost items, and the source of their prices."""
-
     items: Sequence[Item]
     source: str
 

@@ -87,7 +87,6 @@ def load_balancer(settings: Settings) -> dict[str, Any]:
 
 
 def of_the_team(settings: Settings) -> dict[str, Any] | None:
-    """Return the endpoint of the user's own load balancer, or None if there is none."""
     endpoint = settings.load_balancer.endpoint
     return None if endpoint is None else {"endpoint": endpoint}
 
@@ -98,7 +97,6 @@ def reach(settings: Settings) -> dict[str, Any]:
 
 
 def snapshots(plan: SnapshotPlan) -> dict[str, Any]:
-    """Return the snapshot interval and the longest retention, in seconds."""
 
     def seconds(time: timedelta) -> int:
         return int(time.total_seconds())

@@ -43,7 +43,6 @@ def page() -> str:
 
 
 def scenarios() -> Iterator[str]:
-    """Yield the table of scenarios for managed control planes."""
     yield "| | scenario | tier | monthly uptime SLA | node zones | the API survives |"
     yield "|---|---|---|---|---|---|"
     for cloud, planes in PLANES.items():
@@ -58,7 +57,6 @@ def scenarios() -> Iterator[str]:
 def chapter(
     cloud: Cloud, levers: Mapping[Scenario, Any], worth: Mapping[str, Lever], always: Mapping[str, Lever]
 ) -> Iterator[str]:
-    """Yield the section with one cloud's availability settings."""
     yield f"## {NAMES[cloud]}"
     yield ""
     yield f"| setting | {' | '.join(Scenario)} | benefit | cost |"
@@ -77,7 +75,6 @@ def chapter(
 
 
 def words(value: Any) -> str:
-    """Format a setting's value for a table cell."""
     match value:
         case bool():
             return "yes" if value else "no"

@@ -104,7 +104,6 @@ def document(
 
 
 def artifact(file: artifacts.Artifact) -> Artifact:
-    """Convert a toolchain artifact to its entry in a machine document."""
     return Artifact(name=file.name, key=file.key, sha256=file.sha256, path=file.path, executable=file.executable)
 
 

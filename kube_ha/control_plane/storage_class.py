@@ -16,7 +16,6 @@ GOOGLES: Final = ("standard", "standard-rwo")
 
 
 def eks(key_arn: str) -> dict[str, Any]:
-    """Return the StorageClass for the EBS CSI driver."""
     return ebs.encrypted(key_arn)
 
 

@@ -176,7 +176,6 @@ def stacked_count(shape: Shape, masters: int | None, members: int | None) -> int
 
 
 def check_zones(scenario: Scenario, zones: Sequence[str], needed: int) -> None:
-    """Raise TopologyError if there are too few zones or a zone is listed twice."""
     duplicates = [zone for zone, times in Counter(zones).items() if times > 1]
     if duplicates:
         raise TopologyError(f"kube-ha:zones: {', '.join(duplicates)} is listed twice; list each zone once.")
@@ -227,11 +226,11 @@ def check_promises(topology: Topology) -> None:
                     f"kube-ha:zones: {zone} would hold {count} of {len(topology.members)} etcd members, a"
                     " majority, so its failure would stop the API. Add more zones."
                 )
-    zones_without_node = set(per_zone) - {master.zone for master in topology.masters}
-    if zones_without_node:
+    uncovered = set(per_zone) - {master.zone for master in topology.masters}
+    if uncovered:
         raise TopologyError(
-            f"{MASTERS}: zones {', '.join(sorted(zones_without_node))} would have an etcd member and no control plane node; "
-            f"set {len(topology.zones)} or more."
+            f"{MASTERS}: zones {', '.join(sorted(uncovered))} would have an etcd member"
+            f" but no control plane node; set {len(topology.zones)} or more."
         )
     if topology.scenario is Scenario.CRITICAL:
         if topology.machines < 5:

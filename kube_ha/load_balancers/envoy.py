@@ -20,7 +20,6 @@ def render(front: Front) -> str:
 
 
 def cluster(front: Front) -> dict[str, Any]:
-    """Return the Envoy cluster with the control plane nodes and their health check."""
     # Without a validation context Envoy accepts any certificate. The check tests readiness, not identity.
     tls = {"@type": f"{TYPES}.transport_sockets.tls.v3.UpstreamTlsContext"}
     transport = {"name": "envoy.transport_sockets.tls", "typed_config": tls}

@@ -22,8 +22,6 @@ READINESS: Final = "/readyz"
 
 @dataclass(frozen=True, kw_only=True)
 class Front:
-    """A load balancer's address and backends."""
-
     stack: str
     address: str | None
     """The load balancer's IP address, or None if only its DNS name is known."""
@@ -35,5 +33,4 @@ class Front:
 
     @property
     def note(self) -> str:
-        """Header comment for the generated file."""
         return f"The Kubernetes API of {self.stack}, as `make balancer STACK={self.stack}` wrote it."

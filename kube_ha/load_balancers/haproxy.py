@@ -16,7 +16,6 @@ AGENTS: Final = f"""\
 
 
 def render(front: Front) -> str:
-    """Return a complete haproxy.cfg."""
     return f"""\
 # {front.note}
 {haproxy.defaults(TIMINGS)}

@@ -5,7 +5,6 @@ from kube_ha.node.balancers import nginx
 
 
 def render(front: Front) -> str:
-    """Return a complete nginx.conf."""
     return f"""\
 # {front.note}
 # Nginx without a subscription asks no node whether it is ready. A node that takes no connection is avoided. One that

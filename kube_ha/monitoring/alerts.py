@@ -31,7 +31,6 @@ DEGRADED: Final = ("aggregated-apis", "many-crds", "many-events", "many-namespac
 class Alert:
     name: str
     when: str
-    """PromQL expression."""
     lasting: str
     """Time for which the expression must be true before the alert fires."""
     severity: str
@@ -205,7 +204,6 @@ def alerts(topology: Topology) -> Sequence[Alert]:
 
 
 def rules(topology: Topology) -> dict[str, Any]:
-    """Return the content of a Prometheus rule file."""
     ids = 'label_replace(etcd_server_id, "To", "$1", "server_id", "(.+)")'
     peer_zones = f'label_replace({ids}, "to_zone", "$1", "zone", "(.+)")'
     sent = f"rate(etcd_network_peer_sent_bytes_total[5m]) * on (To) group_left (to_zone) {peer_zones}"

@@ -240,7 +240,6 @@ SERVER: Final = "{{machine}}: {{server}}"
 
 
 def serving(up: str, connections: str) -> tuple[Panel, ...]:
-    """Return panels for the health and the connections of the load balancers' backends."""
     description = (
         "Result of each load balancer's health checks. One of the two load balancers holds the virtual IP address"
     )

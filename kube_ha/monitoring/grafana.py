@@ -31,7 +31,6 @@ def dashboard(of: Dashboard) -> dict[str, Any]:
 
 
 def panels(of: Dashboard) -> Iterator[dict[str, Any]]:
-    """Yield each row's title, followed by the row's panels side by side."""
     y = 0
     for title, row in of.rows.items():
         yield {"type": "row", "title": title, "gridPos": {"x": 0, "y": y, "w": WIDTH, "h": 1}, "panels": []}

@@ -68,7 +68,6 @@ def seconds(window: str) -> int:
 
 
 def bad(window: str) -> str:
-    """Return the name of the recorded metric for the share of bad requests in a window."""
     return f"kube_ha:bad_requests:ratio_rate{window}"
 
 
@@ -112,5 +111,4 @@ def says(burn: Burn, objective: float, found: str | None = None, fault: str = BA
 
 
 def percent(part: float) -> str:
-    """Format a share as a percentage: 0.0072 is 0.72%."""
     return f"{100 * part:.3g}%"

@@ -91,12 +91,10 @@ def labelled(job: Job) -> list[Document]:
 
 
 def keep(wanted: str, *labels: str) -> Document:
-    """Return a relabeling rule that keeps only the targets whose labels match."""
     return {"source_labels": list(labels), "regex": wanted, "action": "keep"}
 
 
 def copy(source: str, target: str, replacement: str = "$1") -> Document:
-    """Return a relabeling rule that copies one label to another."""
     return {"source_labels": [source], "target_label": target, "replacement": replacement}
 
 
@@ -117,7 +115,6 @@ INSIDE: Final = Identity(
 
 
 def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
-    """Return the Prometheus configuration: `scrape_configs` and global settings."""
     discovery_options = {"kubeconfig_file": identity.kubeconfig} if identity.kubeconfig else {}
     secure = {
         "scheme": "https",

@@ -13,7 +13,6 @@ TO_STAY: Final = f"To use this version anyway, set {NAMESPACE}:{ALLOWED} to true
 
 
 def today() -> date:
-    """Return the current date in UTC."""
     return datetime.now(UTC).date()
 
 

@@ -23,7 +23,6 @@ def lines(error: ValidationError, settings: type[Group], namespace: str) -> list
 
 
 def line(problem: Any, settings: type[Group], namespace: str) -> str:
-    """Format one pydantic error with the key names of a stack file."""
     key = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem["loc"])[1:]
     description = words(problem, settings)
     # A validator that covers several keys puts the key in its own message.
@@ -31,7 +30,6 @@ def line(problem: Any, settings: type[Group], namespace: str) -> str:
 
 
 def words(problem: Any, settings: type[Group]) -> str:
-    """Describe the given value and the accepted values."""
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
     match problem["type"]:
@@ -75,7 +73,6 @@ def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
 
 
 def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
-    """Describe the values that a required setting accepts."""
     field = fields(group_at(settings, path[:-1])).get(str(path[-1]))
     if field is not None and isinstance(field.annotation, type) and issubclass(field.annotation, StrEnum):
         return f"accepted: {', '.join(field.annotation)}"
@@ -83,7 +80,6 @@ def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
 
 
 def names(settings: type[Group], path: tuple[int | str, ...]) -> str:
-    """Return the comma-separated names of the settings in the group at `path`."""
     return ", ".join(sorted(fields(group_at(settings, path))))
 
 

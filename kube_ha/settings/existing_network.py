@@ -29,7 +29,6 @@ FOREIGN: Final[Mapping[Cloud, tuple[str, ...]]] = {
     Cloud.AZURE: ("public_subnets", "pod_range", "service_range"),
     Cloud.GCP: ("public_subnets",),
 }
-"""Keys that do not apply to each cloud."""
 
 
 def refusals(
@@ -66,7 +65,6 @@ def refusals(
 
 
 def by_zone(given: ExistingNetworkSettings, zones: Sequence[str], *, public: bool) -> Iterator[str]:
-    """Yield an error if a zone has no subnet."""
     needed = {"privateSubnets": given.private_subnets, **({"publicSubnets": given.public_subnets} if public else {})}
     for name, subnets in needed.items():
         if missing := [zone for zone in zones if zone not in subnets]:

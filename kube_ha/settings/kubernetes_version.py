@@ -69,7 +69,6 @@ def given(settings: Settings, before: Said) -> Versions:
 
 
 def remembered(now: Versions, before: Said) -> dict[str, str]:
-    """Return the versions to store in the saved settings."""
     highest = max(now.control_plane, before.get(HIGHEST) or before.get(VERSION) or now.control_plane, key=minor)
     return {VERSION: now.control_plane, WORKERS: now.workers, HIGHEST: highest}
 

@@ -66,7 +66,6 @@ def place(settings: Settings) -> dict[str, str]:
 
 
 def etcd(settings: Settings) -> dict[str, str]:
-    """Return the etcd version setting. A managed control plane has none."""
     is_self_managed = settings.control_plane is Management.SELF_MANAGED
     return {etcd_version.VERSION: settings.etcd.version} if is_self_managed else {}
 
@@ -118,7 +117,6 @@ def check(now: Said, before: Said) -> None:
 
 
 def refusal(key: str, now: Any, before: Any) -> str | None:
-    """Return the reason why a setting cannot change from `before` to `now`, or None if it can."""
     if now == before:
         return None
     if key == "zones":

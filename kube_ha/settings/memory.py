@@ -36,7 +36,6 @@ def recall(name: str = "", state: Mapping[str, Any] | None = None) -> dict[str, 
 
 
 def own() -> str:
-    """Return the fully qualified name of the current stack."""
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 
 

@@ -15,7 +15,6 @@ AKS_DOMAIN = "kubernetes.azure.com/"
 
 
 def refusal(group: WorkerGroup, cloud: Cloud, zones: Sequence[str]) -> str | None:
-    """Return the reason why the cloud would reject the group as a node pool, or None. `zones` are the stack's zones."""
     validators = {Cloud.AWS: of_eks, Cloud.AZURE: of_aks, Cloud.GCP: of_gke}
     return next(validators[cloud](group, len(group.zones or zones)), None)
 

@@ -159,7 +159,6 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def zones_are_of_the_region(self) -> Self:
-        """Reject an unknown region, and zones that are not in the region."""
         regions = REGIONS[self.cloud]
         if self.region not in regions:
             got = f"got {self.region!r}" if "region" in self.model_fields_set else "missing"
@@ -217,7 +216,6 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def workers_are_machines_of_the_stack(self) -> Self:
-        """Check that worker groups have unique names, and use the stack's zones and the cloud's machine types."""
         for index, group in enumerate(self.workers):
             if error := refusal(group, self.workers[:index], self.cloud, self.used_zones):
                 raise ValueError(f"workers[{index}].{error}")
@@ -241,7 +239,6 @@ class Settings(Group):
 
     @model_validator(mode="after")
     def ranges_are_not_the_clouds_own(self) -> Self:
-        """Reject ranges that the cloud uses inside a managed control plane."""
         if self.control_plane is Management.MANAGED:
             for key, cidr in self.network.ranges.items():
                 for block in RESERVED_RANGES.get(self.cloud, ()):

@@ -113,7 +113,6 @@ class WorkerGroup(Group):
 
 
 def refusal(group: WorkerGroup, others: Sequence[WorkerGroup], cloud: Cloud, zones: Sequence[str]) -> str | None:
-    """Return the reason why a stack cannot have this group in addition to `others`, or None if it can."""
     if group.name in {other.name for other in others}:
         return f"name: {group.name!r} is used more than once; give each group a unique name"
     if unknown := [zone for zone in group.zones if zone not in zones]:
@@ -124,7 +123,6 @@ def refusal(group: WorkerGroup, others: Sequence[WorkerGroup], cloud: Cloud, zon
 
 
 def types_refusal(group: WorkerGroup, cloud: Cloud) -> str | None:
-    """Return the reason why the cloud does not accept a group's machine types, or None."""
     if cloud not in NODE_TYPES:
         return f"types: does not apply to cloud {cloud}; remove it" if group.types else None
     pattern, example = NODE_TYPES[cloud]
@@ -136,7 +134,6 @@ def types_refusal(group: WorkerGroup, cloud: Cloud) -> str | None:
 
 
 def local_refusal(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequence[str]) -> str | None:
-    """Return the reason why a local stack cannot have this group, or None."""
     unsupported = [name for name in ("types", "min", "max", "spot") if name in group.model_fields_set]
     if unsupported:
         return f"{unsupported[0]}: does not apply to cloud local; remove it"

@@ -57,7 +57,7 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
     ),
 )
 def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Iterator[str]:
-    """With a key that you control and can revoke, a copy of the cluster's database does not reveal its Secrets."""
+    """A key that you control and can revoke keeps Secrets safe even if the cluster's database is copied."""
     properties = cluster.properties
     if cluster.is_a(EKS):
         if "secrets" not in properties.texts("encryptionConfig.resources"):
@@ -76,7 +76,7 @@ def cluster_secrets_have_their_own_key(cluster: Resource, config: Config) -> Ite
     identifiers=checkov("CKV_AWS_149", "CKV_AWS_337"),
 )
 def stored_secrets_have_their_own_key(secret: Resource, config: Config) -> Iterator[str]:
-    """With the account's default key, permission to read secrets also gives access to the cluster's CA keys."""
+    """If the account's default key is used, permission to read secrets also exposes the cluster's CA keys."""
     properties = secret.properties
     if secret.is_a(SECRET):
         if not properties.has("kmsKeyId"):

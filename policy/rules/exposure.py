@@ -13,7 +13,6 @@ from kube_ha.policy.rules.backups import AZURE_STORAGE, GCS, S3, keeps_snapshots
 
 SSH_PORT: Final = 22
 ETCD_PORTS: Final = (2379, 2380)
-"""etcd's client and peer ports."""
 
 LAUNCH_TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 INSTANCE: Final = "aws:ec2/instance:Instance"
@@ -39,7 +38,7 @@ def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
     identifiers=checkov("CKV_AWS_24", "CKV_AZURE_10", "CKV_GCP_2"),
 )
 def nobody_has_ssh_from_everywhere(firewall: Resource, config: Config) -> Iterator[str]:
-    """A shell on a control plane node gives full control of the cluster, and public ports are scanned within minutes."""
+    """A shell on a control plane node controls the whole cluster, and public ports are scanned within minutes."""
     yield from open_ports(firewall, SSH_PORT)
 
 

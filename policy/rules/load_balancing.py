@@ -82,7 +82,7 @@ def gcp_checks(given: Properties) -> Iterator[HealthCheck]:
     satisfy=f"Check HTTPS {READINESS_PATH} on port {API_PORT}.",
 )
 def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Iterator[str]:
-    """An API server accepts TCP connections while it starts, fails or shuts down. Only /readyz shows that it is ready."""
+    """An API server accepts TCP connections while it starts, fails or shuts down. Only /readyz shows readiness."""
     for health_check in api_checks(resource):
         if (health_check.protocol, health_check.path) != ("HTTP" if health_check.by_agent else "HTTPS", READINESS_PATH):
             yield (
@@ -100,12 +100,12 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
             "type": "number",
             "exclusiveMinimum": 0,
             "default": 10,
-            "description": "Maximum of interval times threshold. The default is the best that the slowest cloud can do.",
+            "description": "Maximum of interval times threshold. The default is the slowest cloud's minimum.",
         }
     },
 )
 def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[str]:
-    """Until the load balancer removes a failed API server, one in three new connections fails."""
+    """One in three new connections fails until the load balancer removes a failed API server."""
     for health_check in api_checks(resource):
         seconds = health_check.detection_seconds
         if seconds is not None and seconds > config["seconds"]:

@@ -88,6 +88,6 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
     satisfy="Add a cloud alarm to the program, such as on healthy targets, API errors or etcd's leader.",
 )
 def somebody_is_told(plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """High availability hides the first failure. Without an alarm, it stays unnoticed until a second causes an outage."""
+    """High availability hides the first failure. Without an alarm, it goes unnoticed until a second failure."""
     if not plane.is_a(LOCAL_PLANE) and not any(stack.of(*ALARMS)):
         yield "the program has no alarm; add one."

@@ -40,7 +40,7 @@ def groups_trust_the_machines_own_check(group: Resource, config: Config) -> Iter
     satisfy="EKS and GKE: deletionProtection. AKS and keys: ResourceOptions(protect=True).",
 )
 def what_cannot_be_remade_refuses_deletion(resource: Resource, config: Config) -> Iterator[str]:
-    """Deleting a managed cluster deletes all its objects. Deleting a key makes its snapshots and other data unreadable."""
+    """Deleting a managed cluster deletes all its objects. Deleting a key makes all its encrypted data unreadable."""
     flag = resource.properties.flag("deletionProtection") if resource.is_a(EKS, GKE) else None
     # GKE enables deletion protection by default (pulumi-gcp, container.Cluster).
     if not resource.protect and flag is not True and not (resource.is_a(GKE) and flag is None):

@@ -50,11 +50,11 @@ def masters_span_zones(plane: Resource, config: Config) -> Iterator[str]:
 def every_member_zone_has_a_master(plane: Resource, config: Config) -> Iterator[str]:
     """An API server prefers the etcd member in its own zone, so each zone with a member needs a control plane node."""
     node_zones = {master.zone for master in declared.masters(plane)}
-    zones_without_node = sorted({member.zone for member in declared.members(plane)} - node_zones)
+    uncovered = sorted({member.zone for member in declared.members(plane)} - node_zones)
     if len(node_zones) < declared.shape(plane).min_zones:
         return  # masters_span_zones reports this case.
-    if declared.self_managed(plane) and zones_without_node:
-        yield f"{', '.join(zones_without_node)}: has an etcd member but no control plane node; add a node to each member's zone."
+    if declared.self_managed(plane) and uncovered:
+        yield f"{', '.join(uncovered)}: has an etcd member but no control plane node; add a node to that zone."
 
 
 @stack_rule(
@@ -75,7 +75,6 @@ def machines_stand_where_declared(plane: Resource, stack: Stack, config: Config)
 
 
 def machine_zones(plane: Resource, stack: Stack) -> Iterator[set[str]]:
-    """Yield the zones of each of a control plane's machine groups."""
     for group in stack.inside(plane, LOCAL_GROUP):
         if group.properties.text("role") != "balancer":
             yield {slot.text("zone") for slot in group.properties.groups("slots")} - {""}
@@ -96,7 +95,7 @@ def subnet_zones(resource: Resource, path: str, stack: Stack) -> set[str]:
     schema=ZONES_SCHEMA,
 )
 def clusters_span_zones(cluster: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """A managed control plane and the nodes of its system pods survive a zone failure only if they span several zones."""
+    """A managed control plane and its system nodes survive a zone failure only if they span several zones."""
     needed: int = config["zones"]
     match cluster.type:
         case _ if cluster.is_a(EKS):
@@ -116,7 +115,7 @@ def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
 
 
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
-    """Return the zones declared by a cluster's control plane component, which verifies the zones of existing subnets."""
+    """Return the zones declared by a cluster's control plane component, which verifies existing subnets' zones."""
     control_planes = (
         control_plane for control_plane in stack.of(CONTROL_PLANE) if cluster in stack.inside(control_plane, EKS)
     )

@@ -82,6 +82,6 @@ def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[
     satisfy="ResourceOptions(protect=True).",
 )
 def member_volumes_are_protected(volume: Resource, config: Config) -> Iterator[str]:
-    """A volume holds a member's identity and data. A change that replaces volumes by mistake can destroy all members."""
+    """A volume holds a member's identity and data. Replacing volumes by mistake can destroy all members."""
     if carries_member(volume) and not volume.protect:
         yield "not protected; set protect."

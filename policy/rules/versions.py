@@ -1,4 +1,7 @@
-"""Versions that Kubernetes supports. A policy does not see what ran before: the program refuses a skipped one."""
+"""Rules for supported Kubernetes versions.
+
+A policy cannot see the previous version, so the program itself rejects an upgrade that skips a version.
+"""
 
 import re
 from collections.abc import Iterator
@@ -15,29 +18,33 @@ from kube_ha.settings.stack import KUBERNETES_VERSIONS
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Run make upgrade, or set kube-ha:allowEndOfLife. Local stacks are exempt.",
+    satisfy="Run `kube-ha upgrade`, or set kube-ha:allowEndOfLife. Local stacks are exempt.",
     levels=ALWAYS,
 )
 def kubernetes_gets_security_fixes(plane: Resource, config: Config) -> Iterator[str]:
-    """A version past its end of life keeps every vulnerability that is found in it."""
-    said = plane.properties
-    if not declared.self_managed(plane) or said.text("cloud") == Cloud.LOCAL or said.flag(end_of_life.ALLOWED):
+    """A version that is past its end of life gets no fixes for new vulnerabilities."""
+    properties = plane.properties
+    if (
+        not declared.self_managed(plane)
+        or properties.text("cloud") == Cloud.LOCAL
+        or properties.flag(end_of_life.ALLOWED)
+    ):
         return
-    if (version := said.text(VERSION)) not in KUBERNETES_VERSIONS:
-        yield f"has Kubernetes {version or 'of no version'}; set one of {', '.join(KUBERNETES_VERSIONS)}."
-    elif why := end_of_life.ended(version, end_of_life.today()):
-        yield f"has Kubernetes {why} {end_of_life.TO_STAY}"
+    if (version := properties.text(VERSION)) not in KUBERNETES_VERSIONS:
+        yield f"has Kubernetes {version or '(no version)'}; set one of {', '.join(KUBERNETES_VERSIONS)}."
+    elif message := end_of_life.ended(version, end_of_life.today()):
+        yield f"has Kubernetes {message} {end_of_life.TO_STAY}"
 
 
 @resource_rule(
     types=(CONTROL_PLANE,),
     severity=Severity.HIGH,
-    satisfy="Change versions with make upgrade, which takes control plane and workers in the right order.",
+    satisfy="Change versions with `kube-ha upgrade`, which updates the control plane and workers in order.",
     levels=ALWAYS,
 )
 def workers_keep_the_version_skew(plane: Resource, config: Config) -> Iterator[str]:
-    """Kubernetes supports no kubelet that is newer than an API server, or over three minor versions older."""
+    """A kubelet must not be newer than an API server, or more than three minor versions older."""
     servers, workers = versions = [plane.properties.text(key) for key in (VERSION, WORKERS)]
-    known = all(re.fullmatch(r"\d+\.\d+\.\d+", one) for one in versions)
-    if known and not 0 <= minor(servers)[1] - minor(workers)[1] <= SKEW:
-        yield f"workers have {workers}; give them {servers} as API servers have, or up to {SKEW} minor versions less."
+    both_known = all(re.fullmatch(r"\d+\.\d+\.\d+", version) for version in versions)
+    if both_known and not 0 <= minor(servers)[1] - minor(workers)[1] <= SKEW:
+        yield f"workers run {workers}; use the API servers' version {servers}, or up to {SKEW} minor versions older."

@@ -1,4 +1,4 @@
-"""The workloads applied to the cluster beside the control plane."""
+"""Rules for workloads that the same program deploys to the cluster."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -14,9 +14,9 @@ HOST_LABEL: Final = "kubernetes.io/hostname"
 
 
 def replicas(workload: Resource) -> int:
-    """How many pods it wants; Kubernetes' default is one."""
-    wanted = workload.properties.number("spec.replicas")
-    return 1 if wanted is None else int(wanted)
+    """Return the desired number of replicas. The Kubernetes default is 1."""
+    count = workload.properties.number("spec.replicas")
+    return 1 if count is None else int(count)
 
 
 @stack_rule(
@@ -25,7 +25,7 @@ def replicas(workload: Resource) -> int:
     satisfy="Add a PodDisruptionBudget whose selector matches the pods.",
 )
 def replicas_have_a_disruption_budget(workload: Resource, stack: Stack, config: Config) -> Iterator[str]:
-    """Without a budget a drain of two nodes may take every replica at once."""
+    """Without a PodDisruptionBudget, draining two nodes may evict all replicas at once."""
     labels = workload.properties.group("spec.template.metadata.labels").values
     budgets = [budget.properties for budget in stack.of(BUDGET) if same_namespace(budget, workload)]
     if replicas(workload) > 1 and not any(selects(budget, labels) for budget in budgets):
@@ -39,9 +39,8 @@ def same_namespace(one: Resource, other: Resource) -> bool:
 
 
 def selects(budget: Properties, labels: Mapping[str, Any]) -> bool:
-    """Whether a budget's selector matches pods with these labels."""
-    wanted = budget.group("spec.selector.matchLabels").values
-    return bool(wanted) and all(labels.get(name) == value for name, value in wanted.items())
+    match_labels = budget.group("spec.selector.matchLabels").values
+    return bool(match_labels) and all(labels.get(name) == value for name, value in match_labels.items())
 
 
 @resource_rule(
@@ -50,14 +49,16 @@ def selects(budget: Properties, labels: Mapping[str, Any]) -> bool:
     satisfy=f"Spread the pods over {ZONE_LABEL} by topologySpreadConstraints or podAntiAffinity.",
 )
 def replicas_keep_apart(workload: Resource, config: Config) -> Iterator[str]:
-    """Replicas that stand together fall together."""
+    """Replicas on the same node or in the same zone fail together."""
     pod = workload.properties.group("spec.template.spec")
     spread = [constraint.text("topologyKey") for constraint in pod.groups("topologySpreadConstraints")]
-    apart = pod.group("affinity.podAntiAffinity")
-    spread += [term.text("topologyKey") for term in apart.groups("requiredDuringSchedulingIgnoredDuringExecution")]
+    anti_affinity = pod.group("affinity.podAntiAffinity")
+    spread += [
+        term.text("topologyKey") for term in anti_affinity.groups("requiredDuringSchedulingIgnoredDuringExecution")
+    ]
     spread += [
         term.text("podAffinityTerm.topologyKey")
-        for term in apart.groups("preferredDuringSchedulingIgnoredDuringExecution")
+        for term in anti_affinity.groups("preferredDuringSchedulingIgnoredDuringExecution")
     ]
     if replicas(workload) > 1 and not {ZONE_LABEL, HOST_LABEL} & set(spread):
-        yield f"{replicas(workload)} replicas may stand on one node; spread them over {ZONE_LABEL}."
+        yield f"{replicas(workload)} replicas may run on one node; spread them over {ZONE_LABEL}."
