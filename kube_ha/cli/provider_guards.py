@@ -1,4 +1,4 @@
-"""Lifts what a provider alone refuses to delete by: no cloud knows of it, only the stack's state does."""
+"""Turns off deletion protections that a Pulumi provider enforces. They exist only in the state, not in the cloud."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -9,21 +9,21 @@ from kube_ha.cli.engine import Engine
 from kube_ha.policy.clusters import GKE
 
 GUARDS: Final[Mapping[str, str]] = {GKE: "deletionProtection"}
-"""Type → the property of its outputs that the official provider reads before it deletes."""
+"""The output property that the provider checks before a delete, by resource type."""
 
 
 def lift(engine: Engine, resources: Sequence[Resource]) -> None:
-    """Write into the state that these may go. An `up` after it guards them again."""
-    if not any(guard(one) for one in resources):
+    """Turn the protections off by editing the state. The next update turns them on again."""
+    if not any(guard(resource) for resource in resources):
         return
     exported = json.loads(engine.read("stack", "export", "--stack", engine.stack))
-    for one in exported["deployment"]["resources"]:
-        if name := guard(one):
-            one["inputs"][name] = one["outputs"][name] = False
+    for resource in exported["deployment"]["resources"]:
+        if name := guard(resource):
+            resource["inputs"][name] = resource["outputs"][name] = False
     engine.read("stack", "import", "--stack", engine.stack, typed=json.dumps(exported))
 
 
 def guard(resource: Resource) -> str | None:
-    """The property that guards a resource; None where none does."""
+    """Return the name of the property that currently protects a resource, or None."""
     name = GUARDS.get(resource["type"])
     return name if name and resource["outputs"].get(name) else None

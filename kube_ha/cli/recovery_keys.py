@@ -1,4 +1,4 @@
-"""`make recovery-keys`, `make adopt-keys`: the keys that a restore into another stack takes, out of one and into it."""
+"""`kube-ha recovery-keys` and `kube-ha adopt-keys`: export and import the keys needed to restore into another stack."""
 
 import base64
 import json
@@ -20,24 +20,26 @@ from kube_ha.toolchain.progress import say
 
 
 def write(memory: Memory, file: Path) -> int:
-    """Write the newest version as JSON, secret name → content, to a file that only its owner reads; the exit status.
+    """Write the newest recovery keys as JSON to a private file.
 
     Raises:
-        RefusedError: there is none, or the file is there already.
+        RefusedError: No keys are stored yet, or the file already exists.
     """
     if file.exists():
         raise RefusedError(f"{file}: already exists; choose another file name")
-    found = newest(memory)
-    if found is None:
-        raise RefusedError("no recovery keys are stored yet: a control plane node stores them once the cluster is up")
-    key, text = found
+    latest = newest(memory)
+    if latest is None:
+        raise RefusedError(
+            "no recovery keys are stored yet. A control plane node stores them once the cluster is running"
+        )
+    key, text = latest
     write_private(file, text)
-    say(f"{key} decrypted to {file}: keep it safe, it gives full control of the cluster")
+    say(f"decrypted {key} to {file}. Keep this file safe: it gives full control of the cluster")
     return 0
 
 
 def newest(memory: Memory) -> tuple[str, str] | None:
-    """The newest version that masters stored: its object, and what it holds in the clear. Raises `CloudError`."""
+    """Return the object key and decrypted content of the newest recovery keys, or None. Raise `CloudError` on failure."""
     stored = memory.store.list(SnapshotKeys(memory.uid).recovery)
     if not stored:
         return None
@@ -46,39 +48,46 @@ def newest(memory: Memory) -> tuple[str, str] | None:
 
 
 def adopt(engine: Engine, file: Path) -> int:
-    """Give a stack that is not up yet the keys of another one's file, encrypted in its configuration; the exit status.
+    """Store another cluster's keys as a secret in the configuration of a stack that is not deployed yet.
 
     Raises:
-        RefusedError: the stack is up, or the file is not what `write` writes.
+        RefusedError: The stack is already deployed, or the file does not contain valid recovery keys.
     """
     if engine.resources():
         raise RefusedError(
-            f"stack {engine.stack} has its own keys already, which cannot be replaced;"
-            " choose a stack that is not up yet"
+            f"stack {engine.stack} is already deployed, and its keys cannot be replaced. Choose a stack that"
+            " is not deployed yet"
         )
     try:
         text = of_kubeadm(file) if file.is_dir() else text_files.read(file)
-        found = recovery.parse(text)
+        keys = recovery.parse(text)
     except OSError as error:
-        raise RefusedError(f"{error.filename}: {error.strerror}; recovery-keys of the other stack writes it") from None
+        raise RefusedError(
+            f"{error.filename}: {error.strerror}. To create the file, run `kube-ha recovery-keys` on the original stack"
+        ) from None
     except recovery.RecoveryKeysError as error:
         raise RefusedError(f"{file}: {error}") from None
     engine.select()
     key = f"{recovery.NAMESPACE}:{recovery.NAME}"
     engine.read("config", "set", "--secret", key, "--stack", engine.stack, typed=text)
-    if (number := recovery.generation(found)) != FIRST:
-        write_settings(engine, KEYS, AuthoritySettings(signing=number, trusted=(number,)))
-    say(f"stack {engine.stack} has the keys of {file}, encrypted, as {key}; next: make up")
+    if (generation := recovery.generation(keys)) != FIRST:
+        write_settings(engine, KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
+    say(
+        f"stored the keys from {file} in stack {engine.stack} as the secret {key}. Next: `kube-ha up --stack"
+        f" {engine.stack}`"
+    )
     return 0
 
 
 def of_kubeadm(pki: Path) -> str:
-    """The same of a cluster that kubeadm made, from a copy of a master's `/etc/kubernetes/pki`. Raises as
-    `text_files.read`. The key for Secrets is a new one: they are not encrypted there, unless somebody has seen to it.
+    """Build recovery keys from a copy of a kubeadm cluster's `/etc/kubernetes/pki`.
+
+    The encryption key is newly generated, because kubeadm does not encrypt Secrets by default. Errors are those of
+    `text_files.read`.
     """
 
-    def pair(base: str, certificate: str = "certificate", end: str = "crt") -> dict[str, str]:
-        return {certificate: text_files.read(pki / f"{base}.{end}"), "key": text_files.read(pki / f"{base}.key")}
+    def pair(base: str, certificate: str = "certificate", extension: str = "crt") -> dict[str, str]:
+        return {certificate: text_files.read(pki / f"{base}.{extension}"), "key": text_files.read(pki / f"{base}.key")}
 
     keys = {
         "encryption-at-rest": {"key": base64.b64encode(secrets.token_bytes(KEY_BYTES)).decode()},

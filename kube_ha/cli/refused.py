@@ -1,5 +1,5 @@
-"""The error of a command that refuses a request."""
+"""The error for a command that cannot be carried out."""
 
 
 class RefusedError(Exception):
-    """It was not done; the message says why."""
+    """A command was not carried out. The message tells the user why and what to do next."""

@@ -1,4 +1,7 @@
-"""`make restore`: a cluster's etcd becomes what a snapshot holds. The machines do it; this orders it and watches."""
+"""`kube-ha restore`: replaces etcd's data with a snapshot.
+
+The command writes a restore order to the object store and reports progress. The machines perform the restore.
+"""
 
 import json
 import secrets
@@ -27,66 +30,67 @@ from kube_ha.toolchain.progress import complain, console, say
 
 POLL_SECONDS: Final = 0.5
 WAITING_SECONDS: Final = 20.0
-"""After so long without news the terminal says what is being waited for."""
+"""Time without a new event after which the current stage is printed."""
 READY_SECONDS: Final = 180.0
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """The command line's options."""
-
     snapshot: str | None = None
     at: str | None = None
     dry_run: bool = False
     yes: bool = False
     supersede: bool = False
     source: Path | None = None
-    """A file, instead of a snapshot of the stack's own."""
+    """Snapshot file to restore instead of one of the stack's own snapshots."""
 
     @property
     def is_newest(self) -> bool:
-        """Whether nothing is named: as little as possible is to be lost."""
+        """Whether no source or time was given, which selects the latest recoverable state."""
         return self.snapshot is None and self.at is None and self.source is None
 
 
 def restore(engine: Engine, wanted: Wanted) -> int:
-    """Choose, check, say what is lost, ask, order, watch; the exit status.
+    """Select and check the source, show the data loss, ask for confirmation, then start and follow the restore.
 
     Raises:
-        RefusedError: it may not, or was not confirmed; nothing was changed.
-        CloudError: the object store does not answer or refuses.
+        RefusedError: A check failed, or the user did not confirm. Nothing was changed.
+        CloudError: The object store is unreachable or denied access.
     """
-    # A snapshot of another second than the stored ones is made here, and may be large.
+    # A point-in-time restore builds its snapshot in this directory. The file can be large.
     with tempfile.TemporaryDirectory(prefix="kube-ha-restore-") as folder:
         return carry_out(engine, wanted, Path(folder))
 
 
 def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
-    """The same, with a folder that is there as long."""
-    begun, known = time.monotonic(), memory(engine)
-    source = chosen(engine, known, wanted, folder)
-    record = record_of(known)
-    before, etag = order_of(known)
+    """Perform `restore`, with `folder` for temporary files."""
+    started, storage = time.monotonic(), memory(engine)
+    source = chosen(engine, storage, wanted, folder)
+    record = record_of(storage)
+    previous_order, etag = order_of(storage)
     if not wanted.supersede:
-        plan.refuse_while_another_runs(progress_of(known, before) if before else None, time.time())
-    machines = presences(known)
-    say(f"stack {engine.stack}: this snapshot replaces the data of etcd, which each member sets aside")
-    for line in (*source.told, f"lost      {source.lost(newest_revision(machines), before)}"):
+        plan.refuse_while_another_runs(progress_of(storage, previous_order) if previous_order else None, time.time())
+    machines = presences(storage)
+    say(
+        f"stack {engine.stack}: this restore replaces all data in etcd. Each member keeps a copy of its current"
+        " data on disk"
+    )
+    for line in (*source.told, f"lost      {source.lost(newest_revision(machines), previous_order)}"):
         say(f"  {line}")
     if wanted.dry_run:
         console.print("dry run: nothing was changed")
         return 0
     if not wanted.yes:
         confirm(engine.cluster, "restore it")
-        begun = time.monotonic()
+        started = time.monotonic()
     if wanted.is_newest:
-        # Writes made while the question was on the screen.
-        source = advanced(known, source, None, folder)
-    source.bring(known)
-    bump = plan.bump(source.revision, before)
+        # Include the writes made while the confirmation prompt was open.
+        source = advanced(storage, source, None, folder)
+    source.bring(storage)
+    bump = plan.bump(source.revision, previous_order)
     order = RestoreOrder(
-        generation=(generation := plan.next_generation(record, before, time.time())),
-        token=f"{known.uid}-{generation}-{secrets.token_hex(8)}",
+        generation=(generation := plan.next_generation(record, previous_order, time.time())),
+        token=f"{storage.uid}-{generation}-{secrets.token_hex(8)}",
         members=record.members,
         snapshot=source.key,
         sha256=source.sha256,
@@ -96,105 +100,116 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
         time=time.time(),
     )
     try:
-        known.store.put(Keys(known.uid).restore, order.encode(), if_absent=etag is None, if_match=etag)
+        storage.store.put(Keys(storage.uid).restore, order.encode(), if_absent=etag is None, if_match=etag)
     except ConflictError:
-        raise RefusedError("another restore was ordered at the same moment; see what it does, then try again") from None
-    say(f"ordered: generation {generation}. The machines carry it out, even if you close this terminal.")
-    return watch(engine, known, order, source, before, begun=begun)
+        raise RefusedError(
+            "another restore was started at the same time, so this one was not. Check `kube-ha status --stack"
+            f" {engine.stack}` before you try again"
+        ) from None
+    say(f"restore started (generation {generation}). It continues on the machines even if you close this terminal.")
+    return watch(engine, storage, order, source, previous_order, begun=started)
 
 
 def chosen(engine: Engine, known: Memory, wanted: Wanted, folder: Path) -> Source:
-    """The source that the command line means. Raises `RefusedError` if that may not be restored."""
+    """Return the source that the options select. Raise `RefusedError` if it cannot be restored."""
     if wanted.source is None:
-        found = stored(known, wanted.snapshot, wanted.at)
+        source = stored(known, wanted.snapshot, wanted.at)
         if wanted.snapshot is not None:
-            return found
-        return advanced(known, found, plan.instant(wanted.at) if wanted.at else None, folder)
+            return source
+        return advanced(known, source, plan.instant(wanted.at) if wanted.at else None, folder)
     if wanted.snapshot is not None or wanted.at is not None:
-        raise RefusedError("FROM brings a file; SNAPSHOT and AT choose a snapshot of the stack's own: give one of them")
+        raise RefusedError(
+            "--from cannot be combined with --snapshot or --at. Use --from for a file, or the other options for"
+            " the stack's own snapshots"
+        )
     return brought(known, wanted.source, remembered(engine.resources()).get("network.serviceCidr"))
 
 
 def watch(
     engine: Engine, known: Memory, order: RestoreOrder, source: Source, before: RestoreOrder | None, *, begun: float
 ) -> int:
-    """Say what the machines do until the API answers; the exit status."""
-    said: set[str] = set()
-    news = time.monotonic()
+    """Print the machines' progress until the API server is ready. Return the exit status."""
+    printed: set[str] = set()
+    last_output = time.monotonic()
     try:
         while not (progress := progress_of(known, order)).finished:
-            for line in [line for line in events(progress) if line not in said]:
-                said.add(line)
-                news = tell(begun, line)
+            for line in [line for line in events(progress) if line not in printed]:
+                printed.add(line)
+                last_output = tell(begun, line)
             if progress.is_impossible:
-                complain(f"{progress.stage()}; nothing was stopped, nothing is lost", "not restored:")
+                complain(f"{progress.stage()}. Nothing was stopped and no data was lost", "not restored:")
                 return 1
-            if time.monotonic() - news > WAITING_SECONDS:
-                news = tell(begun, progress.stage())
+            if time.monotonic() - last_output > WAITING_SECONDS:
+                last_output = tell(begun, progress.stage())
             time.sleep(POLL_SECONDS)
-        for line in [line for line in events(progress) if line not in said]:
+        for line in [line for line in events(progress) if line not in printed]:
             tell(begun, line)
-        tell(begun, f"generation {order.generation} serves")
+        tell(begun, f"the restored etcd cluster (generation {order.generation}) is serving")
         if progress.ended_at is not None:
-            tell(begun, f"lost {source.lost_in_the_end(progress.ended_at, before)}; kept aside on the members")
+            tell(
+                begun,
+                f"discarded {source.lost_in_the_end(progress.ended_at, before)}. The members keep the old data on disk",
+            )
         return await_ready(engine, begun)
     except KeyboardInterrupt:
-        console.print("\nthe restore continues by itself: make machines shows how far it is")
+        console.print(
+            f"\nthe restore continues on the machines. To follow it, run `kube-ha status --stack {engine.stack}`"
+        )
         return 130
 
 
 def events(progress: Progress) -> list[str]:
-    """The events so far, a line each, in the order of the steps."""
+    """Return one line for each event so far, in the order of the restore steps."""
     return [
         *(f"{name}: has the snapshot" for name in sorted(progress.prepared)),
-        *(f"{name}: cannot restore it: {why}" for name, why in progress.failed.items()),
+        *(f"{name}: cannot restore the snapshot: {reason}" for name, reason in progress.failed.items()),
         *(f"{name}: control plane stopped" for name in sorted(progress.stopped)),
         *(
-            f"{name}: left the old history" + (f" at revision {revision}" if revision else "")
+            f"{name}: left the old etcd cluster" + (f" at revision {revision}" if revision else "")
             for name, revision in progress.left.items()
         ),
     ]
 
 
 def tell(begun: float, line: str) -> float:
-    """A line with the seconds since the command; when it was said."""
+    """Print a line with the elapsed seconds. Return the current monotonic time."""
     say(f"  {time.monotonic() - begun:5.1f} s  {line}")
     return time.monotonic()
 
 
 def await_ready(engine: Engine, begun: float) -> int:
-    """Wait until the API says that it is ready."""
-    end = time.monotonic() + READY_SECONDS
-    while time.monotonic() < end:
-        # Refused is a way in as well, as long as no API server is there.
+    """Wait until the API server is ready. Return the exit status."""
+    deadline = time.monotonic() + READY_SECONDS
+    while time.monotonic() < deadline:
+        # Opening API access also fails while no API server is running, so retry that too.
         with suppress(RefusedError), administrator(engine) as kubectl:
-            while time.monotonic() < end:
+            while time.monotonic() < deadline:
                 with suppress(RefusedError):
                     kubectl.run("get", "--raw", "/readyz")
                     tell(begun, "the API is ready")
                     return 0
                 time.sleep(POLL_SECONDS)
         time.sleep(POLL_SECONDS)
-    console.print(f"[red]etcd is restored, but no API server is ready after {READY_SECONDS:.0f} s:[/] make machines")
+    console.print(
+        f"etcd is restored, but no API server is ready after {READY_SECONDS:.0f} s. Check `kube-ha status --stack"
+        f" {engine.stack}` and `kube-ha logs MACHINE --stack {engine.stack}`"
+    )
     return 1
 
 
 def record_of(known: Memory) -> Record:
-    """The cluster's record.
-
-    Raises:
-        RefusedError: the cluster never formed.
-    """
+    """Return the cluster record. Raise `RefusedError` if the etcd cluster never formed."""
     try:
         return Record.model_validate_json(known.store.get(Keys(known.uid).record)[0])
     except NotFoundError:
         raise RefusedError(
-            f"cluster {known.uid} has no record: no member of it ever started; see make machines"
+            f"cannot restore: cluster {known.uid} has no record in the object store, so none of its etcd"
+            " members has ever started. Check the machines with `kube-ha status`"
         ) from None
 
 
 def order_of(known: Memory) -> tuple[RestoreOrder | None, str | None]:
-    """The last order there was, with its etag."""
+    """Return the last restore order and its ETag, or (None, None) if there is none."""
     try:
         content, etag = known.store.get(Keys(known.uid).restore)
     except NotFoundError:
@@ -203,29 +218,28 @@ def order_of(known: Memory) -> tuple[RestoreOrder | None, str | None]:
 
 
 def progress_of(known: Memory, order: RestoreOrder) -> Progress:
-    """How far an order is."""
     prefix = RestoreKeys(known.uid, order.generation).prefix
     objects = {entry.key: known.store.get(entry.key)[0] for entry in known.store.list(prefix)}
     return Progress.read(order, known.uid, objects)
 
 
 def presences(known: Memory) -> list[dict[str, Any]]:
-    """The machines' own records."""
+    """Return the records that the machines write about themselves."""
     prefix = Keys(known.uid).presence("").removesuffix(".json")
     return [json.loads(known.store.get(entry.key)[0]) for entry in known.store.list(prefix)]
 
 
 def newest_revision(machines: list[dict[str, Any]]) -> int | None:
-    """The highest revision that a member says it has; None where none can be asked from here."""
-    found = [revision for machine in machines if (revision := revision_at(machine["address"])) is not None]
-    return max(found, default=None)
+    """Return the highest revision of any etcd member, or None if no member is reachable."""
+    revisions = [revision for machine in machines if (revision := revision_at(machine["address"])) is not None]
+    return max(revisions, default=None)
 
 
 def revision_at(address: str) -> int | None:
-    """From the metrics of the member at `address`, if there is one and it answers."""
+    """Return the revision from an etcd member's metrics, or None if they are unavailable."""
     try:
-        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as answer:  # noqa: S310
-            lines = answer.read().decode().splitlines()
+        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310
+            lines = response.read().decode().splitlines()
     except OSError:
         return None
     gauge = "etcd_debugging_mvcc_current_revision "

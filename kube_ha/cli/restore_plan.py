@@ -1,4 +1,4 @@
-"""Which snapshot a restore takes, whether it may, and what it would lose. Pure."""
+"""Selects and validates the snapshot for a restore, and calculates the data loss. Does no I/O."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,147 +12,150 @@ from kube_ha.node.etcd.restore import Progress
 from kube_ha.node.etcd.snapshots import Metadata, Snapshot
 
 CLOCK_SECONDS: Final = 60.0
-"""A snapshot that is younger than now by more than this says that a clock jumped."""
+"""Tolerated clock skew. A snapshot that is further in the future than this indicates a wrong clock."""
 
 
 @dataclass(frozen=True)
 class Loss:
-    """The writes acknowledged after a snapshot."""
+    """The writes that were acknowledged after a snapshot."""
 
     revisions: int | None
-    """None where no member says at which revision it is."""
+    """Number of lost revisions, or None if no member reported its revision."""
     seconds: float
 
     def __str__(self) -> str:
         span = f"written in the last {self.seconds:.0f} s"
         if self.revisions is None:
-            return f"everything {span}; no member says how many revisions that is"
+            return f"everything {span} (number of revisions unknown: no etcd member is reachable)"
         return f"{self.revisions} revisions: everything {span}" if self.revisions else "nothing"
 
 
 def chosen(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now: float) -> Snapshot:
-    """The snapshot called `name`, or the newest not after `at`, or the newest.
+    """Return the snapshot named `name`, else the newest one taken by time `at`, else the newest.
 
     Raises:
-        RefusedError: there is none; names what there is instead.
+        RefusedError: No snapshot matches.
     """
     if name is not None and at is not None:
-        raise RefusedError("SNAPSHOT and AT are two ways to choose a snapshot: give one")
+        raise RefusedError("--snapshot and --at cannot be combined. Use only one of them")
     if not snapshots:
         raise RefusedError("there is no snapshot to restore")
     if name is not None:
-        for one in snapshots:
-            if one.name == name:
-                return one
-        newest = ", ".join(one.name for one in snapshots[-3:])
-        raise RefusedError(f"SNAPSHOT={name}: there is no such snapshot; the newest are {newest}")
+        for snapshot in snapshots:
+            if snapshot.name == name:
+                return snapshot
+        newest = ", ".join(snapshot.name for snapshot in snapshots[-3:])
+        raise RefusedError(f"--snapshot {name}: not found. The newest snapshots are {newest}")
     if at is None:
         return snapshots[-1]
     moment = instant(at)
     if moment > now:
-        raise RefusedError(f"AT={at}: is {moment - now:.0f} s in the future; give a time that has passed")
-    before = [one for one in snapshots if one.time <= moment]
-    if not before:
-        raise RefusedError(f"AT={at}: the oldest snapshot is younger: {snapshots[0].name}")
-    return before[-1]
+        raise RefusedError(f"--at {at}: this time is {moment - now:.0f} s in the future. Choose a time in the past")
+    earlier = [snapshot for snapshot in snapshots if snapshot.time <= moment]
+    if not earlier:
+        raise RefusedError(
+            f"--at {at}: there is no snapshot from before this time. The oldest snapshot is {snapshots[0].name}"
+        )
+    return earlier[-1]
 
 
 def instant(text: str) -> float:
-    """Unix time of an ISO 8601 time with its zone, such as 2026-11-22T19:15:00Z.
-
-    Raises:
-        RefusedError: it is none.
-    """
+    """Parse an ISO 8601 time with a time zone into a Unix time. Raise `RefusedError` if it is invalid."""
     try:
         moment = datetime.fromisoformat(text)
     except ValueError:
         moment = None
     if moment is None or moment.tzinfo is None:
-        raise RefusedError(f"AT={text}: expected a time with its zone, such as 2026-11-22T19:15:00Z")
+        raise RefusedError(f"--at {text}: expected a time with a time zone, such as 2026-11-22T19:15:00Z")
     return moment.timestamp()
 
 
 def check(snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[str], etcd: str, now: float) -> None:
-    """Whether the snapshot is what it says and can be read here.
+    """Check that a snapshot matches its metadata and that this stack can restore it.
 
     Args:
-        snapshot: as its name says.
-        metadata: what was written beside it.
-        size: bytes that the object store has.
-        uids: clusters whose snapshots are accepted.
-        etcd: version of the etcd that will read it.
-        now: Unix time of this machine.
+        size: Size of the stored object, in bytes.
+        uids: IDs of the clusters whose snapshots are accepted.
+        etcd: Version of the etcd that will read the snapshot.
+        now: Current Unix time on the workstation.
 
     Raises:
-        RefusedError: it is not; nothing was changed.
+        RefusedError: A check failed.
     """
     if metadata.uid not in uids:
-        raise RefusedError(f"{snapshot.name}: is of cluster {metadata.uid}, not of {' or '.join(uids)}")
+        raise RefusedError(f"snapshot {snapshot.name} belongs to cluster {metadata.uid}, not to {' or '.join(uids)}")
     if metadata.bytes != size:
-        raise RefusedError(f"{snapshot.name}: {metadata.bytes} bytes were written, the object store has {size}")
+        raise RefusedError(
+            f"snapshot {snapshot.name} is damaged: expected {metadata.bytes} bytes, but the stored object has"
+            f" {size}. Choose another snapshot with --snapshot"
+        )
     refuse_newer(snapshot.name, metadata.etcd, etcd)
     if snapshot.time > now + CLOCK_SECONDS:
         taken = datetime.fromtimestamp(snapshot.time, UTC)
         raise RefusedError(
-            f"{snapshot.name}: was taken at {taken:%F %T}Z, {snapshot.time - now:.0f} s after what this machine takes"
-            " for now: a clock jumped; set it right, nothing that is counted by it can be trusted"
+            f"snapshot {snapshot.name} was taken at {taken:%F %T}Z, which is {snapshot.time - now:.0f} s"
+            " ahead of this workstation's clock. Correct the clock of the workstation or of the cluster"
+            " first, because a restore depends on these times"
         )
 
 
 def refuse_newer(name: str, written_by: str, etcd: str) -> None:
-    """Raise `RefusedError` where a snapshot is of a newer etcd than the one that will read it."""
+    """Raise `RefusedError` if a snapshot was written by a newer minor version of etcd than the stack runs."""
     if minor(written_by) > minor(etcd):
         raise RefusedError(
-            f"{name}: was written by etcd {written_by}, this stack runs {etcd}: restore it with etcd {written_by} or"
-            " newer"
+            f"snapshot {name} was written by etcd {written_by}, but this stack runs etcd {etcd}. Restore it"
+            f" into a stack with etcd {written_by} or newer"
         )
 
 
 def loss(revision: int, taken: float, newest: int | None, now: float, before: RestoreOrder | None = None) -> Loss:
-    """The writes that a restore loses now.
+    """Return the writes that a restore would lose now.
 
     Args:
-        revision: of the snapshot.
-        taken: when it was taken, Unix time.
-        newest: the newest revision that a member has; None where none answers.
-        now: Unix time.
-        before: the last restore that was ordered, if there was one.
+        revision: Revision of the snapshot.
+        taken: Unix time of the snapshot.
+        newest: Highest revision of any member, or None if no member is reachable.
+        now: Current Unix time.
+        previous_order: The last restore order, if any.
     """
     return Loss(None if newest is None else lost_revisions(revision, newest, before), max(now - taken, 0.0))
 
 
 def lost_revisions(revision: int, newest: int, before: RestoreOrder | None) -> int:
-    """How many revisions came after a snapshot, without those that restores have left out (`bump`); the arguments are
-    those of `loss`.
-    """
+    """Count the revisions written after a snapshot, excluding the numbers that restores skipped (see `revision_bump`)."""
     if before is None or newest < before.begins_at or revision >= before.begins_at:
         return max(newest - revision, 0)
-    # The history that is began with another snapshot of the one that this one is of.
+    # The snapshot is older than the last restore, so count the writes on both sides of that restore's bump.
     began_with = before.begins_at - before.bump
     return newest - before.begins_at + max(began_with - revision, 0) % REVISIONS
 
 
 def refuse_while_another_runs(progress: Progress | None, now: float) -> None:
-    """Raise `RefusedError` while an order is being carried out."""
-    # One that no majority can carry out is void as soon as a member has looked: nothing was stopped for it.
+    """Raise `RefusedError` if another restore is in progress."""
+    # An order that no majority can perform is inactive as soon as a member reports that. It has stopped nothing.
     if progress is None or progress.finished or progress.is_impossible or progress.order.withdrawn:
         return
     order = progress.order
     raise RefusedError(
-        f"a restore of {order.snapshot} was ordered {max(now - order.time, 0):.0f} s ago and runs: {progress.stage()}."
-        " It goes on by itself; to order this one instead: SUPERSEDE=1"
+        f"a restore of {order.snapshot} started {max(now - order.time, 0):.0f} s ago and is still in"
+        f" progress: {progress.stage()}. Wait for it to finish, or replace it with `kube-ha restore"
+        " --supersede`"
     )
 
 
 def bump(revision: int, order: RestoreOrder | None) -> int:
-    """The number added to a snapshot's revision, so that no revision is given twice: a watch that a client goes on with
-    would miss what happened at those that it thinks it has seen. Two restores of one snapshot need two bumps.
+    """Return the number to add to a snapshot's revision so that no revision is used twice.
+
+    Otherwise a client that resumes a watch would miss events at revisions that it has already seen. Two restores of the
+    same snapshot need different bumps.
     """
     return max(order.begins_at - revision if order else 0, 0) + REVISIONS
 
 
 def next_generation(record: Record, order: RestoreOrder | None, now: float) -> int:
-    """A generation that no machine has heard of. If the record was lost and blank members began another one, nobody
-    knows how far a machine that is away has come: it is later than all by the clock, `now`.
+    """Return a generation that no machine has seen.
+
+    If the record was lost and empty members started a new one, the generation of an unreachable machine is unknown. The
+    Unix time `now` is then used, because it is higher than any earlier generation.
     """
     return max(record.generation, order.generation if order else 0, 0 if record.begun else int(now)) + 1

@@ -1,4 +1,4 @@
-"""The source of a restore to any second: the snapshot before that second, and the writes after it."""
+"""Builds the source of a point-in-time restore by replaying recorded changes onto an earlier snapshot."""
 
 import time
 from collections.abc import Iterator
@@ -23,85 +23,100 @@ from kube_ha.toolchain.progress import step
 
 
 def advanced(known: Memory, source: Source, at: float | None, folder: Path) -> Source:
-    """The snapshot that there would have been at a Unix time, or at the last second that is known.
+    """Return a source with the state at Unix time `at`, or with the latest recorded state if `at` is None.
 
     Args:
-        known: the cluster's object store.
-        source: a snapshot from before that; what comes back where nothing was kept since.
-        at: the time; None: now.
-        folder: where files may stay until the restore was ordered.
+        source: An earlier snapshot. Its data is used unchanged if there is nothing to replay.
+        folder: Directory for temporary files. It must exist until the restore has started.
 
     Raises:
-        RefusedError: what was kept does not fit the snapshot.
+        RefusedError: The changes cannot be replayed onto the snapshot.
     """
     store = ChangeStore(known.store, known.uid)
     segments = store.segments()
-    ahead = following(segments, source.revision)
-    if not ahead:
-        return replace(source, told=(*source.told, f"then      {missing(segments, source.revision, at) or 'nothing'}"))
+    later_segments = following(segments, source.revision)
+    if not later_segments:
+        return replace(
+            source,
+            told=(
+                *source.told,
+                f"replay    {missing(segments, source.revision, at) or 'no later changes are recorded'}",
+            ),
+        )
     try:
-        # The stack's etcd does not open the data of a newer one.
+        # Use the stack's etcd version, because it cannot open data that a newer etcd has written.
         with versions.of(versions.KUBERNETES, etcd_of(known)):
             tools = Tools(binary("etcd"), binary("etcdutl"))
     except MissingToolError as error:
-        return replace(source, told=(*source.told, f"then      left out, as it takes etcd on this machine: {error}"))
+        return replace(
+            source, told=(*source.told, f"replay    skipped, because it needs etcd on this workstation: {error}")
+        )
     last = Last(source.revision, source.time or 0)
-    changes = last.of(takewhile(lambda one: at is None or one.time <= at, store.read(ahead, source.revision)))
+    changes = last.of(
+        takewhile(lambda change: at is None or change.time <= at, store.read(later_segments, source.revision))
+    )
     result = folder / f"{source.revision}.db"
     try:
-        with step("replaying what was written since the snapshot"):
+        with step("replaying the changes recorded after the snapshot"):
             replay(tools, fetched(known, source, folder), source.revision, changes, result)
     except (ReplayError, ThrowawayError, TookTooLongError, OSError) as error:
-        raise RefusedError(f"{error}. SNAPSHOT=name restores a snapshot alone") from None
+        raise RefusedError(f"{error}. To restore a snapshot without replaying changes, use --snapshot NAME") from None
     if last.revision == source.revision:
-        return replace(source, told=(*source.told, f"then      {last.damage or 'nothing until then'}"))
+        return replace(
+            source, told=(*source.told, f"replay    {last.damage or 'no changes between the snapshot and that time'}")
+        )
     digest = sha256_of(result)
-    then = f"then      all until {clock(last.time)}, revision {last.revision}"
-    gap = last.damage or (missing(segments, last.revision, at) if last.revision == ahead[-1].last else "")
+    replay_line = f"replay    all changes until {clock(last.time)}, revision {last.revision}"
+    gap = last.damage or (missing(segments, last.revision, at) if last.revision == later_segments[-1].last else "")
     return replace(
         source, key=SnapshotKeys(known.uid).brought(digest), sha256=digest, revision=last.revision, time=last.time,
-        file=result, survivor=None, told=(*source.told, then + (f"; {gap}" if gap else "")),
+        file=result, survivor=None, told=(*source.told, replay_line + (f"; {gap}" if gap else "")),
     )  # fmt: skip
 
 
 class Last:
-    """The last of the changes that went by."""
+    """Tracks the revision and time of the last replayed change."""
 
     def __init__(self, revision: int, time: float) -> None:
         self.revision, self.time = revision, time
         self.damage = ""
-        """Why there are no more, where that is no gap and not the end."""
+        """Description of the damaged segment that ended the replay. Empty if there was none."""
 
     def of(self, changes: Iterator[Change]) -> Iterator[Change]:
-        """The same, looked at."""
+        """Yield the changes and record the position. Stop at a damaged segment."""
         try:
-            for one in changes:
-                self.revision, self.time = one.revision, one.time
-                yield one
+            for change in changes:
+                self.revision, self.time = change.revision, change.time
+                yield change
         except BrokenSegmentError as error:
-            self.damage = f"{error}, and nothing can follow it"
+            self.damage = f"{error}, so later changes cannot be replayed"
 
 
 def missing(segments: list[Segment], revision: int, at: float | None) -> str:
-    """The gap between a revision and a time, in words; empty if there is none."""
-    beyond = [one.first for one in segments if one.first > revision + 1 and one.time <= (at or time.time())]
-    return f"revisions {revision + 1} to {min(beyond) - 1} were not kept, and nothing can follow them" if beyond else ""
+    """Describe a gap in the recorded changes between `revision` and time `at`. Return "" if there is none."""
+    beyond = [
+        segment.first for segment in segments if segment.first > revision + 1 and segment.time <= (at or time.time())
+    ]
+    return (
+        f"revisions {revision + 1} to {min(beyond) - 1} were not recorded, so later changes cannot be replayed"
+        if beyond
+        else ""
+    )
 
 
 def fetched(known: Memory, source: Source, folder: Path) -> Path:
-    """The snapshot's file.
-
-    Raises:
-        RefusedError: it is not the one that was stored.
-    """
+    """Return the snapshot's file, downloading it if necessary. Raise `RefusedError` if its checksum is wrong."""
     if source.file is not None:
         return source.file
     known.store.download(source.key, str(file := folder / "snapshot.db"))
     if (digest := sha256_of(file)) != source.sha256:
-        raise RefusedError(f"{source.key}: sha256 is {digest}, and not what was written: choose another, SNAPSHOT=name")
+        raise RefusedError(
+            f"{source.key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
+            " snapshot with --snapshot"
+        )
     return file
 
 
 def clock(moment: float) -> str:
-    """A Unix time for people, in this machine's time zone."""
+    """Format a Unix time in the local time zone."""
     return f"{datetime.fromtimestamp(moment).astimezone():%F %T}"

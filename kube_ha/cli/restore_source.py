@@ -1,4 +1,4 @@
-"""The source of a restore: a snapshot of this cluster's in its object store, or a file that somebody brought."""
+"""The source of a restore: a snapshot in the cluster's object store, or a file that the user provides."""
 
 import base64
 import json
@@ -26,139 +26,145 @@ from kube_ha.settings.etcd_version import FORMER
 from kube_ha.toolchain.cache import binary
 
 ENCRYPTED: Final = b"k8s:enc:"
-"""The API server's prefix of an encrypted value, followed by how: `secretbox:v1:key1:`."""
+"""Prefix of a value that the API server encrypted. The provider and key name follow, as in `secretbox:v1:key1:`."""
 
 SHOWN: Final = 8
-"""Names of a kind that are told."""
+"""Maximum number of names in a printed list."""
 
 
 @dataclass(frozen=True)
 class Source:
-    """A snapshot that was checked."""
+    """A snapshot that has passed validation."""
 
     key: str
-    """Its present or future key in the object store."""
+    """Key in the object store. A local file is uploaded to this key."""
     sha256: str
     revision: int
     told: tuple[str, ...]
-    """Its facts, a line each."""
+    """Lines that describe the snapshot to the user."""
     time: float | None
-    """When it was taken, Unix time; None of a file, which is of another history."""
+    """Unix time of the snapshot, or None for a user's file, which belongs to another history."""
     file: Path | None = None
     survivor: str | None = None
-    """The member from whose disk it is, left without a quorum."""
+    """Name of the member whose disk the snapshot came from, if it was taken after quorum was lost."""
 
     def lost(self, newest: int | None, before: RestoreOrder | None) -> str:
-        """The loss by a restore now; `newest` is the last revision of the history that it ends, where that is known,
-        `before` the restore that this history began with, if one was ever ordered.
+        """Describe the data that a restore would lose now.
+
+        Args:
+            newest: The cluster's current revision, if known.
+            previous_order: The restore that started the current history, if any.
         """
         if self.time is None:
-            return "everything that the stack holds now"
+            return "all data that is in the cluster now"
         if self.survivor is not None and newest is None:
-            return f"nothing that {self.survivor} knew: no member has taken a write since"
+            return f"nothing that {self.survivor} had stored: no member has accepted a write since then"
         return str(plan.loss(self.revision, self.time, newest, time.time(), before))
 
     def lost_in_the_end(self, ended_at: int, before: RestoreOrder | None) -> str:
-        """The loss by it; `ended_at` is where the old history ended."""
+        """Describe the data that the restore discarded. `ended_at` is the last revision of the old history."""
         if self.time is None:
-            return f"the stack's own history, of {ended_at % REVISIONS} revisions"
+            return f"the stack's previous history of {ended_at % REVISIONS} revisions"
         return f"{plan.lost_revisions(self.revision, ended_at, before)} revisions"
 
     def bring(self, known: Memory) -> None:
-        """Put it where the machines find it, unless it is there."""
+        """Upload the snapshot to the object store if it is a local file."""
         if self.file is not None:
             known.store.upload(self.key, str(self.file))
 
 
 def stored(known: Memory, name: str | None, at: str | None) -> Source:
-    """The snapshot that is meant, after all checks that need no more than the object store.
+    """Select a stored snapshot and validate it without downloading it.
 
     Raises:
-        RefusedError: there is none, or it may not be restored.
+        RefusedError: No snapshot matches, or the snapshot cannot be restored.
     """
     store, now = SnapshotStore(known.store, known.uid), time.time()
-    found = store.catalogue()
-    snapshot = plan.chosen(found.snapshots, name, at, now)
+    catalogue = store.catalogue()
+    snapshot = plan.chosen(catalogue.snapshots, name, at, now)
     try:
         metadata = store.metadata(snapshot.name)
     except BrokenSnapshotError as error:
         raise RefusedError(str(error)) from None
     plan.check(
-        snapshot, metadata, size=found.sizes[snapshot.name], uids=(known.uid,), etcd=ETCD[etcd_of(known)], now=now
+        snapshot, metadata, size=catalogue.sizes[snapshot.name], uids=(known.uid,), etcd=ETCD[etcd_of(known)], now=now
     )
-    told = (
+    details = (
         f"snapshot  {snapshot.name}, {span(now - metadata.time)} old",
-        f"holds     revision {metadata.revision}, {metadata.keys} keys, {readable(metadata.bytes)}",
+        f"contains  revision {metadata.revision}, {metadata.keys} keys, {readable(metadata.bytes)}",
         f"tested    {verdict(store.proof(snapshot.name), now)}",
     )
     survivor = metadata.member if metadata.reason is Reason.SURVIVOR else None
     key = store.keys.database(snapshot.name)
-    return Source(key, metadata.sha256, metadata.revision, told, metadata.time, survivor=survivor)
+    return Source(key, metadata.sha256, metadata.revision, details, metadata.time, survivor=survivor)
 
 
 def brought(known: Memory, file: Path, services: str | None = None) -> Source:
-    """A file as `make fetch-snapshot` and `etcdctl snapshot save` write it, or a member's own `member/snap/db`.
+    """Validate a file from `kube-ha fetch-snapshot` or `etcdctl snapshot save`, or a member's `member/snap/db`.
 
     Args:
-        services: the stack's range for Services, where it is known.
+        service_cidr: The stack's Service CIDR, if known.
 
     Raises:
-        RefusedError: it is not whole, a newer etcd's, of another range for Services, or its Secrets are closed with
-            another key than the stack's.
+        RefusedError: The file is damaged, comes from a newer etcd, uses another Service CIDR, or has Secrets that the
+            stack cannot decrypt.
     """
     try:
-        found = inspect(binary("etcdutl"), file, bare=True)
-        held = summary(file)
+        info = inspect(binary("etcdutl"), file, bare=True)
+        contents = summary(file)
     except (OSError, DamagedError, DatabaseError, TookTooLongError) as error:
-        raise RefusedError(f"FROM={file}: {error}") from None
-    plan.refuse_newer(str(file), found.etcd, ETCD[etcd_of(known)])
-    if services and held.api_address and held.api_address != failover.address(services):
-        # Pods would ask for the API and for DNS at addresses that certificates and kubelets do not have.
+        raise RefusedError(f"--from {file}: {error}") from None
+    plan.refuse_newer(str(file), info.etcd, ETCD[etcd_of(known)])
+    if services and contents.api_address and contents.api_address != failover.address(services):
+        # Pods would use API and DNS addresses that do not match the certificates and the kubelets' configuration.
         raise RefusedError(
-            f"FROM={file}: its Service kubernetes has {held.api_address}, and this stack's kube-ha:network.serviceCidr"
-            f" is {services}. Services keep their addresses: restore it into a stack with the old cluster's range"
+            f"--from {file}: the Service `kubernetes` in this snapshot has the address {contents.api_address},"
+            f" which does not match this stack's kube-ha:network.serviceCidr ({services}). Services keep"
+            " their addresses, so restore into a stack with the original cluster's Service CIDR"
         )
-    told = (
-        f"file      {file}, {'the database of a member, its pages are sound' if is_bare(file) else 'whole'}",
-        f"holds     revision {found.revision}, {found.keys} keys, {readable(found.bytes)}",
-        f"keys      {fit(known, held, file)}",
-        *(f"brings    {kind}: {listed(names)}" for kind, names in held.names.items()),
+    details = (
+        f"file      {file}, {'a member database with valid pages' if is_bare(file) else 'checksum verified'}",
+        f"contains  revision {info.revision}, {info.keys} keys, {readable(info.bytes)}",
+        f"keys      {fit(known, contents, file)}",
+        *(f"includes  {kind}: {listed(names)}" for kind, names in contents.names.items()),
     )
-    return Source(SnapshotKeys(known.uid).brought(found.sha256), found.sha256, found.revision, told, None, file)
+    return Source(SnapshotKeys(known.uid).brought(info.sha256), info.sha256, info.revision, details, None, file)
 
 
 def etcd_of(known: Memory) -> str:
-    """The minor version of etcd that the stack was told to run."""
-    told = size.read(known.store)
-    return (told and told.etcd) or FORMER
+    """Return the minor version of etcd that the stack is configured to run."""
+    desired = size.read(known.store)
+    return (desired and desired.etcd) or FORMER
 
 
 def fit(known: Memory, held: Summary, file: Path) -> str:
-    """Whether the stack can read the Secrets of a file, in words.
+    """Check that the stack can decrypt the snapshot's Secrets, and describe the result.
 
     Raises:
-        RefusedError: it cannot. No API server would become ready on it.
+        RefusedError: The stack does not have the key. No API server would become ready after the restore.
     """
     if held.secret is None or not held.secret.startswith(ENCRYPTED):
-        return "none are needed: " + ("it holds no Secret" if held.secret is None else "its Secrets are not encrypted")
+        return "not needed: " + (
+            "the snapshot has no Secrets" if held.secret is None else "the snapshot's Secrets are not encrypted"
+        )
     try:
-        stored = recovery_keys.newest(known)
+        stored_keys = recovery_keys.newest(known)
     except CloudError as error:
-        return f"not tried, as the stack's own cannot be read: {error}"
-    if stored is None:
-        return "not tried: no control plane node has stored the stack's own yet"
-    provider, _, name, box = held.secret.removeprefix(ENCRYPTED).split(b":", 3)
-    key = encryption.named(json.loads(stored[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
-    if provider == b"secretbox" and key is not None and secretbox.opens(base64.b64decode(key), box):
-        return "the stack's own open its Secrets"
+        return f"not checked: cannot read the stack's recovery keys: {error}"
+    if stored_keys is None:
+        return "not checked: no control plane node has stored the stack's recovery keys yet"
+    provider, _, name, ciphertext = held.secret.removeprefix(ENCRYPTED).split(b":", 3)
+    key = encryption.named(json.loads(stored_keys[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
+    if provider == b"secretbox" and key is not None and secretbox.opens(base64.b64decode(key), ciphertext):
+        return "the stack's key decrypts the snapshot's Secrets"
     raise RefusedError(
-        f"FROM={file}: its Secrets are encrypted with a key that this stack does not have, and no API server starts on"
-        " them. A stack takes the keys of another cluster before its first up: make recovery-keys there, make"
-        " adopt-keys here (docs/snapshots.md)"
+        f"--from {file}: the Secrets in this snapshot are encrypted with a key that this stack does not have,"
+        " so no API server would start. Run `kube-ha recovery-keys` on the original stack, then `kube-ha"
+        " adopt-keys` on a new stack before its first `kube-ha up`. See docs/snapshots.md"
     )
 
 
 def listed(names: list[str]) -> str:
-    """The first of many names."""
+    """Join the first few names, and count the rest."""
     rest = len(names) - SHOWN
     return ", ".join(names[:SHOWN]) + (f" and {rest} more" if rest > 0 else "")

@@ -1,8 +1,8 @@
-"""Every Secret written anew, so that the API server encrypts it with the key of now.
+"""Rewrites every Secret so that the API server encrypts it with the current key.
 
-The API server reads what an older key has encrypted, and writes such an object at any change, also at one that changes
-nothing (`stale` in its storage/etcd3/store.go); what is encrypted with the key of now it leaves as it is. So this may
-end at any point and begin again. Names alone are listed, and nothing of a Secret is kept here.
+On any write, even an empty patch, the API server stores an object again if an older key encrypted it (`stale` in
+storage/etcd3/store.go). It leaves other objects untouched, so the process is safe to interrupt and repeat. Only names
+are listed, and no Secret's content is kept on the workstation.
 """
 
 import json
@@ -17,9 +17,9 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.toolchain.progress import far
 
 PAGE: Final = 500
-"""About 40 are written in a second where processors are busy."""
+"""Secrets per batch. A busy API server rewrites about 40 per second."""
 SECONDS: Final = 300.0
-"""How long a page may fail: the only master of a stack may just be starting."""
+"""How long a failing batch is retried. A stack's only control plane node may still be starting."""
 POLL_SECONDS: Final = 2.0
 
 GONE: Final = "Error from server (NotFound)"
@@ -30,11 +30,7 @@ Answer = TypeVar("Answer")
 
 
 def encrypt_anew(kubectl: Kubectl) -> None:
-    """Write every Secret.
-
-    Raises:
-        EngineError: one can't be written.
-    """
+    """Re-encrypt every Secret. Raise `EngineError` if a Secret cannot be written."""
     names = _patiently(partial(listed, kubectl))
     for begin in range(0, len(names), PAGE):
         page = names[begin : begin + PAGE]
@@ -43,13 +39,13 @@ def encrypt_anew(kubectl: Kubectl) -> None:
 
 
 def listed(kubectl: Kubectl) -> Sequence[Name]:
-    """Those that there are, without what they hold: of a table's rows the API server sends no more than metadata."""
+    """Return the names of all Secrets. Table output makes the API server send only metadata."""
     lines = kubectl.run("get", "secrets", "--all-namespaces", "--no-headers", f"--chunk-size={PAGE}").splitlines()
     return [(namespace, name) for namespace, name, *_ in map(str.split, lines)]
 
 
 def touch(kubectl: Kubectl, page: Sequence[Name]) -> None:
-    """Change nothing in them; one that was deleted meanwhile is fine. Raises `RefusedError`."""
+    """Apply an empty patch to each Secret, ignoring deleted ones. Raise `RefusedError` on other failures."""
     items = [
         {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": namespace, "name": name}}
         for namespace, name in page
@@ -68,6 +64,6 @@ def _patiently(ask: Callable[[], Answer]) -> Answer:
         return waiting.retried(ask, RefusedError, lambda _: True, SECONDS, POLL_SECONDS)
     except RefusedError as error:
         raise EngineError(
-            f"not every Secret is encrypted with the new key, after {SECONDS:.0f} s: {error}; the old key"
-            " stays. Mend what refuses the write, and run the same command again"
+            f"could not re-encrypt all Secrets within {SECONDS:.0f} s: {error}. The old key is still active."
+            " Fix the cause of this error, then run the same command again"
         ) from None

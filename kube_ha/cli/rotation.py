@@ -1,4 +1,6 @@
-"""`make rotate-authorities`, `make rotate-keys`: the next step of a rotation, once the last one is whole."""
+"""`kube-ha rotate-cas` and `kube-ha rotate-keys`: perform the next step of a rotation once the previous step is
+complete.
+"""
 
 import time
 from abc import ABC, abstractmethod
@@ -17,12 +19,12 @@ from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain.progress import console, say
 
 ROLL_SECONDS: Final = 3600.0
-"""How long a step may take to reach the last machine; each is away for one to five minutes in a cloud."""
+"""Maximum time for a step to reach all machines. In a cloud, each replacement takes one to five minutes."""
 POLL_SECONDS: Final = 5.0
 
 
 class Rotation(ABC):
-    """The rotation of one kind of keys: its steps' names, their prerequisites, and the work left after them."""
+    """One kind of key rotation: the descriptions of its three steps, their preconditions and their follow-up work."""
 
     rotated: ClassVar[Rotated]
     trust: ClassVar[str]
@@ -31,15 +33,14 @@ class Rotation(ABC):
 
     @abstractmethod
     def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
-        """Do what is left of a step after its last machine; again, it does what an interruption left. Raises
-        `EngineError`."""
+        """Complete a step after all machines are replaced. Must be safe to repeat. Raise `EngineError` on failure."""
 
     @abstractmethod
     def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
-        """Say who is not ready for the step after `now`. Raises `RefusedError` where that must not be."""
+        """Report anything that is not ready for the next step. Raise `RefusedError` if the step would be unsafe."""
 
     def explain(self, now: AuthoritySettings) -> str:
-        """The next step's effect, and its prerequisites."""
+        """Describe the next step's effect and what the user must do first."""
         text = self.retire if len(now.trusted) == 2 else self.trust
         if now.signing != now.following.signing:
             text = self.sign
@@ -47,18 +48,20 @@ class Rotation(ABC):
 
 
 class Authorities(Rotation):
-    """The four certificate authorities."""
+    """Rotates the cluster's four CAs."""
 
     rotated = AUTHORITIES
-    trust = "every machine also trusts CA generation {newest}; generation {signing} still signs."
-    sign = """\
-CA generation {newest} signs; both are trusted.
-Before you confirm, give all users the current kubeconfig (make kubeconfig), and replace every worker that joined before
-the last step: neither trusts generation {newest} yet."""
-    retire = """\
-CA generation {oldest} is no longer trusted, and its keys are deleted.
-Before you confirm, give all users the current kubeconfig (make kubeconfig), and replace every worker that joined before
-generation {newest} signed: certificates of generation {oldest} are refused afterwards."""
+    trust = "every machine also trusts CA generation {newest}. Generation {signing} still signs certificates."
+    sign = (
+        "CA generation {newest} signs certificates. Both generations are trusted.\nBefore you confirm, give all"
+        " users the current kubeconfig (`kube-ha kubeconfig`), and replace every worker that\njoined before the"
+        " last step. Older kubeconfigs and workers do not trust generation {newest}."
+    )
+    retire = (
+        "CA generation {oldest} is no longer trusted, and its keys are deleted.\nBefore you confirm, give all"
+        " users the current kubeconfig (`kube-ha kubeconfig`), and replace every worker that\njoined before"
+        " generation {newest} started signing. Certificates of generation {oldest} will be rejected."
+    )
 
     def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
         pod_trust.settle(engine)
@@ -69,58 +72,65 @@ generation {newest} signed: certificates of generation {oldest} are refused afte
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
-    """Take the next step and wait until every machine has; the exit status.
+    """Perform the next step and wait until it has reached every machine.
 
     Raises:
-        RefusedError: the last step is not whole, or somebody said no.
-        EngineError: a machine is not replaced, or what is left of a step is not done, in time.
+        RefusedError: The previous step is incomplete, or the user did not confirm.
+        EngineError: A machine replacement or the follow-up work timed out.
     """
-    known, rotated = memory(engine), rotation.rotated
-    plane = deployed(engine)
-    if plane is None:
-        raise RefusedError(f"stack {engine.stack} is not up, or its control plane is managed: nothing to rotate")
-    now, wanted = rotated.of(plane), rotated.wanted(configuration.settings(engine))
-    if now != wanted:
+    storage, key_set = memory(engine), rotation.rotated
+    declaration = deployed(engine)
+    if declaration is None:
+        raise RefusedError(f"nothing to rotate: stack {engine.stack} is not deployed, or its control plane is managed")
+    current, desired = key_set.of(declaration), key_set.wanted(configuration.settings(engine))
+    if current != desired:
         raise RefusedError(
-            f"stack {engine.stack} is set to {said(wanted)}, and runs with {said(now)}: make up STACK={engine.stack}"
+            f"stack {engine.stack} is configured with ({said(desired)}) but deployed with ({said(current)}). Run"
+            f" `kube-ha up --stack {engine.stack}` first"
         )
-    if late := behind(plane, presences(known), rotated, now):
-        raise RefusedError(f"{', '.join(late)}: without {said(now)} yet: the last step is still rolling")
-    # The last step may have been left between its last machine and this.
-    rotation.settle(engine, known, now)
-    following = now.following
-    say(f"Next step: {rotation.explain(now)}")
-    rotation.prepare(engine, now)
+    if pending := behind(declaration, presences(storage), key_set, current):
+        raise RefusedError(
+            f"the previous step ({said(current)}) has not reached {', '.join(pending)} yet. Wait for the replacement to"
+            " finish, then run this command again"
+        )
+    # The previous run may have been interrupted after the last replacement, before its follow-up work.
+    rotation.settle(engine, storage, current)
+    following = current.following
+    say(f"Next step: {rotation.explain(current)}")
+    rotation.prepare(engine, current)
     if not yes:
-        confirm(engine.stack, "take this step")
-    write(engine, rotated, following)
+        confirm(engine.stack, "perform this step")
+    write(engine, key_set, following)
     if (status := up(engine)) != 0:
         return status
-    await_all(engine, known, rotated, following)
-    rotation.settle(engine, known, following)
-    console.print(f"every machine has {said(following)}; stacks/Pulumi.{engine.stack}.yaml has changed: commit it")
+    await_all(engine, storage, key_set, following)
+    rotation.settle(engine, storage, following)
+    console.print(f"all machines now use {said(following)}. Commit the changed file stacks/Pulumi.{engine.stack}.yaml")
     return 0
 
 
 def behind(
     declared: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], rotated: Rotated, wanted: AuthoritySettings
 ) -> Sequence[str]:
-    """Machines that have not said that they started with these generations."""
-    names = {machine["name"] for holders in rotated.held_by for machine in declared[holders]}
-    return sorted(names - {one["machine"] for one in machines if rotated.of(one) == wanted})
+    """Return the machines that have not reported starting with these generations."""
+    names = {machine["name"] for role in rotated.held_by for machine in declared[role]}
+    return sorted(names - {record["machine"] for record in machines if rotated.of(record) == wanted})
 
 
 def await_all(engine: Engine, known: Memory, rotated: Rotated, wanted: AuthoritySettings) -> None:
-    """Until every machine was replaced by one with these generations. `up` waits for it on this machine only.
+    """Wait until every machine runs with these generations. `up` itself waits only for local stacks.
 
     Raises:
-        EngineError: it takes too long; a machine that does not become whole stops the roll.
+        EngineError: The wait timed out. One unhealthy machine stops the rollout.
     """
-    plane, end, said_last = deployed(engine), time.monotonic() + ROLL_SECONDS, ""
-    while plane and (late := ", ".join(behind(plane, presences(known), rotated, wanted))):
-        if time.monotonic() > end:
-            raise EngineError(f"{late}: still not replaced after {ROLL_SECONDS / 60:.0f} minutes; see /status of each")
-        if late != said_last:
-            console.print(f"  waiting for {late}", highlight=False)
-            said_last = late
+    declaration, deadline, last_printed = deployed(engine), time.monotonic() + ROLL_SECONDS, ""
+    while declaration and (pending := ", ".join(behind(declaration, presences(known), rotated, wanted))):
+        if time.monotonic() > deadline:
+            raise EngineError(
+                f"still not replaced after {ROLL_SECONDS / 60:.0f} minutes: {pending}. An unhealthy machine stops"
+                f" the rollout. Check `kube-ha status --stack {engine.stack}`"
+            )
+        if pending != last_printed:
+            console.print(f"  waiting for {pending}", highlight=False)
+            last_printed = pending
         time.sleep(POLL_SECONDS)

@@ -1,4 +1,4 @@
-"""`make snapshot`, `make snapshots`, `make prove`: etcd's snapshots, asked for and looked at."""
+"""`kube-ha snapshot`, `kube-ha snapshots` and `kube-ha verify-snapshot`: take, list and test etcd snapshots."""
 
 import secrets
 import time
@@ -18,49 +18,55 @@ POLL_SECONDS = 0.5
 PATIENCE_SECONDS = {
     RequestKind.SNAPSHOT: 120.0, RequestKind.DRILL: 600.0, RequestKind.UNDELETE: 1800.0, RequestKind.VERSIONS: 1800.0,
 }  # fmt: skip
-"""A machine looks for requests every ten seconds; the rest is the size of the database."""
+"""Timeout for each kind of request. Machines poll every 10 s, and the rest of the time depends on the database size."""
 
 UNITS = (("d", 86400), ("h", 3600), ("min", 60))
 
 
 def take(memory: Memory) -> int:
-    """Have a snapshot taken now and print its name; the exit status."""
-    console.print("asking for a snapshot …")
+    """Request a snapshot and print its name."""
+    console.print("requesting a snapshot …")
     print(asked(memory, RequestKind.SNAPSHOT).snapshot)
     return 0
 
 
 def prove(memory: Memory, name: str | None) -> int:
-    """Have a snapshot restored and compared with the live cluster now; the exit status is 1 where it is not good."""
-    known = SnapshotStore(memory.store, memory.uid)
+    """Request a test restore of a snapshot and a comparison with the live cluster. Return 1 if the test fails."""
+    snapshot_store = SnapshotStore(memory.store, memory.uid)
     if name is not None:
-        existing(known, name)
-    console.print(f"asking for a restore test of {name or 'the newest snapshot'} …")
-    drilled = str(asked(memory, RequestKind.DRILL, snapshot=name).snapshot)
-    proof = known.proof(drilled)
+        existing(snapshot_store, name)
+    console.print(f"requesting a restore test of {name or 'the newest snapshot'} …")
+    tested = str(asked(memory, RequestKind.DRILL, snapshot=name).snapshot)
+    proof = snapshot_store.proof(tested)
     if proof is None:
-        raise RefusedError(f"{drilled}: the drill left no result")
-    print(f"{drilled}: restore test {'passed' if proof.proven else 'FAILED'} in {proof.seconds:.0f} s: {proof.message}")
+        raise RefusedError(f"the restore test of {tested} recorded no result. Run `kube-ha verify-snapshot` again")
+    print(f"{tested}: restore test {'passed' if proof.proven else 'FAILED'} in {proof.seconds:.0f} s: {proof.message}")
     return 0 if proof.proven else 1
 
 
 def show(memory: Memory) -> int:
-    """Print the table of snapshots, oldest first; the exit status."""
-    known = SnapshotStore(memory.store, memory.uid)
-    found = known.catalogue()
-    if not found.snapshots:
-        console.print("there is no snapshot yet: make snapshot takes one")
+    """Print the table of snapshots, oldest first."""
+    snapshot_store = SnapshotStore(memory.store, memory.uid)
+    catalogue = snapshot_store.catalogue()
+    if not catalogue.snapshots:
+        console.print("there are no snapshots yet. Take one with `kube-ha snapshot`")
         return 0
     now = time.time()
     numbers = (Column(name, justify="right") for name in ("age", "size", "revision"))
-    proofs = {one.name: known.proof(one.name) for one in found.snapshots if one.name in found.proofs}
-    rows = (row(known, one, found.sizes[one.name], proofs.get(one.name), now) for one in found.snapshots)
+    proofs = {
+        snapshot.name: snapshot_store.proof(snapshot.name)
+        for snapshot in catalogue.snapshots
+        if snapshot.name in catalogue.proofs
+    }
+    rows = (
+        row(snapshot_store, snapshot, catalogue.sizes[snapshot.name], proofs.get(snapshot.name), now)
+        for snapshot in catalogue.snapshots
+    )
     print_table(("name", *numbers, "reason", "locked", "restore-tested"), rows)
     return 0
 
 
 def row(known: SnapshotStore, one: Snapshot, size: int, proof: Proof | None, now: float) -> tuple[str, ...]:
-    """A snapshot as a line of the table."""
     try:
         metadata = known.metadata(one.name)
         reason, lock = metadata.reason.value, metadata.retain_until
@@ -71,7 +77,6 @@ def row(known: SnapshotStore, one: Snapshot, size: int, proof: Proof | None, now
 
 
 def verdict(proof: Proof | None, now: float) -> str:
-    """The result of a snapshot's last restore test."""
     if proof is None:
         return "not yet"
     if proof.proven:
@@ -80,7 +85,7 @@ def verdict(proof: Proof | None, now: float) -> str:
 
 
 def span(seconds: float) -> str:
-    """A time span for people: 3 d, 2 h, 5 min, 12 s."""
+    """Format a duration, such as `3 d`, `2 h`, `5 min` or `12 s`."""
     for unit, size in UNITS:
         if seconds >= 2 * size:
             return f"{seconds // size:.0f} {unit}"
@@ -88,50 +93,45 @@ def span(seconds: float) -> str:
 
 
 def readable(size: float) -> str:
-    """Bytes for people."""
     return f"{size / 1024**2:.1f} MiB" if size >= 1024**2 else f"{size / 1024:.0f} KiB"
 
 
 def existing(known: SnapshotStore, name: str) -> Snapshot:
-    """The snapshot of this name.
-
-    Raises:
-        RefusedError: there is none; names the nearest that there are.
-    """
-    found = known.catalogue().snapshots
-    for one in found:
-        if one.name == name:
-            return one
-    newest = ", ".join(one.name for one in found[-3:]) or "none"
-    raise RefusedError(f"{name}: there is no such snapshot; the newest are {newest}")
+    """Return the snapshot with this name. Raise `RefusedError` if it does not exist."""
+    snapshots = known.catalogue().snapshots
+    for snapshot in snapshots:
+        if snapshot.name == name:
+            return snapshot
+    newest = ", ".join(snapshot.name for snapshot in snapshots[-3:]) or "none"
+    raise RefusedError(f"snapshot {name} not found. The newest snapshots are: {newest}")
 
 
 def asked(memory: Memory, kind: RequestKind, sleep: Callable[[float], None] = time.sleep, **wanted: Any) -> Response:
-    """Ask the machines for something and wait for the answer. An equal open request is joined.
+    """Send a request to the machines and wait for the response. If an identical request is pending, wait for that one.
 
     Raises:
-        RefusedError: the machine that took it up could not, or none took it up in time.
+        RefusedError: The request failed or timed out, or a different request of this kind is pending.
     """
     keys = SnapshotKeys(memory.uid)
     request = ask(memory, keys.request(kind), Request(id=secrets.token_hex(8), **wanted))
     if request != Request(id=request.id, **wanted):
-        raise RefusedError(f"{kind.value}: somebody asked for another one, which is not done yet; try again")
+        raise RefusedError(f"another {kind.value} request is still in progress. Try again when it has finished")
     waited = 0.0
     while waited < PATIENCE_SECONDS[kind]:
         if (response := answer(memory, keys.response(kind))) is not None and response.id == request.id:
             if response.error is not None or response.snapshot is None:
-                raise RefusedError(f"{kind.value}: {response.error}")
+                raise RefusedError(f"{kind.value} request failed: {response.error}")
             return response
         sleep(POLL_SECONDS)
         waited += POLL_SECONDS
     raise RefusedError(
-        f"{kind.value}: no machine answered in {PATIENCE_SECONDS[kind]:.0f} s; the request stays and is served when"
-        " one is healthy: see make machines"
+        f"no machine responded to the {kind.value} request within {PATIENCE_SECONDS[kind]:.0f} s. The request"
+        " stays queued and runs when a machine is healthy. Check `kube-ha status`"
     )
 
 
 def ask(memory: Memory, key: str, request: Request) -> Request:
-    """Write the request, or find the one that is there."""
+    """Store the request unless one is already pending. Return the request that is now pending."""
     while True:
         try:
             memory.store.put(key, request.encode(), if_absent=True)
@@ -144,7 +144,7 @@ def ask(memory: Memory, key: str, request: Request) -> Request:
 
 
 def answer(memory: Memory, key: str) -> Response | None:
-    """The last answer of a machine."""
+    """Return the latest response, or None if there is none."""
     try:
         return Response.model_validate_json(memory.store.get(key)[0])
     except NotFoundError:

@@ -1,4 +1,4 @@
-"""`make undelete`: deleted objects come back as they were, and everything else stays as it is."""
+"""`kube-ha undelete`: recreates deleted objects from an earlier state and leaves all other objects unchanged."""
 
 import time
 from dataclasses import dataclass, replace
@@ -21,18 +21,16 @@ from kube_ha.toolchain.progress import console, say, step
 
 @dataclass(frozen=True)
 class Deleted:
-    """The command line's options."""
-
     namespace: str = ""
     object: str = ""
-    """kind/name."""
+    """The object to recreate, as kind/name."""
     snapshot: str | None = None
     at: str | None = None
     yes: bool = False
     overwrite: bool = False
 
     def plain(self) -> "Deleted":
-        """The same where the object is written as `make changes` shows it, kind/namespace/name, or is a namespace."""
+        """Normalize `kind/namespace/name`, as `kube-ha changes` prints it, and `namespace/NAME` into separate fields."""
         match self.object.split("/"):
             case [kind, namespace, name] if self.namespace in ("", namespace):
                 return replace(self, namespace=namespace, object=f"{kind}/{name}")
@@ -42,35 +40,38 @@ class Deleted:
 
 
 def undelete(engine: Engine, deleted: Deleted) -> int:
-    """Say what comes back, ask, and bring it back; the exit status is 1 where something could not be created.
+    """List the objects, ask for confirmation and recreate them. Return 1 if an object could not be created.
 
     Raises:
-        RefusedError: nothing is named, no snapshot has it, or it was not confirmed.
+        RefusedError: No object was selected, no snapshot contains it, or the user did not confirm.
     """
-    deleted, begun = deleted.plain(), time.monotonic()
-    if why := revival.refused(deleted.namespace, deleted.object):
-        raise RefusedError(why)
-    known = memory(engine)
-    with step("waiting for the last seconds' writes"):
-        time.sleep(max(0, begun + LAG_SECONDS - time.monotonic()))
-    state = meant(known, deleted)
-    found = ask(known, deleted, state, "opening an earlier state beside the cluster")
-    age = span(time.time() - taken.time) if (taken := Snapshot.parse(str(found.snapshot))) else "?"
-    # An agent of an earlier version knows snapshots only.
-    which = state.words if found.revision else f"snapshot {found.snapshot}, {age} old,"
-    say(f"{which} {found.report[0]}")
-    for line in found.report[1:]:
+    deleted, started = deleted.plain(), time.monotonic()
+    if reason := revival.refused(deleted.namespace, deleted.object):
+        raise RefusedError(reason)
+    storage = memory(engine)
+    with step("waiting for the latest changes to be recorded"):
+        time.sleep(max(0, started + LAG_SECONDS - time.monotonic()))
+    state = meant(storage, deleted)
+    preview = ask(storage, deleted, state, "loading the earlier state into a temporary API server")
+    age = span(time.time() - taken.time) if (taken := Snapshot.parse(str(preview.snapshot))) else "?"
+    # Older agents can only use a snapshot, and return no revision.
+    description = state.words if preview.revision else f"snapshot {preview.snapshot}, {age} old,"
+    say(f"{description} {preview.report[0]}")
+    for line in preview.report[1:]:
         say(f"  {line}")
-    if found.report[0].endswith("nothing"):
-        console.print("AT=time takes another state (make changes); OVERWRITE=1 also sets back what was changed")
+    if preview.report[0].endswith("nothing"):
+        console.print(
+            "To use another point in time, add --at TIME (see `kube-ha changes`). To also revert changed"
+            " objects, add --overwrite"
+        )
         return 0
     if not deleted.yes:
-        confirm(engine.cluster, "bring these back")
-    state = State(found.snapshot, found.revision)
-    done = ask(known, deleted, state, "bringing it back", carry_out=True)
-    for line in done.report:
+        confirm(engine.cluster, "restore these objects")
+    state = State(preview.snapshot, preview.revision)
+    result = ask(storage, deleted, state, "restoring the objects", carry_out=True)
+    for line in result.report:
         say(line)
-    return int(any(line.startswith("not created") for line in done.report))
+    return int(any(line.startswith("not created") for line in result.report))
 
 
 @dataclass(frozen=True)
@@ -78,32 +79,34 @@ class State:
     """An earlier state of the cluster."""
 
     snapshot: str | None = None
-    """None leaves it to the machines, which take the newest snapshot that has what is asked for."""
+    """Base snapshot. With None, the machines use the newest snapshot that contains the requested objects."""
     revision: int = 0
-    """Up to which the changes after the snapshot belong to it; 0: none."""
+    """Revision up to which recorded changes are replayed onto the snapshot, or 0 for no replay."""
     words: str = ""
 
 
 def meant(known: Memory, deleted: Deleted) -> State:
-    """The state that the command line means, or the one just before the deletion, where that is known."""
+    """Return the state that the options select. The default is the state just before the deletion, if it was recorded."""
     if deleted.snapshot:
-        found = SnapshotStore(known.store, known.uid).catalogue().snapshots
-        return State(restore_plan.chosen(found, deleted.snapshot, deleted.at, time.time()).name)
+        snapshots = SnapshotStore(known.store, known.uid).catalogue().snapshots
+        return State(restore_plan.chosen(snapshots, deleted.snapshot, deleted.at, time.time()).name)
     history = History(known)
     if deleted.at:
-        before = restore_plan.chosen(history.snapshots, None, deleted.at, time.time())
-        revision = history.revision_at(before, restore_plan.instant(deleted.at))
-        return State(before.name, revision, f"the state of {deleted.at}")
+        base = restore_plan.chosen(history.snapshots, None, deleted.at, time.time())
+        revision = history.revision_at(base, restore_plan.instant(deleted.at))
+        return State(base.name, revision, f"the state at {deleted.at}")
     with step("looking for the deletion"):
-        began = deletion(history.backwards(), deleted.namespace, deleted.object)
-    snapshot = history.before(began.revision - 1) if began else None
-    if began is None or snapshot is None:
+        first_change = deletion(history.backwards(), deleted.namespace, deleted.object)
+    snapshot = history.before(first_change.revision - 1) if first_change else None
+    if first_change is None or snapshot is None:
         return State()
-    return State(snapshot.name, began.revision - 1, f"the state just before the deletion at {clock(began.time)}")
+    return State(
+        snapshot.name, first_change.revision - 1, f"the state just before the deletion at {clock(first_change.time)}"
+    )
 
 
 def ask(known: Memory, deleted: Deleted, state: State, what: str, *, carry_out: bool = False) -> Response:
-    """Have a machine do it."""
+    """Send an undelete request to the machines. Without `carry_out`, they only report what they would do."""
     with step(what):
         return asked(
             known,

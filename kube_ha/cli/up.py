@@ -1,4 +1,4 @@
-"""`make up`: the stack, then what the user needs to go on. `make preview`: what that would change."""
+"""`kube-ha up` deploys a stack and prints the next steps. `kube-ha preview` shows what an update would change."""
 
 import os
 import subprocess
@@ -42,13 +42,13 @@ Try next:
 {connect}  export KUBECONFIG={kubeconfig}
   kubectl get pods --all-namespaces
   make preview{stack}"""
-OWN_PLUGIN = "Nodes are NotReady until a network plugin of yours runs on them: docs/networking.md\n\n"
+OWN_PLUGIN = "Nodes stay NotReady until you install a network plugin. See docs/networking.md\n\n"
 DNS_ENDPOINT = ".gke.goog"
-CONNECT = "  make connect{stack}     in another terminal: forwards its private API until Ctrl-C\n"
+CONNECT = "  kube-ha connect{stack}     in another terminal: opens a tunnel to the private API until Ctrl-C\n"
 
 
 def up(engine: Engine) -> int:
-    """Bring the stack up and say how to use it; the exit status."""
+    """Deploy the stack and print how to use it. Return the exit status."""
     refuse_known_passphrase(engine)
     check.refuse(engine)
     interrupted.release_lock(engine)
@@ -58,7 +58,7 @@ def up(engine: Engine) -> int:
     authorities.check(engine)
     refuse_too_early(engine)
     balancer.remind(engine)
-    before = engine.resources()
+    previous_resources = engine.resources()
     with given_up.volumes_released(engine):
         judge(engine)
         given_up.unlock_balancers(engine)
@@ -69,7 +69,7 @@ def up(engine: Engine) -> int:
     path = kubeconfig_path(engine.stack)
     write_private(path, str(outputs["kubeconfig"]))
     say(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
-    node_identities.guard(engine, before)
+    node_identities.guard(engine, previous_resources)
     if invoked(engine, path):
         return 0
     direct, status = look(engine, path)
@@ -81,45 +81,45 @@ def up(engine: Engine) -> int:
 
 
 def judge(engine: Engine) -> None:
-    """Preview the stack with the policy pack, whose rules over a whole stack an `up` asks at its end: too late.
+    """Preview the stack with the policy pack. During an update, stack policies would run only after the changes.
 
     Raises:
-        EngineError: a mandatory rule is broken, or the program itself fails; what was wrong is shown.
+        EngineError: A mandatory policy is violated, or the program fails. The details are printed first.
     """
     with step("policies"):
-        told = engine.told("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
-    if told.returncode != 0:
-        say(told.stdout + told.stderr)
+        result = engine.told("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
+    if result.returncode != 0:
+        say(result.stdout + result.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
 
 
 def invoked(engine: Engine, path: Path) -> bool:
-    """Whether the way in is the cloud's own kubectl, of which everything has been said then."""
+    """Explain how to run kubectl through the cloud if that is the only API access. Return whether it is."""
     try:
         return invoke(engine, path.read_text())
     except RefusedError as error:
-        say(f"the stack is up, but its API has private addresses: {error}")
+        say(f"the stack is deployed, but its private API is not reachable: {error}")
         return True
 
 
 def look(engine: Engine, path: Path) -> tuple[bool, int]:
-    """Show the Nodes, if there is a way to the API from here; whether it is direct, and the exit status."""
+    """Print the Nodes and create the default StorageClass. Return whether API access is direct, and the exit status."""
     text = path.read_text()
     try:
-        with opened(engine) as reached:
-            write_private(path, reached)
-            if endpoint(reached)[0].endswith(DNS_ENDPOINT):
-                console.print("access      GKE's DNS endpoint, for those whom IAM allows\n")
+        with opened(engine) as working_config:
+            write_private(path, working_config)
+            if endpoint(working_config)[0].endswith(DNS_ENDPOINT):
+                console.print("access      through GKE's DNS endpoint, controlled by IAM\n")
             nodes = subprocess.run([binary("kubectl"), "--kubeconfig", path, "get", "nodes"], check=False)
-            return reached == text, nodes.returncode or add_ons.complete(engine, Kubectl(str(path)))
+            return working_config == text, nodes.returncode or add_ons.complete(engine, Kubectl(str(path)))
     except RefusedError as error:
-        # The stack is up all the same: its cloud has found its masters.
-        say(f"{seen(engine)}this machine cannot reach its API yet: {error}")
+        # The update itself succeeded, so this is not a failure.
+        say(f"{seen(engine)}this workstation cannot reach the API yet: {error}")
         return False, 0
 
 
 def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True, own_plugin: bool = False) -> str:
-    """The next steps, as commands that can be copied."""
+    """Return suggested commands that the user can copy."""
     suffix = "" if stack == "local" else f" STACK={stack}"
     connect = "" if direct else CONNECT.format(stack=suffix)
     make = "sudo make" if os.environ.get("SUDO_USER") else "make"
@@ -129,11 +129,11 @@ def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True
 
 
 def preview(engine: Engine) -> int:
-    """Show what an `up` would change, and which policies it would break; the exit status.
+    """Show what an update would change and which policies it would violate.
 
     Raises:
-        RefusedError: its keys would be under a passphrase that everybody knows.
-        EngineError: the program fails, or a mandatory policy is broken; what was wrong is shown.
+        RefusedError: The stack would use a publicly known passphrase.
+        EngineError: A mandatory policy is violated, or the program fails.
     """
     refuse_known_passphrase(engine)
     engine.select()
@@ -143,10 +143,9 @@ def preview(engine: Engine) -> int:
 
 
 def refuse_known_passphrase(engine: Engine) -> None:
-    """The program's own check, made first: a stack that is selected is made, under whatever passphrase.
+    """Raise `RefusedError` if the stack's secrets would be encrypted with a publicly known passphrase.
 
-    Raises:
-        RefusedError: the keys would be readable by everybody who reads the state.
+    The program checks this too, but too late: selecting a stack already creates it with the current passphrase.
     """
     file = engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml"
     config = state_secrets.read(file).get("config") or {}

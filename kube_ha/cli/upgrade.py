@@ -1,4 +1,4 @@
-"""`make upgrade`: another version of Kubernetes, up or back, after checks and a restore-tested snapshot."""
+"""`kube-ha upgrade`: upgrades or downgrades Kubernetes after preflight checks and a verified snapshot."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -22,136 +22,138 @@ from kube_ha.toolchain.progress import console, say
 
 
 class StaysError(RefusedError):
-    """The checks found a problem."""
+    """The preflight checks found a problem that blocks the upgrade."""
 
 
 def upgrade(engine: Engine, to: str) -> int:
-    """Go to a version of Kubernetes, or say which there are where `to` is empty; the exit status.
+    """Change the Kubernetes version to `to`, or list the available versions if `to` is empty.
 
     Raises:
-        RefusedError: it cannot, or may not now; nothing was changed.
-        EngineError: a machine does not come back with the new version.
+        RefusedError: The version is invalid, or a check failed. Nothing was changed.
+        EngineError: A machine did not become ready with the new version.
     """
-    told = Told.of(engine)
-    if told.managed:
+    desired = Told.of(engine)
+    if desired.managed:
         return of_cloud(engine, to)
-    now = look(engine, told)
+    actual = look(engine, desired)
     if not to:
-        show(engine, told, now)
+        show(engine, desired, actual)
         return 0
     target = accepted(engine, to)
-    before = origin(told, now, target)
-    if unfinished(told, now):
-        if target not in {wanted(engine, told), *involved(told, now)}:
-            raise RefusedError(f"TO={to}: {on_its_way(engine, told, now)}")
-        say("an upgrade is under way: it goes on without checks and another snapshot")
-    elif target == before:
-        if wanted(engine, told) != target:
+    previous = origin(desired, actual, target)
+    if unfinished(desired, actual):
+        if target not in {wanted(engine, desired), *involved(desired, actual)}:
+            raise RefusedError(f"--to {to}: {on_its_way(engine, desired, actual)}")
+        say("resuming the upgrade in progress, without new checks or a new snapshot")
+    elif target == previous:
+        if wanted(engine, desired) != target:
             choose(engine, target)
-        console.print(f"stack {engine.stack} runs Kubernetes {target} already")
+        console.print(f"stack {engine.stack} already runs Kubernetes {target}")
         return 0
-    elif why := out_of_reach(target, told.before, managed=False):
-        raise RefusedError(f"TO={to}: got {why}")
+    elif reason := out_of_reach(target, desired.before, managed=False):
+        raise RefusedError(f"--to {to}: got {reason}")
     else:
-        judge(engine, told, now, target)
+        judge(engine, desired, actual, target)
         save(engine)
-    return roll(engine, target, before)
+    return roll(engine, target, previous)
 
 
 def look(engine: Engine, told: Told) -> Running:
-    """The versions that machines run; nothing of a cluster whose API an unfinished upgrade has stopped.
+    """Return the nodes' versions. If the API is down during an unfinished upgrade, return an empty result.
 
     Raises:
-        RefusedError: the API does not answer.
+        RefusedError: The API is unreachable and no upgrade is in progress.
     """
     try:
         return running(engine)
     except RefusedError:
-        nothing = Running.of([])
-        if not unfinished(told, nothing):
+        empty = Running.of([])
+        if not unfinished(told, empty):
             raise
-        return nothing
+        return empty
 
 
 def show(engine: Engine, told: Told, now: Running) -> None:
-    """Say what the stack runs, and where it may go."""
+    """Print the current version and the possible target versions."""
     if unfinished(told, now):
         say(f"stack {engine.stack}: {on_its_way(engine, told, now)}")
         return
     machines = f"control plane nodes: {len(now.control_plane)}, workers: {len(now.grouped) + len(now.others)}"
-    say(f"stack {engine.stack} runs Kubernetes {told.control_plane} ({machines}). It can go to")
-    for one in RELEASES:
-        if one.kubernetes != told.control_plane and not out_of_reach(one.kubernetes, told.before, managed=False):
-            say(f"  {one.kubernetes}: make upgrade STACK={engine.stack} TO={one.kubernetes}")
+    say(f"stack {engine.stack} runs Kubernetes {told.control_plane} ({machines}). Available versions:")
+    for release in RELEASES:
+        if release.kubernetes != told.control_plane and not out_of_reach(
+            release.kubernetes, told.before, managed=False
+        ):
+            say(f"  {release.kubernetes}: kube-ha upgrade --stack {engine.stack} --to {release.kubernetes}")
 
 
 def wanted(engine: Engine, told: Told) -> str:
-    """The version that the stack's file names; else the one that control plane nodes were told to have."""
+    """Return the version in the stack file, or the deployed control plane version if the file sets none."""
     settings = configuration.settings(engine)
     return settings.kubernetes_version if "kubernetes_version" in settings.model_fields_set else told.control_plane
 
 
 def on_its_way(engine: Engine, told: Told, now: Running) -> str:
-    """How far an upgrade is that is under way, and how to end it."""
+    """Describe the progress of an unfinished upgrade, and how to resume it or roll it back."""
     target = wanted(engine, told)
-    ended = ways(engine.stack, target, origin(told, now, target))
-    return f"an upgrade to {target} is under way. {progress(told, now)}. {ended}"
+    advice = ways(engine.stack, target, origin(told, now, target))
+    return f"an upgrade to {target} is in progress ({progress(told, now)}). {advice}"
 
 
 def accepted(engine: Engine, to: str) -> str:
-    """The version that was typed, as the stack's settings take it. Raises `RefusedError`."""
+    """Validate and normalize `--to` as the stack's settings would. Raise `RefusedError` if it is invalid."""
     config = {f"{NAMESPACE}:{key}": value for key, value in configuration.of(engine, NAMESPACE).items()}
     try:
         return load({**config, f"{NAMESPACE}:{VERSION}": to}).kubernetes_version
     except SettingsError as error:
-        raise RefusedError(f"TO={to}: {error}") from None
+        raise RefusedError(f"--to {to}: {error}") from None
 
 
 def judge(engine: Engine, told: Told, now: Running, target: str) -> None:
-    """Raise `RefusedError` where something would stop the upgrade; each is said with its remedy."""
-    known = memory(engine)
+    """Run the preflight checks for a self-managed cluster. Raise `UpgradeBlockedError` if they find a problem."""
+    storage = memory(engine)
     with administrator(engine) as kubectl:
-        found = [
-            *upgrade_checks.of_changes(known, told.declared),
+        findings = [
+            *upgrade_checks.of_changes(storage, told.declared),
             *upgrade_checks.of_agents(kubectl, now.control_plane, len(told.declared["masters"])),
             *upgrade_checks.of_others(now.others, target),
             *upgrade_checks.of_cluster(kubectl, target, len(now.control_plane), drains=bool(now.grouped)),
         ]
-    refuse(engine, found, told.control_plane, target)
+    refuse(engine, findings, told.control_plane, target)
 
 
 def refuse(engine: Engine, found: Sequence[Finding], now: str, target: str) -> None:
-    """Say what was found. Raises `StaysError` where it is a problem."""
+    """Print the findings. Raise `UpgradeBlockedError` if any finding is a problem."""
     if not found:
-        say(f"stack {engine.stack}: nothing stands in the way of {target}")
+        say(f"stack {engine.stack}: all checks for Kubernetes {target} passed")
         return
     if check.tell(engine.stack, list(found)) != 0:
         raise StaysError(
-            f"stack {engine.stack} stays with {now}. To go on without checks and a snapshot: {UNCHECKED}, with"
-            f" {NAMESPACE}:{VERSION} at {target}"
+            f"stack {engine.stack} was not changed and still runs {now}. Fix the problems above. To skip the"
+            f" checks and the snapshot, set {NAMESPACE}:{VERSION} to {target} and {UNCHECKED}"
         )
 
 
 def save(engine: Engine) -> None:
-    """Take a snapshot, and restore it as a test. Raises `RefusedError` where that fails."""
-    known = memory(engine)
-    console.print("asking for a snapshot …")
-    name = str(snapshots.asked(known, RequestKind.SNAPSHOT).snapshot)
-    if snapshots.prove(known, name) != 0:
-        raise RefusedError(f"{name} cannot be restored: nothing was changed; see docs/snapshots.md")
+    """Take a snapshot and test that it can be restored. Raise `RefusedError` if either fails."""
+    storage = memory(engine)
+    console.print("requesting a snapshot …")
+    name = str(snapshots.asked(storage, RequestKind.SNAPSHOT).snapshot)
+    if snapshots.prove(storage, name) != 0:
+        raise RefusedError(f"nothing was changed: snapshot {name} failed its restore test. See docs/snapshots.md")
 
 
 def of_cloud(engine: Engine, to: str) -> int:
-    """The same where the cloud runs the control plane, and upgrades it.
+    """Upgrade a managed control plane, or print the next version if `to` is empty.
 
     Raises:
-        RefusedError: it may not, and nothing was changed; or a node pool of GKE does not follow.
+        RefusedError: A check failed and nothing was changed, or a GKE node pool could not be upgraded.
     """
     if not to:
-        with managed(engine) as (_, now):
-            major, number = minor(now)
-        following = f"make upgrade STACK={engine.stack} TO={major}.{number + 1}"
-        say(f"stack {engine.stack} runs Kubernetes {now}; the next one: {following}")
+        with managed(engine) as (_, current):
+            major, number = minor(current)
+        command = f"kube-ha upgrade --stack {engine.stack} --to {major}.{number + 1}"
+        say(f"stack {engine.stack} runs Kubernetes {current}. To upgrade to the next version, run `{command}`")
         return 0
     target = accepted(engine, to)
     judge_managed(engine, target)
@@ -162,18 +164,21 @@ def of_cloud(engine: Engine, to: str) -> int:
 
 
 def judge_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None:
-    """Raise `StaysError` where something would stop it. A file that is edited `by_hand` may name what runs already."""
-    with managed(engine) as (kubectl, now):
-        if why := out_of_reach(target, {VERSION: now}, managed=True):
-            given = f"{NAMESPACE}:{VERSION}" if by_hand else f"TO={target}"
-            raise StaysError(f"{given}: got {why}")
-        if not by_hand or target != now:
-            refuse(engine, list(upgrade_checks.of_cluster(kubectl, target, 1, drains=True)), now, target)
+    """Run the preflight checks for a managed cluster. Raise `UpgradeBlockedError` if they find a problem.
+
+    With `by_hand`, the version comes from an edited stack file and may equal the running version.
+    """
+    with managed(engine) as (kubectl, current):
+        if reason := out_of_reach(target, {VERSION: current}, managed=True):
+            label = f"{NAMESPACE}:{VERSION}" if by_hand else f"TO={target}"
+            raise StaysError(f"{label}: got {reason}")
+        if not by_hand or target != current:
+            refuse(engine, list(upgrade_checks.of_cluster(kubectl, target, 1, drains=True)), current, target)
 
 
 @contextmanager
 def managed(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
-    """kubectl for a managed cluster, and its minor version. Raises `RefusedError`."""
+    """Yield a kubectl for a managed cluster and the cluster's minor version. Raise `RefusedError` if it is unreachable."""
     remote = cloud_commands.of(configuration.settings(engine).cloud).remote_kubectl(engine)
     with remote or administrator(engine) as kubectl:
         major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))

@@ -1,6 +1,4 @@
-"""The checks and the snapshot of `make upgrade` for a plain `pulumi up`, whose program finds another version in the
-stack's file.
-"""
+"""Runs the checks and snapshot of `kube-ha upgrade` inside a plain `pulumi up` that changes the Kubernetes version."""
 
 import os
 import shutil
@@ -29,7 +27,7 @@ from kube_ha.toolchain.way_error import WayError
 
 
 class OwnStack(Engine):
-    """The stack whose program runs, in the environment of the engine that runs it."""
+    """An engine for the stack whose program is currently running, using that program's environment."""
 
     def __init__(self) -> None:
         super().__init__(pulumi.get_stack(), Path(pulumi.get_root_directory()))
@@ -37,78 +35,86 @@ class OwnStack(Engine):
 
     @cached_property
     def pulumi(self) -> str:
-        """The user's own, where there is one."""
+        """The user's own Pulumi CLI, if it is on the PATH."""
         return shutil.which("pulumi") or super().pulumi
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
-        """The same, of the stack's own organization, and while the engine writes its state."""
-        named = (memory.own() if before == "--stack" else one for before, one in pairwise(("", *arguments)))
-        attempt = partial(super().read, *named, typed=typed)
+        """Run a command with the fully qualified stack name. Retry if the running engine is writing the state."""
+        qualified = (
+            memory.own() if previous == "--stack" else argument for previous, argument in pairwise(("", *arguments))
+        )
+        attempt = partial(super().read, *qualified, typed=typed)
         return waiting.retried(attempt, EngineError, lambda error: memory.HALF in str(error), 5, 0.2)
 
     def outputs(self) -> dict[str, Any]:
-        """From the engine that runs: another one would not know a passphrase that was typed."""
-        found = next(one["outputs"] for one in memory.read(memory.own()).values() if one["type"] == memory.STACK)
-        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(found).items()}
+        """Read the outputs from the running engine, because a new process would not know an interactively typed
+        passphrase.
+        """
+        values = next(
+            resource["outputs"] for resource in memory.read(memory.own()).values() if resource["type"] == memory.STACK
+        )
+        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(values).items()}
 
 
 class OwnComponent(OwnStack, ComponentEngine):
-    """One component of the program that runs."""
+    """An engine for one component of the currently running program."""
 
     def __init__(self, cluster: str) -> None:
         ComponentEngine.__init__(self, pulumi.get_stack(), Path(pulumi.get_root_directory() or "."), cluster)
 
     def outputs(self) -> dict[str, Any]:
-        plane = next(one for one in self.resources() if one["type"] in CONTROL_PLANES)
-        found = memory.read(memory.own())[plane["urn"]]["outputs"]
-        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(found).items()}
+        control_plane = next(resource for resource in self.resources() if resource["type"] in CONTROL_PLANES)
+        values = memory.read(memory.own())[control_plane["urn"]]["outputs"]
+        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(values).items()}
 
 
 def guard(target: str, component: str = "") -> None:
-    """Before anything of an `up` or its preview is registered.
+    """Check an upgrade and take its snapshot. Call this before any resource is registered.
 
     Raises:
-        RunError: something stands in the way of `target`, or no good snapshot can be had.
+        RunError: A check failed, or no verified snapshot could be taken.
     """
     try:
         prepare(OwnComponent(component) if component else OwnStack(), target, preview=pulumi.runtime.is_dry_run())
     except upgrade.StaysError as error:
         raise pulumi.RunError(typed(str(error))) from None
     except (RefusedError, EngineError, CloudError) as error:
-        raise pulumi.RunError(typed(f"{error}\nTo go on without checks and a snapshot: {UNCHECKED}")) from None
+        raise pulumi.RunError(typed(f"{error}\nTo skip the checks and the snapshot, {UNCHECKED}")) from None
 
 
 def prepare(engine: Engine, target: str, *, preview: bool) -> None:
-    """A cluster that cannot be asked from here is a warning: a pipeline may have no way to its API.
+    """Run the checks and take the snapshot. Only warn if the API is unreachable, because a pipeline may have no access.
 
     Raises:
-        StaysError: the checks found a problem.
-        RefusedError: machines of the step before are not through, or the snapshot is not good.
+        UpgradeBlockedError: The checks found a problem.
+        RefusedError: The previous upgrade step is incomplete, or the snapshot failed.
     """
-    told = Told.of(engine)
+    desired = Told.of(engine)
     try:
         get_kubectl()
-        begins = checked(engine, told, target)
+        starts_upgrade = checked(engine, desired, target)
     except upgrade.StaysError:
         raise
     except (RefusedError, EngineError, CloudError, WayError) as error:
-        pulumi.warn(typed(f"nothing was checked for Kubernetes {target}: {error}"))
-        begins = not told.managed and told.control_plane == told.workers != target
+        pulumi.warn(typed(f"skipped the upgrade checks for Kubernetes {target}: {error}"))
+        starts_upgrade = not desired.managed and desired.control_plane == desired.workers != target
     else:
         refuse_too_early(engine)
-    if begins and not preview:
+    if starts_upgrade and not preview:
         upgrade.save(engine)
 
 
 def checked(engine: Engine, told: Told, target: str) -> bool:
-    """Whether this `up` begins the upgrade of a self-managed stack. One that is under way is not checked again."""
+    """Run the checks unless an upgrade is already in progress. Return whether this update starts a self-managed
+    upgrade.
+    """
     if told.managed:
         upgrade.judge_managed(engine, target, by_hand=True)
         return False
-    now = upgrade.look(engine, told)
-    if unfinished(told, now):
+    actual = upgrade.look(engine, told)
+    if unfinished(told, actual):
         return False
-    upgrade.judge(engine, told, now, target)
+    upgrade.judge(engine, told, actual, target)
     return True
 
 

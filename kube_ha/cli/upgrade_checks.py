@@ -1,4 +1,4 @@
-"""The problems that would stop an upgrade of Kubernetes, read from the cluster itself. Each has its remedy."""
+"""Preflight checks for a Kubernetes upgrade. Each problem that they report includes its fix."""
 
 import json
 import re
@@ -20,7 +20,7 @@ from kube_ha.node.health import AGENT_PORT
 from kube_ha.settings.kubernetes_version import SKEW, minor
 
 ASKED: Final = 4
-"""How often the API is asked for each server that it has, since every answer is of one of them."""
+"""Metrics requests per API server. Each request reaches only one server, chosen by the load balancer."""
 
 BEGAN: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 REQUESTED: Final = re.compile(r"^apiserver_requested_deprecated_apis\{(.+)\} 1$", re.MULTILINE)
@@ -30,49 +30,59 @@ Object = dict[str, Any]
 
 
 def of_changes(known: Memory, declared: Mapping[str, Any]) -> Iterator[Finding]:
-    """Changes that are under way already."""
+    """Report a restore, a key rotation or a locked operation that is already in progress."""
     order, _ = restore.order_of(known)
     try:
         restore_plan.refuse_while_another_runs(restore.progress_of(known, order) if order else None, time.time())
     except RefusedError as error:
         yield problem(str(error))
-    for rotated in (AUTHORITIES, KEYS):
-        if len((now := rotated.of(declared)).trusted) > 1:
-            yield problem(f"{rotated.key}: {said(now)}: end this rotation first, with make rotate-{rotated.name}")
+    for key_set in (AUTHORITIES, KEYS):
+        if len((current := key_set.of(declared)).trusted) > 1:
+            yield problem(
+                f"a rotation of {key_set.key} is in progress ({said(current)}). Finish it first with"
+                f" `{key_set.command}`"
+            )
     with suppress(NotFoundError):
         lock = Lock.model_validate_json(known.store.get(Keys(known.uid).lock)[0])
         if lock.holder:
-            yield problem(f"{lock.holder} holds the cluster's lock ({lock.purpose}): try again when it is done")
+            yield problem(
+                f"{lock.holder} holds the cluster lock ({lock.purpose}). Try again when that operation has finished"
+            )
 
 
 def of_agents(kubectl: Kubectl, control_plane: Collection[str], wanted: int) -> Iterator[Finding]:
-    """Control plane nodes that are missing, or that say themselves that something is wrong."""
+    """Report control plane nodes that are missing, or whose agent is not ready."""
     if len(control_plane) < wanted:
-        yield problem(f"{len(control_plane)} of {wanted} control plane nodes are there: wait for the others")
+        yield problem(f"only {len(control_plane)} of {wanted} control plane nodes are registered. Wait for the others")
     for name in control_plane:
         try:
-            # kubectl would hand a timeout on, as a query that the agent does not know.
+            # kubectl would pass a timeout on as a query parameter, which the agent does not accept.
             path = f"/api/v1/nodes/http:{name}:{AGENT_PORT}/proxy/status"
             status = json.loads(kubectl.run("get", f"--raw={path}", "--request-timeout=0"))
         except (RefusedError, ValueError) as error:
-            yield problem(f"{name} does not say how it is ({error}): docs/on-call.md")
+            yield problem(
+                f"cannot read the status of {name} ({error}). Check `kube-ha logs {name}` and docs/on-call.md"
+            )
             continue
         if not status["ready"]:
-            yield problem(f"{name} is not ready ({status['phase']}: {status['message']}): docs/on-call.md")
+            yield problem(
+                f"{name} is not ready ({status['phase']}: {status['message']}). Check `kube-ha logs {name}` and"
+                " docs/on-call.md"
+            )
 
 
 def of_others(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
-    """Workers that their user replaces, and that are newer than the API servers that are to come."""
+    """Report workers outside the stack's groups whose kubelet is newer than the target version."""
     for name, version in workers.items():
         if minor(version) > minor(target):
             yield problem(
-                f"worker {name} has {version}, and no kubelet may be newer than an API server: drain and delete it, and"
-                " join a new one afterwards (make worker)"
+                f"worker {name} runs {version}, and a kubelet must not be newer than the API server. Drain"
+                " and delete this worker, then join a new one afterwards with `kube-ha worker`"
             )
 
 
 def of_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> Iterator[Finding]:
-    """The findings for any cluster; `drains` is whether pods are evicted from workers."""
+    """Run the checks that apply to every cluster. `drains` is whether the upgrade drains workers."""
     yield from of_nodes(kubectl.get("nodes")["items"], target)
     yield from of_clients(kubectl, target, servers)
     webhooks = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations")["items"]
@@ -82,21 +92,23 @@ def of_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> 
 
 
 def of_nodes(found: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
-    """Those that are not Ready, or too old for an API server of the target."""
+    """Report Nodes that are not Ready, or whose kubelet is too old for the target version."""
     for node in found:
         name, version = nodes.name(node), nodes.version(node)
         if not nodes.ready(node):
             yield problem(
-                f"Node {name} is not Ready ({nodes.why_not_ready(node)}): repair it, or delete it if it is gone"
+                f"Node {name} is not Ready ({nodes.why_not_ready(node)}). Repair it, or delete the Node if"
+                " its machine no longer exists"
             )
         if minor(target)[1] - minor(version.removeprefix("v"))[1] > SKEW:
             yield problem(
-                f"Node {name} has {version}, more than {SKEW} minor versions before {target}: replace it first"
+                f"Node {name} runs {version}, which is more than {SKEW} minor versions older than {target}."
+                " Replace it first"
             )
 
 
 def of_clients(kubectl: Kubectl, target: str, servers: int) -> Iterator[Finding]:
-    """APIs that the target does not have any more, and clients have asked for since the API servers began."""
+    """Report APIs that the target version removes and that clients have used since the API servers started."""
     pages: dict[str, str] = {}
     for _ in range(ASKED * servers):
         page = kubectl.run("get", "--raw=/metrics")
@@ -104,30 +116,36 @@ def of_clients(kubectl: Kubectl, target: str, servers: int) -> Iterator[Finding]
         if len(pages) >= servers:
             break
     else:
-        yield note(f"removed APIs: {len(pages)} of {servers} API servers answered")
+        yield note(f"use of removed APIs was checked on only {len(pages)} of {servers} API servers")
     for api, removed in sorted(removed_apis(pages.values(), target)):
         yield problem(
-            f"a client uses {api}, which Kubernetes {removed} removes: move it to a newer version of that API. Audit"
-            ' logs name it, by "k8s.io/deprecated":"true"'
+            f"a client uses {api}, which Kubernetes {removed} removes. Migrate the client to a newer API"
+            ' version. To find the client, search the audit log for "k8s.io/deprecated":"true"'
         )
 
 
 def removed_apis(pages: Iterable[str], target: str) -> set[tuple[str, str]]:
-    """API and the release that removes it, from API servers' metrics."""
-    found = [dict(LABEL.findall(labels)) for page in pages for labels in REQUESTED.findall(page)]
+    """Return (API, release that removes it) pairs from the API servers' metrics."""
+    samples = [dict(LABEL.findall(labels)) for page in pages for labels in REQUESTED.findall(page)]
     return {
-        ("/".join(filter(None, (one["group"], one["version"], one["resource"]))), one["removed_release"])
-        for one in found
-        if one.get("removed_release") and minor(one["removed_release"]) <= minor(target)
+        ("/".join(filter(None, (sample["group"], sample["version"], sample["resource"]))), sample["removed_release"])
+        for sample in samples
+        if sample.get("removed_release") and minor(sample["removed_release"]) <= minor(target)
     }
 
 
 def of_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -> Iterator[Finding]:
-    """Those that refuse what they cannot judge, while nobody answers for them."""
+    """Report fail-closed admission webhooks whose Service has no ready endpoint."""
     serving = {
-        (one["metadata"]["namespace"], one["metadata"].get("labels", {}).get("kubernetes.io/service-name"))
-        for one in slices
-        if any(endpoint.get("conditions", {}).get("ready") is not False for endpoint in one.get("endpoints") or ())
+        (
+            endpoint_slice["metadata"]["namespace"],
+            endpoint_slice["metadata"].get("labels", {}).get("kubernetes.io/service-name"),
+        )
+        for endpoint_slice in slices
+        if any(
+            endpoint.get("conditions", {}).get("ready") is not False
+            for endpoint in endpoint_slice.get("endpoints") or ()
+        )
     }
     for configuration in configurations:
         for webhook in configuration.get("webhooks") or ():
@@ -136,22 +154,22 @@ def of_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -> I
                 continue
             if (service["namespace"], service["name"]) not in serving:
                 yield problem(
-                    f"webhook {webhook['name']} refuses requests, as Service {service['namespace']}/{service['name']}"
-                    f" has no ready endpoint: start its pods, or delete {configuration['kind']}"
-                    f" {configuration['metadata']['name']}"
+                    f"webhook {webhook['name']} rejects requests, because Service"
+                    f" {service['namespace']}/{service['name']} has no ready endpoint. Start its pods, or"
+                    f" delete {configuration['kind']} {configuration['metadata']['name']}"
                 )
 
 
 def of_budgets(budgets: Iterable[Object]) -> Iterator[Finding]:
-    """PodDisruptionBudgets by which no worker can be drained."""
+    """Report PodDisruptionBudgets that would block the draining of workers."""
     for budget in budgets:
         status = budget.get("status", {})
         if status.get("disruptionsAllowed", 0) > 0 or not status.get("expectedPods"):
             continue
         healthy, desired, expected = (status[key] for key in ("currentHealthy", "desiredHealthy", "expectedPods"))
-        never = desired >= expected
-        remedy = "set maxUnavailable: 1, or run one more" if never else "wait until the others are healthy"
+        always_blocks = desired >= expected
+        remedy = "Set maxUnavailable: 1, or add a replica" if always_blocks else "Wait until the other pods are healthy"
         yield problem(
-            f"PodDisruptionBudget {budget['metadata']['namespace']}/{budget['metadata']['name']} lets no pod go, with"
-            f" {healthy} of {expected} healthy and {desired} wanted: {remedy}"
+            f"PodDisruptionBudget {budget['metadata']['namespace']}/{budget['metadata']['name']} allows no"
+            f" evictions: {healthy} of {expected} pods are healthy and {desired} are required. {remedy}"
         )

@@ -1,4 +1,4 @@
-"""Another version of Kubernetes on machine after machine: as many runs of `up` as it takes, and which ones are left."""
+"""Rolls a Kubernetes version out to all machines, with as many updates as needed, and reports the progress."""
 
 import math
 import time
@@ -16,115 +16,121 @@ from kube_ha.settings.stack import NAMESPACE
 from kube_ha.toolchain.progress import say
 
 STEPS: Final = 2
-"""For upgrades in which control plane nodes and groups of workers change one after the other."""
+"""Maximum number of updates. Control plane nodes and worker groups may have to change one after the other."""
 HOLD_SECONDS: Final = 1200.0
-"""Without another machine that is through. The pods of a worker have 10 minutes to leave, and it takes some to boot."""
+"""Timeout without progress. A worker has 10 minutes to drain, and its replacement needs several more to boot."""
 POLL_SECONDS: Final = 5.0
 
 
 def choose(engine: Engine, version: str) -> None:
-    """Write it into the stack's file; the program does not check again what was checked."""
+    """Write the version to the stack file, and turn off the program's own checks so that they do not run twice."""
     engine.env[CHECKS] = "no"
     engine.read("config", "set", f"{NAMESPACE}:{VERSION}", version, "--stack", engine.stack)
 
 
 def roll(engine: Engine, target: str, before: str) -> int:
-    """Have every machine replaced by one with `target`, where the stack had `before`; the exit status.
+    """Replace every machine with one that runs `target`. `previous` is the version to roll back to.
 
     Raises:
-        EngineError: `up` fails, or a machine does not come back with it; says how to go on, and back.
+        EngineError: An update failed or a machine did not become ready. The message explains how to resume or roll
+            back.
     """
     choose(engine, target)
     try:
         await_first(engine, Told.of(engine), target)
         for _ in range(STEPS):
             up(engine)
-            told = Told.of(engine)
-            now = await_machines(engine, told, lambda now, told: not now.left(told))
-            if told.control_plane == told.workers == target:
+            desired = Told.of(engine)
+            actual = await_machines(engine, desired, lambda actual, desired: not actual.left(desired))
+            if desired.control_plane == desired.workers == target:
                 break
     except (EngineError, RefusedError) as error:
         raise EngineError(
-            f"{error}\nThe other machines stay as they are. {ways(engine.stack, target, before)}"
+            f"{error}\nThe remaining machines keep their current version. {ways(engine.stack, target, before)}"
         ) from None
     except KeyboardInterrupt:
-        say(f"\nA machine that has begun goes on. {ways(engine.stack, target, before)}")
+        say(f"\nA machine replacement that has already started will continue. {ways(engine.stack, target, before)}")
         raise
-    say(f"every machine has {target}; stacks/Pulumi.{engine.stack}.yaml has changed: commit it")
-    if others := [f"{name} ({version})" for name, version in now.others.items() if version != target]:
-        say(f"workers in no group are yours to replace (make worker): {', '.join(others)}")
+    say(f"all machines run {target}. Commit the changed file stacks/Pulumi.{engine.stack}.yaml")
+    if others := [f"{name} ({version})" for name, version in actual.others.items() if version != target]:
+        say(
+            "replace these workers yourself with `kube-ha worker`, because they are not in a worker group:"
+            f" {', '.join(others)}"
+        )
     return 0
 
 
 def await_first(engine: Engine, told: Told, target: str) -> None:
-    """If the first of two steps has begun, until it is through: the next `up` begins the second, and groups of
-    machines do not wait for each other.
+    """Wait for the first of two upgrade steps if it has started. Raise `EngineError` on timeout.
 
-    Raises:
-        EngineError: a machine does not get there.
+    The next update starts the second step, and machine groups do not wait for each other.
     """
     if told.control_plane == told.workers:
         return
     if told.control_plane == told.before[VERSION] == target:
-        await_machines(engine, told, lambda now, told: not now.missing(told) and all_have(now.control_plane, target))
+        await_machines(
+            engine, told, lambda actual, told: not actual.missing(told) and all_have(actual.control_plane, target)
+        )
     elif told.workers == target:
-        # Without an API they cannot be seen, and the way back is how it gets one again.
+        # Skip the wait if the API is down, because the rollback is what brings the API back.
         with suppress(RefusedError):
             if not all_have(running(engine).grouped, target):
-                await_machines(engine, told, lambda now, _: all_have(now.grouped, target))
+                await_machines(engine, told, lambda actual, _: all_have(actual.grouped, target))
 
 
 def all_have(machines: Mapping[str, str], version: str) -> bool:
-    """Whether none has another."""
     return set(machines.values()) <= {version}
 
 
 def await_machines(engine: Engine, told: Told, done: Callable[[Running, Told], bool]) -> Running:
-    """The versions that machines run when they are `done`. On this machine, `up` has waited already.
+    """Wait until `done` is true, and return the nodes' versions. For a local stack, `up` has already waited.
 
     Raises:
-        EngineError: one does not get there.
+        EngineError: There was no progress for `STALL_SECONDS`.
     """
-    said, since = "", time.monotonic()
-    through: set[str] = set()
+    last_printed, last_progress = "", time.monotonic()
+    finished: set[str] = set()
     fewest = math.inf
-    with ExitStack() as way_in:
+    with ExitStack() as exit_stack:
         kubectl = None
         while True:
-            now = None
+            actual = None
             try:
-                kubectl = kubectl or way_in.enter_context(administrator(engine))
-                now = Running.of(kubectl.get("nodes")["items"])
+                kubectl = kubectl or exit_stack.enter_context(administrator(engine))
+                actual = Running.of(kubectl.get("nodes")["items"])
             except RefusedError as error:
-                # The way in may lead through the machine that is being replaced.
-                words = str(error)
+                # The tunnel may run through the machine that is being replaced.
+                status = str(error)
             else:
-                words = progress(told, now)
-                # Machines that come and go without ever serving are no progress.
-                ready, behind = now.replaced.keys() - now.left(told).keys(), len(now.behind(told))
-                if not ready <= through or behind < fewest:
-                    through, fewest, since = through | ready, min(behind, fewest), time.monotonic()
-            if words != said:
-                say(f"  {words}")
-                said = words
-            if now and done(now, told):
-                return now
-            if time.monotonic() - since > HOLD_SECONDS:
+                status = progress(told, actual)
+                # Machines that are replaced again and again without becoming ready do not count as progress.
+                ready, behind = actual.replaced.keys() - actual.left(told).keys(), len(actual.behind(told))
+                if not ready <= finished or behind < fewest:
+                    finished, fewest, last_progress = finished | ready, min(behind, fewest), time.monotonic()
+            if status != last_printed:
+                say(f"  {status}")
+                last_printed = status
+            if actual and done(actual, told):
+                return actual
+            if time.monotonic() - last_progress > HOLD_SECONDS:
                 raise EngineError(
-                    f"no progress for {HOLD_SECONDS / 60:.0f} minutes: {words}; see /status of each machine"
+                    f"the upgrade has made no progress for {HOLD_SECONDS / 60:.0f} minutes ({status}). Check"
+                    f" `kube-ha status --stack {engine.stack}`"
                 )
             time.sleep(POLL_SECONDS)
 
 
 def progress(told: Told, now: Running) -> str:
-    """Which machines are through, and which are left."""
-    left = now.left(told)
-    through = [f"{name} ({version})" for name, version in now.replaced.items() if name not in left]
-    waiting = [f"{name} ({what})" for name, what in left.items()]
-    return f"through: {', '.join(through) or 'none'}" + (f"; left: {', '.join(waiting)}" if waiting else "")
+    """List the machines that are done and the machines that remain."""
+    remaining = now.left(told)
+    finished = [f"{name} ({version})" for name, version in now.replaced.items() if name not in remaining]
+    waiting = [f"{name} ({reason})" for name, reason in remaining.items()]
+    return f"done: {', '.join(finished) or 'none'}" + (f"; remaining: {', '.join(waiting)}" if waiting else "")
 
 
 def ways(stack: str, target: str, before: str) -> str:
-    """On, and back."""
-    on = f"To go on: make upgrade STACK={stack} TO={target}"
-    return on if before == target else f"{on}; to go back: make upgrade STACK={stack} TO={before}"
+    """Return the commands to resume and to roll back."""
+    resume = f"To resume, run `kube-ha upgrade --stack {stack} --to {target}`"
+    return (
+        resume if before == target else f"{resume}. To roll back, run `kube-ha upgrade --stack {stack} --to {before}`"
+    )

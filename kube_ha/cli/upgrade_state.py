@@ -1,4 +1,4 @@
-"""Which version of Kubernetes a stack was told to run, and which one each machine has."""
+"""The Kubernetes versions that a stack's state declares, and the versions that its nodes actually run."""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -17,56 +17,54 @@ from kube_ha.settings.kubernetes_version import VERSION, WORKERS, kept
 
 @dataclass(frozen=True)
 class Told:
-    """The facts from a stack's state."""
+    """The versions that a stack's state declares."""
 
     declared: Mapping[str, Any]
-    """By its control plane, when its last `up` began."""
+    """The control plane's declaration from the most recently started update."""
     before: Mapping[str, Any]
-    """Remembered by the last `up` that ended."""
+    """The settings saved by the last complete update."""
 
     @classmethod
     def of(cls, engine: Engine) -> Self:
-        """Raises `RefusedError` where the stack is not up."""
+        """Read the versions from the state. Raise `RefusedError` if the stack is not deployed."""
         resources = engine.resources()
-        plane = declared(resources)
-        if plane is None:
-            raise RefusedError(f"stack {engine.stack} is not up: make up STACK={engine.stack}")
-        return cls(plane, {VERSION: plane[VERSION], **remembered(resources)})
+        declaration = declared(resources)
+        if declaration is None:
+            raise RefusedError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
+        return cls(declaration, {VERSION: declaration[VERSION], **remembered(resources)})
 
     @property
     def managed(self) -> bool:
-        """Whether the cloud runs the control plane."""
         return self.declared.get("controlPlane") == Management.MANAGED
 
     @property
     def control_plane(self) -> str:
-        """The version of control plane nodes."""
+        """Desired version of the control plane nodes."""
         return str(self.declared[VERSION])
 
     @property
     def workers(self) -> str:
-        """The version of groups of workers."""
+        """Desired version of the worker groups."""
         return str(self.before.get(WORKERS) or self.before[VERSION])
 
 
 @dataclass(frozen=True)
 class Running:
-    """Node → version of its kubelet, which on a control plane node is that of its API server."""
+    """Kubelet versions by Node name. On a control plane node, the API server has the same version as the kubelet."""
 
     control_plane: Mapping[str, str]
     grouped: Mapping[str, str]
-    """Workers that the stack replaces."""
+    """Workers in the stack's worker groups."""
     others: Mapping[str, str]
-    """Workers that their user replaces."""
+    """Workers that the user joined and must replace manually."""
     unready: frozenset[str]
 
     @classmethod
     def of(cls, found: Iterable[nodes.Node]) -> Self:
-        """From the cluster's Nodes."""
         found = list(found)
 
-        def versions(kind: Callable[[nodes.Node], bool]) -> dict[str, str]:
-            return {nodes.name(node): nodes.version(node).removeprefix("v") for node in found if kind(node)}
+        def versions(predicate: Callable[[nodes.Node], bool]) -> dict[str, str]:
+            return {nodes.name(node): nodes.version(node).removeprefix("v") for node in found if predicate(node)}
 
         return cls(
             control_plane=versions(nodes.has_agent),
@@ -77,71 +75,78 @@ class Running:
 
     @property
     def replaced(self) -> dict[str, str]:
-        """All that the stack replaces."""
+        """All nodes that the stack replaces during an upgrade."""
         return {**self.control_plane, **self.grouped}
 
     def behind(self, told: Told) -> dict[str, str]:
-        """Machines that have another version than they were told to have, with theirs."""
-        late = {name: version for name, version in self.control_plane.items() if version != told.control_plane}
-        return late | {name: version for name, version in self.grouped.items() if version != told.workers}
+        """Return the nodes that do not run their desired version, with their actual version."""
+        outdated = {name: version for name, version in self.control_plane.items() if version != told.control_plane}
+        return outdated | {name: version for name, version in self.grouped.items() if version != told.workers}
 
     def left(self, told: Told) -> dict[str, str]:
-        """The same, and those that do not serve yet."""
+        """Return the nodes that are outdated, not Ready or missing, with the reason."""
         unready = {name: "not Ready" for name in self.replaced if name in self.unready}
         return {**unready, **self.behind(told), **self.missing(told)}
 
     def missing(self, told: Told) -> dict[str, str]:
-        """Control plane nodes that have no Node: in a cloud it goes with its machine."""
+        """Count the control plane nodes without a Node object. In a cloud, a Node is deleted with its machine."""
         count = len(told.declared["masters"]) - len(self.control_plane)
         return {"control plane nodes": f"{count} missing"} if count > 0 else {}
 
 
 def running(engine: Engine) -> Running:
-    """The versions that machines run. Raises `RefusedError` if the API does not answer."""
+    """Return the nodes' versions. Raise `RefusedError` if the API is unreachable."""
     with administrator(engine) as kubectl:
         return Running.of(kubectl.get("nodes")["items"])
 
 
 def is_grouped(node: nodes.Node) -> bool:
-    """Whether a worker is of one of the stack's groups."""
     return GROUP_LABEL in node["metadata"].get("labels", {})
 
 
 def unfinished(told: Told, now: Running) -> bool:
-    """Whether the last change of the version has not reached every machine."""
+    """Return whether the last version change has not yet reached every machine."""
     return told.workers != told.control_plane or told.control_plane != told.before[VERSION] or bool(now.behind(told))
 
 
 def involved(told: Told, now: Running) -> tuple[str, ...]:
-    """All versions that the stack has or was told to have; where it comes from is first."""
+    """Return all desired and actual versions, starting with the version of the last complete update."""
     return (told.before[VERSION], told.workers, *now.replaced.values(), told.control_plane)
 
 
 def origin(told: Told, now: Running, target: str) -> str:
-    """The version that a stack leaves for another; the same where it has no other."""
+    """Return the version that the stack is moving away from, or `target` if there is no other version."""
     return next((version for version in involved(told, now) if version != target), target)
 
 
 def refuse_too_early(engine: Engine) -> None:
-    """Keep a second `up` from overtaking the first: in a cloud, groups of control plane nodes and of workers do not
-    wait for each other. Nothing is said of a cluster whose API does not answer: an `up` may be what repairs it.
+    """Prevent an update from starting the second step of an upgrade before the first step is complete.
+
+    In a cloud, control plane nodes and worker groups do not wait for each other. The check is skipped if the API is
+    unreachable, because the update may be the repair.
 
     Raises:
-        RefusedError: this `up` would begin the second step of an upgrade while the first is under way.
+        RefusedError: The first step is still in progress.
     """
     if not remembered(engine.resources()):
         return
-    told, settings = Told.of(engine), configuration.settings(engine)
-    if told.managed or settings.cloud is Cloud.LOCAL or not settings.workers or told.before[VERSION] == told.workers:
+    desired, settings = Told.of(engine), configuration.settings(engine)
+    if (
+        desired.managed
+        or settings.cloud is Cloud.LOCAL
+        or not settings.workers
+        or desired.before[VERSION] == desired.workers
+    ):
         return
-    target = kept(settings, told.before).kubernetes_version
+    target = kept(settings, desired.before).kubernetes_version
     try:
-        now = running(engine)
+        actual = running(engine)
     except RefusedError:
         return
-    first = {told.before[VERSION]: now.control_plane, told.workers: now.grouped}.get(target, {})
-    if late := [f"{name} ({version})" for name, version in first.items() if version != target]:
+    first = {desired.before[VERSION]: actual.control_plane, desired.workers: actual.grouped}.get(target, {})
+    if outdated := [f"{name} ({version})" for name, version in first.items() if version != target]:
         raise RefusedError(
-            f"stack {engine.stack} was not changed: {', '.join(late)} must have {target} first, as no kubelet may be"
-            f" newer than an API server. This waits, and goes on: make upgrade STACK={engine.stack} TO={target}"
+            f"stack {engine.stack} was not changed: {', '.join(outdated)} must run {target} first, because a"
+            " kubelet must not be newer than the API server. To wait for them and then continue, run"
+            f" `kube-ha upgrade --stack {engine.stack} --to {target}`"
         )

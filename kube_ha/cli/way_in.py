@@ -1,4 +1,4 @@
-"""How this desk gets at a stack's API: directly, or by a port of its own that a machine of the stack forwards."""
+"""Gives the workstation access to a stack's API server, directly or through a tunnel via one of the stack's machines."""
 
 import socket
 import threading
@@ -20,62 +20,61 @@ PORTS: Final = 1000
 
 OPENING_SECONDS: Final = 30.0
 LOOK_SECONDS: Final = 5.0
-"""Also what keeps a session from being ended as idle."""
+"""Interval between health checks of a tunnel. The checks also prevent an idle timeout."""
 MISSES: Final = 2
-"""So often in a row a way does not answer before another is taken."""
+"""Number of consecutive failed checks after which the tunnel is reopened."""
 
 
 class Carrier(Protocol):
-    """A forwarder of a port, through one machine."""
+    """One port-forwarding session through one machine."""
 
     via: str
-    """The machine."""
+    """ID of the machine that forwards the port."""
 
     def ended(self) -> str | None:
-        """Why it forwards no more; None while it does."""
+        """Return the reason why the session ended, or None while it is active."""
 
     def close(self) -> None: ...
 
 
 class Forwarding(Protocol):
-    """A cloud's way to open one. Raises `RefusedError` where there is none."""
+    """A cloud's port-forwarding service. Raises `RefusedError` if no session can be opened."""
 
     def open(self, port: int, *, avoid: str) -> Carrier:
-        """Forward a port of this machine, through another machine than `avoid` if there is one."""
+        """Forward a local port, preferably through a machine other than `avoid`."""
 
 
 def is_local(engine: Engine) -> bool:
-    """Whether the stack is on this machine."""
     return configuration.settings(engine).cloud is Cloud.LOCAL
 
 
 @contextmanager
 def opened(engine: Engine) -> Iterator[str]:
-    """A kubeconfig that works from here for as long as the block lasts.
+    """Yield a kubeconfig that works from this workstation, opening a tunnel if needed.
 
     Raises:
-        RefusedError: there is no way in; says what there is instead.
+        RefusedError: The API is unreachable, or kubectl's credential plugin is missing.
     """
     text = kubeconfig.of(engine)
     local = is_local(engine)
-    if not local and (lacking := kubeconfig.missing(text)):
-        raise RefusedError(lacking)
+    if not local and (hint := kubeconfig.missing(text)):
+        raise RefusedError(hint)
     if local or kubeconfig.answers(text):
         yield text
         return
-    with Way(text, forwarding(engine, text), preferred_port(engine.cluster)) as way:
-        yield way.kubeconfig
+    with Way(text, forwarding(engine, text), preferred_port(engine.cluster)) as tunnel:
+        yield tunnel.kubeconfig
 
 
 @contextmanager
 def administrator(engine: Engine) -> Iterator[Kubectl]:
-    """kubectl with what administers the stack's cluster, from here. Raises `RefusedError` where there is no way in."""
+    """Yield a kubectl with administrator access. Raise `RefusedError` if the API is unreachable."""
     with opened(engine) as text, with_text(text) as kubectl:
         yield kubectl
 
 
 def forwarding(engine: Engine, text: str) -> Forwarding:
-    """Of the stack's cloud. Raises `RefusedError`."""
+    """Return the port-forwarding service of the stack's cloud. Raise `RefusedError` if there is none."""
     return commands(engine).forwarding(engine, *kubeconfig.endpoint(text))
 
 
@@ -84,16 +83,16 @@ def commands(engine: Engine) -> cloud_commands.CloudCommands:
 
 
 def invoke(engine: Engine, text: str) -> bool:
-    """Have the cloud run kubectl, and say how to go on, where that is the way in from here; whether it is.
+    """Test and explain kubectl through the cloud if that is the only API access. Return whether it is.
 
     Raises:
-        RefusedError: it is, and does not work.
+        RefusedError: The cloud could not run kubectl.
     """
     return commands(engine).explain_remote_kubectl(engine, text)
 
 
 def seen(engine: Engine) -> str:
-    """The cloud's own view of the control plane nodes, as the start of a sentence; empty if it has none."""
+    """Return the cloud's view of the control plane nodes as the start of a sentence, or "" if it is unavailable."""
     try:
         return commands(engine).describe_nodes(engine)
     except RefusedError:
@@ -101,18 +100,20 @@ def seen(engine: Engine) -> str:
 
 
 def preferred_port(stack: str) -> int:
-    """The same every time, so that a kubeconfig stays good; another one where somebody else has it."""
-    wanted = FIRST_PORT + zlib.crc32(stack.encode()) % PORTS
-    for port in (wanted, 0):
+    """Return a stable local port for the stack, so that its kubeconfig stays valid. If that port is in use, return any
+    free port.
+    """
+    preferred = FIRST_PORT + zlib.crc32(stack.encode()) % PORTS
+    for port in (preferred, 0):
         with socket.socket() as probe, suppress(OSError):
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind(("127.0.0.1", port))
             return int(probe.getsockname()[1])
-    raise RefusedError("no port of this machine is free")
+    raise RefusedError("cannot open a tunnel: no local port is free")
 
 
 class Way:
-    """A port of this machine that leads to a stack's API, through one machine after another, until it is closed."""
+    """A tunnel from a local port to the API server. If its session fails, it reconnects through another machine."""
 
     def __init__(
         self, text: str, forwarding: Forwarding, port: int, news: Callable[[str], None] = lambda _: None
@@ -130,7 +131,7 @@ class Way:
         except RefusedError:
             if not self._last:
                 raise
-            # That machine may be the one that is being replaced.
+            # The first machine may be in the middle of a replacement, so try another.
             self._open()
         self._thread.start()
         return self
@@ -141,17 +142,17 @@ class Way:
         self._close()
 
     def _open(self) -> None:
-        """Raises `RefusedError` with what stood in the way."""
-        carrier = self._forwarding.open(self.port, avoid=self._last)
-        self._carrier, self._last = carrier, carrier.via
-        end, why = time.monotonic() + OPENING_SECONDS, None
-        while why is None and time.monotonic() < end and not self._closed.wait(0.3):
+        """Open a session and wait until the API responds through it. Raise `RefusedError` on failure."""
+        session = self._forwarding.open(self.port, avoid=self._last)
+        self._carrier, self._last = session, session.via
+        deadline, reason = time.monotonic() + OPENING_SECONDS, None
+        while reason is None and time.monotonic() < deadline and not self._closed.wait(0.3):
             if kubeconfig.answers(self.kubeconfig):
-                self._news(f"open through {carrier.via}")
+                self._news(f"connected through {session.via}")
                 return
-            why = carrier.ended()
+            reason = session.ended()
         self._close()
-        raise RefusedError(f"cannot connect through {carrier.via}: {why or 'the API does not answer there'}")
+        raise RefusedError(f"cannot connect through {session.via}: {reason or 'the API server does not respond'}")
 
     def _close(self) -> None:
         if self._carrier:
@@ -165,7 +166,7 @@ class Way:
             if self._carrier and self._carrier.ended() is None and misses < MISSES:
                 continue
             if self._carrier:
-                self._news(f"{self._last} is gone; trying another way")
+                self._news(f"lost the connection through {self._last}; reconnecting")
                 self._close()
             try:
                 self._open()

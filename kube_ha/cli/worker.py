@@ -1,4 +1,4 @@
-"""`make worker`: the cloud-init of a machine that joins a stack's cluster as a worker."""
+"""`kube-ha worker`: prints the cloud-init configuration that joins a machine to the cluster as a worker."""
 
 import sys
 from collections.abc import Sequence
@@ -26,46 +26,48 @@ from kube_ha.toolchain.image.catalogue import FOR_WORKERS
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
 BUCKET: Final = ("aws:s3/bucket:Bucket", "")
-"""The resources that a worker on AWS joins with: type, and how the name ends."""
+"""The AWS resources that a worker needs to join, each as a type and a name suffix."""
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
 def show(engine: Engine, zone: str) -> int:
-    """Print it; the exit status."""
     sys.stdout.write(user_data(engine, zone))
     return 0
 
 
 def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
-    """The `#cloud-config` of a worker in `zone`; `kind` of machine where it is another than usual in its cloud.
+    """Return the `#cloud-config` of a worker in `zone`. `kind` overrides the cloud's usual kind of host.
 
-    On this machine it holds a bootstrap token of its own that is valid for a day; elsewhere the worker reads one.
+    For a local stack it contains a new bootstrap token that is valid for one day. In a cloud, the worker reads the
+    token from a secret.
 
     Raises:
-        EngineError: the stack is not up.
-        RefusedError: it has no such zone, its API does not answer, or its cloud makes the workers.
+        EngineError: The stack is not deployed.
+        RefusedError: The zone is unknown, the API is unreachable, or the cluster is managed.
     """
-    administrators = kubeconfig.of(engine)
+    admin_config = kubeconfig.of(engine)
     resources = engine.resources()
-    declared = deletion.declared(resources) or {}
-    if declared.get("controlPlane") == Management.MANAGED:
-        raise RefusedError(f"stack {engine.stack} is managed: its workers are its nodes, see kube-ha:nodes")
+    declaration = deletion.declared(resources) or {}
+    if declaration.get("controlPlane") == Management.MANAGED:
+        raise RefusedError(
+            f"stack {engine.stack} is managed, so the cloud creates its workers. Configure them with kube-ha:nodes"
+        )
     with administrator(engine) as kubectl:
         labels = labels_of(zone, kubectl.get("nodes", f"--selector={CONTROL_PLANE}"))
-        uploaded = kubectl.get("configmap", "kubeadm-config", "--namespace=kube-system")
+        config_map = kubectl.get("configmap", "kubeadm-config", "--namespace=kube-system")
         local = deletion.is_local(resources)
         token = token_for(zone, kubectl.kubeconfig) if local else ""
-    cluster = yaml.safe_load(uploaded["data"]["ClusterConfiguration"])
+    cluster = yaml.safe_load(config_map["data"]["ClusterConfiguration"])
     text = worker.render(
         worker.Worker(
             endpoint=cluster["controlPlaneEndpoint"],
             token=token,
-            cloud=declared["cloud"],
+            cloud=declaration["cloud"],
             secret="" if local else made(resources, SECRET, "name"),
-            authority_hash=public_key_hash(kubeconfig.authorities(administrators)),
+            authority_hash=public_key_hash(kubeconfig.authorities(admin_config)),
             bucket="" if local else made(resources, BUCKET, "bucket"),
             files=() if local else uploaded_for_workers(resources),
-            pod_cidr=cluster["networking"]["podSubnet"] if declared.get("networkPlugin") != "none" else None,
+            pod_cidr=cluster["networking"]["podSubnet"] if declaration.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],
             drain_program=draining.program() if local else "",
             labels=labels,
@@ -75,63 +77,61 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
     if local:
         return text
     profile = made(resources, PROFILE, "name")
-    start = workers.command(engine.cluster, declared["region"], zone, profile, resources)
-    return text.replace("\n", f"\n# instance profile: {profile}\n# {start}\n", 1)
+    launch_command = workers.command(engine.cluster, declaration["region"], zone, profile, resources)
+    return text.replace("\n", f"\n# instance profile: {profile}\n# {launch_command}\n", 1)
 
 
 def token_for(zone: str, kubeconfig: str) -> str:
-    """A new one, that is valid for kubeadm's own default: a day."""
+    """Create a bootstrap token with kubeadm's default lifetime of one day."""
     return run("kubeadm", "token", "create", f"--description=a worker in {zone}", f"--kubeconfig={kubeconfig}").strip()
 
 
 def uploaded_for_workers(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
-    """The files that its image lacks, of those in the stack's bucket for control plane nodes: keys name the sha256.
+    """Return the artifacts in the stack's bucket that a worker's image lacks. Each key contains the file's sha256.
 
     Raises:
-        RefusedError: there are two versions of one, since the control plane is of another than workers.
+        RefusedError: An artifact has two versions, because an upgrade has not reached the workers yet.
     """
-    keys = [str(one["outputs"]["key"]) for one in resources if one["type"] == OBJECT]
-    found = [key.split("/") for key in keys if key.startswith("artifacts/")]
-    names = [name for _, _, name in found if name in FOR_WORKERS]
+    keys = [str(resource["outputs"]["key"]) for resource in resources if resource["type"] == OBJECT]
+    key_parts = [key.split("/") for key in keys if key.startswith("artifacts/")]
+    names = [name for _, _, name in key_parts if name in FOR_WORKERS]
     if len(names) > len(set(names)):
         raise RefusedError(
-            "an upgrade of Kubernetes has not reached the workers, and no kubelet may be newer than an API server:"
-            " end it first (make upgrade says how)"
+            "a Kubernetes upgrade has not reached the workers yet, and a kubelet must not be newer than the"
+            " API server. Finish the upgrade first: `kube-ha upgrade` shows how"
         )
     return tuple(
         Artifact(name=name, key=f"artifacts/{sha256}/{name}", sha256=sha256, path=FOR_WORKERS[name], executable=True)
-        for _, sha256, name in sorted(found, key=lambda parts: parts[2])
+        for _, sha256, name in sorted(key_parts, key=lambda parts: parts[2])
         if name in FOR_WORKERS
     )
 
 
 def made(resources: Sequence[Resource], what: tuple[str, str], output: str) -> str:
-    """An output of a resource that the stack made for its workers.
-
-    Raises:
-        RefusedError: it has none.
+    """Return an output of a resource that the stack created for workers. Raise `RefusedError` if the resource is
+    missing.
     """
     kind, suffix = what
-    outputs = [one["outputs"] for one in resources if one["type"] == kind and one["urn"].endswith(suffix)]
+    outputs = [
+        resource["outputs"] for resource in resources if resource["type"] == kind and resource["urn"].endswith(suffix)
+    ]
     if not outputs:
-        raise RefusedError(f"the stack has no {kind} for workers: bring it up with this version of the program first")
+        raise RefusedError(f"the stack has no {kind} for workers. Run `kube-ha up` with this version of kube-ha first")
     return str(outputs[0][output])
 
 
 def labels_of(zone: str, masters: dict[str, Any]) -> dict[str, str]:
-    """A Node's labels in `zone`: as the masters have them.
-
-    Raises:
-        RefusedError: no master is there.
+    """Return the region and zone labels for a Node in `zone`. Raise `RefusedError` if no control plane node is in that
+    zone.
     """
     regions = {
         node["metadata"]["labels"][ZONE_LABEL]: node["metadata"]["labels"][REGION_LABEL] for node in masters["items"]
     }
     if zone not in regions:
-        raise RefusedError(f"{zone!r} is no zone of the stack; its zones: {', '.join(sorted(regions))}")
+        raise RefusedError(f"{zone!r} is not a zone of this stack. Expected one of {', '.join(sorted(regions))}")
     return {REGION_LABEL: regions[zone], ZONE_LABEL: zone}
 
 
 def machine(*, local: bool) -> Host:
-    """Its kind of machine: a local one is a container of this one."""
+    """Return the usual kind of host. A local worker is a container on this host."""
     return host.container() if local else Host(container=False, cgroup_v1=False, swap=False)
