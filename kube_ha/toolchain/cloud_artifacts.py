@@ -1,6 +1,6 @@
-"""Everything that the machines of a cloud fetch at boot: got when it is first asked for, on any desk, without root.
+"""Prepare the files that a cloud's machines fetch at boot. This works on any workstation and does not need root.
 
-`python -m kube_ha.toolchain.cloud_artifacts aws` does ahead of time what the program does by itself.
+The Pulumi program does this on first use. Run `python -m kube_ha.toolchain.cloud_artifacts aws` to do it in advance.
 """
 
 import argparse
@@ -34,36 +34,43 @@ from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.way_error import WayError
 
 FORMAT: Final = 2
-"""Raised when the same versions are made into other files."""
+"""Increment this when the same tool versions produce different files."""
 
 ARCHITECTURES: Final = ("amd64", "arm64")
 
 
 def provide(cloud: str, architecture: str, *, substitutes: bool = False, download: bool = True) -> tuple[Artifact, ...]:
-    """Return the files that machines of an architecture need, and download the missing ones.
+    """Return the files that machines of an architecture need, and download the missing files.
 
-    Official files are the same on every workstation. With `substitutes`, unreachable files are built here.
-    With `download=False`, the result is `planned()` unless the cache has all files.
+    Official files are the same on every workstation. With `substitutes`, unreachable files are built locally. With
+    `download=False`, return `planned()` unless the cache has all files.
 
     Raises:
-        WayError: a download failed, or its host is unreachable and substitutes are not allowed.
+        WayError: A download failed, or its host is unreachable and substitutes are not allowed.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
-    found = described(cloud, architecture, installer)
-    if found is None and not download:
+    files = described(cloud, architecture, installer)
+    if files is None and not download:
         return planned(cloud)
-    if found is None:
-        with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
-            # The lock's last holder may have got it all.
-            found = described(cloud, architecture, installer) or get(cloud, architecture, installer)
+    if files is None:
+        with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
+            # The previous holder of the lock may have fetched the files already.
+            files = described(cloud, architecture, installer) or get(cloud, architecture, installer)
     installer.substitutes.announce()
-    return found
+    return files
 
 
 def planned(cloud: str) -> tuple[Artifact, ...]:
-    """Return the files that `get` returns, in its order, without sources and checksums."""
-    pulled = [one for one in cloud_images.of_release(versions.chosen.get()) if cloud_images.CONTROLLERS not in one]
-    images = [*(one for one in pulled if one not in cloud_images.NEVER_BUILT), *cloud_images.NEVER_BUILT]
+    """Return placeholders, without sources or checksums, for the files that `fetch_all` returns, in the same order."""
+    pulled = [
+        image_ref
+        for image_ref in cloud_images.of_release(versions.chosen.get())
+        if cloud_images.CONTROLLERS not in image_ref
+    ]
+    images = [
+        *(image_ref for image_ref in pulled if image_ref not in cloud_images.NEVER_BUILT),
+        *cloud_images.NEVER_BUILT,
+    ]
 
     def image(name: str) -> Artifact:
         return artifacts.planned(f"image-{name}", f"{catalogue.IMAGES}/{name}.tar", catalogue.MASTER)
@@ -86,40 +93,42 @@ def planned(cloud: str) -> tuple[Artifact, ...]:
 
 
 def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
-    """Get the missing files and write their description. The caller holds the cache's lock."""
+    """Fetch the missing files and write their manifest. The caller must hold the cache's lock."""
     binary = installer.for_machines(architecture)
-    # Not every workstation can build runc, so it comes first and fails before the long builds.
+    # Some workstations cannot build runc. Get it first, so that a failure comes before the long builds.
     binary("runc")
-    found = (
+    files = (
         *catalogue.binaries(binary),
         *cloud_images.build(architecture, installer),
         debian_packages.build(architecture, installer.fetcher, installer.substitutes),
         cloud_controller.build(cloud, architecture, installer),
         cloud_libraries.build(cloud, architecture),
     )
-    describe(cloud, architecture, found, installer.substitutes.origins)
-    return found
+    describe(cloud, architecture, files, installer.substitutes.origins)
+    return files
 
 
 def described(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
-    """Return the artifacts of an earlier run if this run may use them, without reading a gigabyte of files again."""
+    """Return the artifacts from an earlier run's manifest, or None if they cannot be reused. This avoids hashing a
+    gigabyte of files again.
+    """
     try:
         content = json.loads(place(cloud, architecture).read_text())
-        found = tuple(artifacts.parsed(one) for one in content["artifacts"])
-        same = content["inputs"] == inputs(cloud, architecture) and content["files"] == identities(found)
+        files = tuple(artifacts.parsed(item) for item in content["artifacts"])
+        is_current = content["inputs"] == inputs(cloud, architecture) and content["files"] == identities(files)
         unreachable = content["unreachable"]
     except (OSError, ValueError, KeyError, TypeError):
         return None
-    if not same or (unreachable and not installer.substitutes.allowed):
+    if not is_current or (unreachable and not installer.substitutes.allowed):
         return None
     if any(map(installer.fetcher.is_online, unreachable)):
         return None
     installer.substitutes.origins.update(unreachable)
-    return found
+    return files
 
 
 def describe(cloud: str, architecture: str, found: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
-    """Record the artifacts, and the official hosts whose files are substituted among them."""
+    """Write the manifest, including the unreachable official hosts whose files were substituted."""
     artifacts.write(
         place(cloud, architecture),
         found,
@@ -130,50 +139,51 @@ def describe(cloud: str, architecture: str, found: Sequence[Artifact], unreachab
 
 
 def identities(found: Iterable[Artifact]) -> list[list[str | int]]:
-    """A cheap substitute for the content of all files."""
+    """Return file metadata that detects changes without reading the files."""
     return [list(identity(artifact.source)) for artifact in found]
 
 
 def place(cloud: str, architecture: str) -> Path:
-    """The path of the description."""
     release = versions.chosen.get()
-    other = "" if release == NEWEST else f"-{release.label}"
-    return cache.root() / "machines" / f"{cloud}-{architecture}{other}.json"
+    suffix = "" if release == NEWEST else f"-{release.label}"
+    return cache.root() / "machines" / f"{cloud}-{architecture}{suffix}.json"
 
 
 def inputs(cloud: str, architecture: str) -> str:
-    """Changes with every version that goes into the files."""
+    """Return a hash of all versions that determine the files."""
     tools = [versions.tool(name) for name in (*catalogue.ROLES, "cni-plugins", cloud_controller.TOOLS[cloud])]
-    said = (
+    hashed_inputs = (
         FORMAT,
         [(tool.name, tool.version, tool.revision) for tool in tools],
-        sorted((one, cloud_images.DIGESTS[one]) for one in cloud_images.of_release(versions.chosen.get())),
+        sorted(
+            (reference, cloud_images.DIGESTS[reference]) for reference in cloud_images.of_release(versions.chosen.get())
+        ),
         cloud_images.NEVER_BUILT,
         (debian_lock.FOLDER / architecture).read_text(),
         cloud_libraries.requirements(cloud),
     )
-    return hashlib.sha256(json.dumps(said).encode()).hexdigest()
+    return hashlib.sha256(json.dumps(hashed_inputs).encode()).hexdigest()
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Get them and say where they are; the exit status."""
+    """Fetch the artifacts, print their location and return the exit status."""
     parser = argparse.ArgumentParser(prog="python -m kube_ha.toolchain.cloud_artifacts", description=__doc__)
     parser.add_argument("cloud", choices=sorted(cloud_controller.TOOLS))
     parser.add_argument(
         "--architecture",
         choices=ARCHITECTURES,
         default=here().architecture,
-        help="the machines' (default: %(default)s)",
+        help="CPU architecture of the machines (default: %(default)s)",
     )
     options = parser.parse_args(arguments)
     try:
-        # This only fills the cache. A stack takes substitutes from it only if the stack allows them.
-        found = provide(options.cloud, options.architecture, substitutes=True)
+        # This only fills the cache. A stack uses cached substitutes only if its settings allow them.
+        files = provide(options.cloud, options.architecture, substitutes=True)
     except WayError as error:
         complain(error)
         return 1
-    size = sum(artifact.source.stat().st_size for artifact in found) >> 20
-    print(f"{options.cloud}, {options.architecture}: {len(found)} files, {size} MiB, in {cache.root()}")
+    size = sum(artifact.source.stat().st_size for artifact in files) >> 20
+    print(f"{options.cloud}, {options.architecture}: {len(files)} files, {size} MiB, in {cache.root()}")
     return 0
 
 
@@ -181,5 +191,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main(sys.argv[1:]))
     except KeyboardInterrupt:
-        console.print("interrupted; run it again and it goes on where it stopped")
+        console.print("interrupted. Run the command again to resume")
         sys.exit(130)

@@ -1,7 +1,7 @@
-"""The container images of a cloud's machines: the projects' own, pinned by digest but for the EBS CSI driver's.
+"""Official container images for a cloud's machines. All are pinned by digest, except those of the EBS CSI driver.
 
-If the registry is unreachable and the run allows substitutes, the images are made here (plain_images.py), and those of
-`NEVER_BUILT` are left out.
+If the registry is unreachable and substitutes are allowed, the images are built locally (plain_images.py), and the
+images in `NEVER_BUILT` are omitted.
 """
 
 from collections.abc import Mapping
@@ -45,27 +45,29 @@ DIGESTS: Final[Mapping[str, str]] = {
         "461388d03eb5b55db58941ee7a81d9a619dd15302b01cbab9f5a9946715994b4"
     ),
 }
-"""Name → sha256 of the image's index, for all architectures: what kubeadm asks for, what enforces
-NetworkPolicies, what `kubectl top` asks, the clouds' controllers, and cluster-autoscaler.
+"""SHA-256 of each image's multi-architecture index, by image reference.
 
-Each as others pin it: KubeOne (pkg/templates/images), Talos' and other distributions' configurations, and Kubernetes'
-own promotions (kubernetes/k8s.io, registry.k8s.io/images).
+This covers kubeadm's images, the NetworkPolicy controller, metrics-server, the cloud controller managers and
+cluster-autoscaler. The digests come from KubeOne (pkg/templates/images), the configurations of Talos and other
+distributions, and Kubernetes' image promotions (kubernetes/k8s.io, registry.k8s.io/images).
 """
 
 CONTROLLERS: Final = "cloud-controller-manager"
 
 NEVER_BUILT: Final = (ebs.DRIVER_IMAGE, *ebs.SIDECARS.values(), autoscaler.IMAGE)
-"""A control plane runs without them, so no first `pulumi up` waits for their build."""
+"""Images that are never built locally. A control plane runs without them, so the first `pulumi up` need not wait."""
 
 
 def build(architecture: str, installer: Installer) -> list[Artifact]:
-    """Return the images of control plane nodes.
+    """Return the images for control plane nodes.
 
     Raises:
-        WayError: a pull failed, or the registry is unreachable and substitutes are not allowed.
+        WayError: A pull failed, or the registry is unreachable and substitutes are not allowed.
     """
     fetcher, substitutes = installer.fetcher, installer.substitutes
-    references = [one for one in of_release(versions.chosen.get()) if CONTROLLERS not in one and one not in NEVER_BUILT]
+    references = [
+        image for image in of_release(versions.chosen.get()) if CONTROLLERS not in image and image not in NEVER_BUILT
+    ]
     try:
         archives = {reference: official(reference, architecture, fetcher) for reference in references}
     except UnreachableError as error:
@@ -81,35 +83,38 @@ def build(architecture: str, installer: Installer) -> list[Artifact]:
 
 
 def of_release(release: Release) -> list[str]:
-    """The images that a version of Kubernetes runs, by name."""
-    own = {
+    """Return the image references for a Kubernetes release."""
+    release_versions = {
         **dict.fromkeys(container_images.CONTROL_PLANE, release.kubernetes),
         "kube-proxy": release.kubernetes,
         "coredns": release.coredns,
         CONTROLLERS: release.aws_cloud_controller_manager,
     }
-    return [one for one in DIGESTS if own.get(name_of(one), version_of(one)) == version_of(one)]
+    return [image for image in DIGESTS if release_versions.get(name_of(image), version_of(image)) == version_of(image)]
 
 
 def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
-    """The archive of an official image, pulled if it is not there: by its digest, or without one by its tag.
+    """Return the archive of an official image. Pull it if needed, by digest, or by tag if it has no pinned digest.
 
     Raises:
-        WayError: the registry cannot be reached, or has something else.
+        WayError: The registry is unreachable or served different content.
     """
     host, tag = reference.partition("/")[0], reference.rpartition(":")[2]
     digest = None if host == ebs.REGISTRY else DIGESTS[reference]
     archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
     if not archive.exists():
         fetcher.reach_official(f"https://{host}")
-        with step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"), cache.writing(archive) as fresh:
-            wanted = f"sha256:{digest}" if digest else tag
-            Registry(f"https://{host}", fetcher).pull(reference, wanted, architecture, fresh)
+        with (
+            step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"),
+            cache.writing(archive) as temp_file,
+        ):
+            digest_or_tag = f"sha256:{digest}" if digest else tag
+            Registry(f"https://{host}", fetcher).pull(reference, digest_or_tag, architecture, temp_file)
     return archive
 
 
 def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
-    """An archive as machines know it, by the image's short name or another."""
+    """Return the artifact for an image archive. `name` defaults to the image's short name."""
     name = name or name_of(reference)
     return Artifact(
         name=f"image-{name}",

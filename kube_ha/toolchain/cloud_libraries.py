@@ -1,6 +1,6 @@
-"""The agent's Python dependencies for the machines of a cloud, its SDK among them: an artifact of its own.
+"""Package the agent's Python dependencies, including the cloud's SDK, as one artifact.
 
-Machines of the local cloud have theirs in their image; those of a cloud fetch this from the stack's bucket.
+Cloud machines fetch this artifact from the stack's bucket. Local machines have the libraries in their image.
 """
 
 import hashlib
@@ -20,22 +20,22 @@ from kube_ha.toolchain.progress import step
 LOCK_FILE: Final = shipped("requirements.lock")
 
 SDKS: Final[Mapping[str, tuple[str, ...]]] = {"aws": ("boto3",)}
-"""Cloud → what its agent imports beside what every agent does."""
+"""Additional packages that the agent needs on each cloud."""
 
 ROLES: Final = ("master", "member")
 
 
 def build(cloud: str, architecture: str = "") -> Artifact:
-    """The libraries for machines of an architecture (default: this machine's), got if they are not there.
+    """Return the libraries for an architecture (default: this host's), and build the archive if it is missing.
 
     Raises:
-        WayError: the packages could not be installed.
+        WayError: The packages could not be installed.
     """
     architecture = architecture or here().architecture
     archive = place(cloud, architecture)
     if not archive.exists():
-        with step(f"Python libraries of the agent for {architecture}"), cache.writing(archive) as fresh:
-            libraries.write(requirements(cloud), fresh, wheels_for(architecture))
+        with step(f"Python libraries of the agent for {architecture}"), cache.writing(archive) as temp_file:
+            libraries.write(requirements(cloud), temp_file, wheels_for(architecture))
     digest = libraries.fingerprint(archive)
     return Artifact(
         name=f"agent-libraries-{cloud}",
@@ -49,13 +49,13 @@ def build(cloud: str, architecture: str = "") -> Artifact:
 
 
 def place(cloud: str, architecture: str) -> Path:
-    """The archive's path, named by its inputs."""
+    """Return the archive's path, which contains a hash of its inputs."""
     inputs = hashlib.sha256(f"{requirements(cloud)}{wheels_for(architecture)}".encode()).hexdigest()
     return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar"
 
 
 def requirements(cloud: str) -> str:
-    """The part of the lock file that its agent needs."""
+    """Return the entries of the lock file that the agent needs on this cloud."""
     return libraries.locked(LOCK_FILE.read_text(), (*libraries.REQUIRED, *SDKS[cloud]))
 
 

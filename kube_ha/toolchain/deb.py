@@ -1,4 +1,4 @@
-"""Reads Debian packages without dpkg: an `ar` archive of two tars, what the package says of itself and its files."""
+"""Read Debian packages without dpkg. A package is an `ar` archive with two tar files, `control` and `data`."""
 
 import io
 import lzma
@@ -12,19 +12,19 @@ from kube_ha.toolchain.way_error import WayError
 
 MAGIC: Final = b"!<arch>\n"
 HEADER: Final = 60
-"""Bytes before each member: its name in the first 16, its size in ten from the 48th."""
+"""Size of an `ar` member header. The name is in bytes 0 to 15, and the size is in bytes 48 to 57."""
 
 
 @contextmanager
 def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
-    """The `control` or the `data` of a package.
+    """Yield the `control` or `data` tar file of a package.
 
     Raises:
-        WayError: it has none that this Python can read.
+        WayError: The member is missing, or this Python cannot decompress it.
     """
     with package.open("rb") as opened:
-        found = opened.read(len(MAGIC)) == MAGIC
-        while found and (header := opened.read(HEADER))[48:58].strip().isdigit():
+        has_magic = opened.read(len(MAGIC)) == MAGIC
+        while has_magic and (header := opened.read(HEADER))[48:58].strip().isdigit():
             size = int(header[48:58])
             if header.startswith(f"{name}.tar".encode()):
                 try:
@@ -33,20 +33,20 @@ def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
                     raise WayError(f"{package.name}: this Python cannot read its {name}: {error}") from error
                 return
-            # Members begin at even positions.
+            # Members start at even offsets.
             opened.seek(size + size % 2, io.SEEK_CUR)
-    raise WayError(f"{package.name} is no Debian package: it has no {name}")
+    raise WayError(f"{package.name} is not a Debian package: it has no {name}")
 
 
 def description(package: Path) -> str:
-    """A package's control fields: the lines that an index begins with."""
+    """Return a package's control fields, which also start its entry in a package index."""
     with part(package, "control") as tar:
         opened = tar.extractfile("./control")
         return opened.read().decode().strip() if opened else ""
 
 
 def unpack(package: Path, root: Path) -> None:
-    """Put a package's files and links below `root`, as a merged /usr has them; nothing of it is run."""
+    """Extract a package's files and links under `root`, in the merged /usr layout. No package scripts are run."""
     with part(package, "data") as tar:
         for member in tar:
             parts = Path(member.name).parts

@@ -1,8 +1,8 @@
-"""The Debian packages that machines of a cloud get, pinned by sha256: `kube_ha/toolchain/debian/<architecture>`.
+"""Lock files for the Debian packages of cloud machines, pinned by SHA-256: `kube_ha/toolchain/debian/<architecture>`.
 
-Each file is a package index as Debian's own, of all that `PURPOSES` need, so that every desk gets the same packages,
-whatever it runs itself. With apt, `python -m kube_ha.toolchain.debian_lock` takes what Debian has now: after a fix
-in one of them, and with every release of this program.
+Each file is a Debian package index of everything that `PURPOSES` needs, so every workstation gets the same packages
+regardless of its own system. To update the files, run `python -m kube_ha.toolchain.debian_lock` on a host with apt. Do
+this after a package fix and before every kube-ha release.
 """
 
 import re
@@ -22,32 +22,32 @@ SUITE: Final = "bookworm"
 
 PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
     "machines": (
-        "haproxy",  # the proxy from a master to etcd's members
-        "nftables",  # pods leave with their node's address
+        "haproxy",  # proxy from a control plane node to the etcd members
+        "nftables",  # masquerades outbound pod traffic
     ),
-    # The packages for container images if no registry can be reached, see plain_images.py.
+    # Packages for building container images when no registry is reachable (plain_images.py).
     "images": ("ca-certificates", "catatonit", "conntrack", "iptables", "nftables"),
-    "nginx": ("nginx", "libnginx-mod-stream"),  # local balancers that are to run it
+    "nginx": ("nginx", "libnginx-mod-stream"),  # for local load balancers that run Nginx
 }
-"""Purpose → the packages that are asked for by name."""
+"""Directly requested packages by purpose."""
 
 ALONE: Final = "nginx"
-"""The purpose whose packages need nothing that their machines' image lacks."""
+"""The purpose whose dependencies are all in the machine image already."""
 
 EVERYWHERE: Final = "required"
-"""Priority of packages without which a Debian does not start."""
+"""Priority of the packages that every Debian system has."""
 
 KEPT: Final = (
     "Package", "Version", "Architecture", "Multi-Arch", "Essential", "Priority", "Pre-Depends", "Depends", "Conflicts",
     "Breaks", "Replaces", "Provides", "Filename", "Size", "SHA256",
 )  # fmt: skip
-"""Fields that apt decides by, and where the file is."""
+"""Index fields that apt needs to resolve dependencies and locate the file."""
 
 PURPOSE: Final = "Purpose"
-"""A field of ours."""
+"""Custom index field that lists a package's purposes."""
 
 MERGED: Final = "usr-is-merged"
-"""Said to be there already, or apt would take the converter of old systems, with all of Perl."""
+"""Package that declares /usr as merged. Without it, apt would install the usrmerge converter and all of Perl."""
 
 HEAD: Final = "# As Debian had them at "
 
@@ -63,13 +63,13 @@ SOURCES: Final = "".join(
 
 @dataclass(frozen=True)
 class Package:
-    """One entry of an index."""
+    """An entry of a package index."""
 
     fields: Mapping[str, str]
 
     @property
     def name(self) -> str:
-        """The file's own name."""
+        """File name of the package."""
         return self.fields["Filename"].rpartition("/")[2]
 
     def __str__(self) -> str:
@@ -77,18 +77,17 @@ class Package:
 
 
 def locked(architecture: str, purpose: str) -> list[Package]:
-    """The packages that a purpose needs on machines of an architecture."""
-    found = packages((FOLDER / architecture).read_text())
-    return [package for package in found if purpose in package.fields[PURPOSE].split()]
+    """Return the locked packages for a purpose and an architecture."""
+    all_packages = packages((FOLDER / architecture).read_text())
+    return [package for package in all_packages if purpose in package.fields[PURPOSE].split()]
 
 
 def date(architecture: str) -> str:
-    """When the lock was made, as snapshot.debian.org writes it."""
+    """Return the lock file's creation time, in the format of snapshot.debian.org."""
     return (FOLDER / architecture).read_text().partition("\n")[0].removeprefix(HEAD)
 
 
 def packages(index: str) -> Iterator[Package]:
-    """The entries of an index."""
     for block in re.split(r"\n\n+", index):
         fields = re.findall(r"^([\w-]+): (.*)$", block, re.MULTILINE)
         if fields:
@@ -96,7 +95,7 @@ def packages(index: str) -> Iterator[Package]:
 
 
 class Apt:
-    """apt as it would be on a bare machine of an architecture, with this desk's mirrors; it needs no root."""
+    """apt with an empty package database for an architecture. It uses this host's mirrors and needs no root."""
 
     def __init__(self, folder: Path, architecture: str) -> None:
         for name in ("lists/partial", "cache/archives/partial"):
@@ -118,21 +117,21 @@ class Apt:
         run(["apt-get", *self.options, "--quiet=2", "update"])
 
     def needs(self, names: Sequence[str]) -> list[Package]:
-        """The packages with all that they need."""
+        """Return the named packages and all their dependencies."""
         planned = run(["apt-get", *self.options, "--simulate", "install", MERGED, *names])
-        found = re.findall(r"^Inst (\S+) \((\S+) ", planned, re.MULTILINE)
-        chosen = [f"{name}={version}" for name, version in found if name != MERGED]
+        to_install = re.findall(r"^Inst (\S+) \((\S+) ", planned, re.MULTILINE)
+        chosen = [f"{name}={version}" for name, version in to_install if name != MERGED]
         return list(packages(run(["apt-cache", *self.options, "show", *chosen])))
 
 
 def resolved(architecture: str) -> list[Package]:
-    """The packages of all purposes, as Debian has them now; apt checks its signatures.
+    """Resolve the packages of all purposes against the current Debian archive. apt verifies the signatures.
 
     Raises:
-        WayError: there is no apt here, or it failed.
+        WayError: apt is not installed, or failed.
     """
     purposes: dict[str, list[str]] = {}
-    found: dict[str, Package] = {}
+    by_name: dict[str, Package] = {}
     with tempfile.TemporaryDirectory() as folder:
         apt = Apt(Path(folder), architecture)
         for purpose, names in PURPOSES.items():
@@ -142,16 +141,16 @@ def resolved(architecture: str) -> list[Package]:
                     continue
                 if purpose == ALONE and name not in names:
                     continue
-                found[name] = package
+                by_name[name] = package
                 purposes.setdefault(name, []).append(purpose)
     return [
         Package({**{key: entry.fields[key] for key in KEPT if key in entry.fields}, PURPOSE: " ".join(purposes[name])})
-        for name, entry in sorted(found.items())
+        for name, entry in sorted(by_name.items())
     ]
 
 
 def main() -> int:
-    """Write the locks; the exit status."""
+    """Write the lock files and return the exit status."""
     now = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
     try:
         for architecture in ("amd64", "arm64"):

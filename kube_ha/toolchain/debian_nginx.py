@@ -1,6 +1,7 @@
-"""Debian's Nginx with its stream module, as files that the balancers of a local stack fetch where they are to run it.
+"""Debian's Nginx and its stream module, as artifacts for local load balancers that run Nginx.
 
-Every library that they need is in the machines' image. Nginx itself is not: its packages would replace everybody's.
+The machine image has all libraries that Nginx needs. It does not include Nginx, because adding packages to the image
+would replace every machine.
 """
 
 import hashlib
@@ -18,22 +19,22 @@ from kube_ha.toolchain.platforms import here
 PURPOSE: Final = "nginx"
 
 FILES: Final = {nginx.PROGRAM: "usr/sbin/nginx", nginx.MODULE: "usr/lib/nginx/modules/ngx_stream_module.so"}
-"""Path on machines → in the packages."""
+"""Path inside the packages, by path on the machine."""
 
 
 def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
-    """The files, got if they are not there.
+    """Return the Nginx artifacts, and download them if they are missing.
 
     Raises:
-        WayError: a package can be had nowhere.
+        WayError: No mirror has one of the packages.
     """
     architecture = here().architecture
     locked = debian_lock.locked(architecture, PURPOSE)
     folder = cache.root() / "packages" / f"nginx-{hashlib.sha256(''.join(map(str, locked)).encode()).hexdigest()[:16]}"
     if not folder.exists():
         folder.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=folder.parent) as fresh:
-            packages, root = Path(fresh, "packages"), Path(fresh, "root")
+        with tempfile.TemporaryDirectory(dir=folder.parent) as temp_dir:
+            packages, root = Path(temp_dir, "packages"), Path(temp_dir, "root")
             packages.mkdir()
             for package in debian_packages.fetch(architecture, PURPOSE, packages, fetcher or Fetcher()):
                 deb.unpack(package, root)
@@ -48,5 +49,5 @@ def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
 
 
 def version(locked: list[debian_lock.Package]) -> str:
-    """Debian's, of the program."""
+    """Return the Debian version of the nginx package."""
     return next(package.fields["Version"] for package in locked if package.fields["Package"] == "nginx")

@@ -1,7 +1,7 @@
-"""The packages that a cloud's stock Debian lacks, as one archive: a machine installs them without a mirror.
+"""Bundle the packages that a cloud's stock Debian image lacks, so that machines can install them without a mirror.
 
-Every desk fetches the packages of `debian_lock`, by their sha256: from the mirrors that its own apt uses, else from
-Debian's. Machines of the local cloud have them in their image.
+The workstation downloads the packages in `debian_lock` and verifies their SHA-256. It tries its own apt mirrors first,
+then Debian's. Local machines have these packages in their image.
 """
 
 import hashlib
@@ -27,39 +27,41 @@ from kube_ha.toolchain.way_error import WayError
 PACKAGES: Final = PURPOSES["machines"]
 
 OFFICIAL: Final = ("https://deb.debian.org/{archive}", "https://snapshot.debian.org/archive/{archive}/{date}")
-"""Debian's own: what it has now, and all that it ever had."""
+"""Debian's official archives: the current archive, and the snapshot archive with all earlier versions."""
 
 SECURITY: Final = "pool/updates/"
-"""The path of the files in the archive of security fixes; those of the other one are beside it."""
+"""Path prefix of the files in the security archive. All other files are in the main archive."""
 
 NAME: Final = "debian-packages"
 
 PATH: Final = "/opt/kube-ha/packages/debian.tar"
-"""On machines."""
+"""Path of the archive on a machine."""
 
 ROLES: Final = ("master",)
 
 INDEX: Final = "Packages"
 WANTED: Final = "wanted"
-"""File with the names of `PACKAGES`, a line each."""
+"""File in the archive that lists `PACKAGES`, one per line."""
 
 
 def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: Substitutes | None = None) -> Artifact:
-    """Return the archive for machines of an architecture (default: this host's), and create it if it is missing.
+    """Return the archive for an architecture (default: this host's), and create the archive if it is missing.
 
     Raises:
-        WayError: a package could not be downloaded.
+        WayError: A package could not be downloaded.
     """
     architecture = architecture or here().architecture
     archive = place(architecture)
     if not archive.exists():
         with tempfile.TemporaryDirectory() as folder:
             files = fetch(architecture, "machines", Path(folder), fetcher or Fetcher(), substitutes)
-            if [file.name for file in files] != [one.name for one in debian_lock.locked(architecture, "machines")]:
-                # Other versions than the locked ones must not be taken for them by a later run.
+            if [file.name for file in files] != [
+                package.name for package in debian_lock.locked(architecture, "machines")
+            ]:
+                # Use another file name, so that a later run does not mistake these versions for the locked versions.
                 archive = archive.with_suffix(".substitute.tar")
-            with cache.writing(archive) as fresh:
-                write(files, fresh)
+            with cache.writing(archive) as temp_file:
+                write(files, temp_file)
     digest = fingerprint(archive)
     return Artifact(
         name=NAME, version=digest[:12], source=archive, sha256=digest, path=PATH, executable=False, roles=ROLES
@@ -68,17 +70,21 @@ def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: S
 
 def place(architecture: str) -> Path:
     """Return the path of the archive with the locked packages."""
-    asked = "".join(map(str, debian_lock.locked(architecture, "machines")))
-    return cache.root() / "packages" / f"locked-{architecture}-{hashlib.sha256(asked.encode()).hexdigest()[:16]}.tar"
+    locked_index = "".join(map(str, debian_lock.locked(architecture, "machines")))
+    return (
+        cache.root()
+        / "packages"
+        / f"locked-{architecture}-{hashlib.sha256(locked_index.encode()).hexdigest()[:16]}.tar"
+    )
 
 
 def fetch(
     architecture: str, purpose: str, into: Path, fetcher: Fetcher, substitutes: Substitutes | None = None
 ) -> list[Path]:
-    """Download all packages of a purpose. Without `substitutes`, as for a local stack, substitutes are allowed.
+    """Download all packages of a purpose. If `substitutes` is None, as for a local stack, newer versions are allowed.
 
     Raises:
-        WayError: a package could not be downloaded.
+        WayError: A package could not be downloaded.
     """
     mirrors = [*own_mirrors(), *OFFICIAL]
     date = debian_lock.date(architecture)
@@ -86,25 +92,27 @@ def fetch(
         try:
             return download(debian_lock.locked(architecture, purpose), into, mirrors, date, fetcher)
         except UnreachableError as error:
-            # A mirror drops a package when it has a newer one, and the archive of old versions is unreachable.
+            # Mirrors drop a package when a newer version appears, and the snapshot archive is unreachable.
             if not shutil.which("apt-get"):
                 raise
             substitutes = substitutes or Substitutes(allowed=True)
             substitutes.permit("the locked versions of Debian's packages", error)
             substitutes.announce()
-            newer = [one for one in debian_lock.resolved(architecture) if purpose in one.fields[PURPOSE].split()]
+            newer = [
+                package for package in debian_lock.resolved(architecture) if purpose in package.fields[PURPOSE].split()
+            ]
             return download(newer, into, mirrors, date, fetcher)
 
 
 def download(
     packages: Sequence[Package], into: Path, mirrors: Sequence[str], date: str, fetcher: Fetcher
 ) -> list[Path]:
-    """Download packages, each from the first mirror that has it.
+    """Download each package from the first mirror that has it.
 
     Raises:
-        ChecksumError: a mirror served other content.
-        UnreachableError: no reachable mirror has a package, and the last mirror is unreachable.
-        WayError: a package could not be downloaded for another reason.
+        ChecksumError: A mirror served different content.
+        UnreachableError: No reachable mirror has the package, and the last mirror is unreachable.
+        WayError: A download failed for another reason.
     """
     files = []
     for number, package in enumerate(packages, 1):
@@ -127,24 +135,28 @@ def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher
             raise ChecksumError(url, digest, package.fields["SHA256"])
         return path
     last = errors[-1]
-    # Any other error is a download that failed, which must be reported.
-    if isinstance(last, UnreachableError) and all(isinstance(one, UnreachableError | RefusedError) for one in errors):
+    # Any other error means that a download failed, and must be reported.
+    if isinstance(last, UnreachableError) and all(
+        isinstance(failure, UnreachableError | RefusedError) for failure in errors
+    ):
         raise last
     raise WayError(f"{package.name}: {'; '.join(dict.fromkeys(map(str, errors)))}")
 
 
 def own_mirrors() -> list[str]:
-    """The Debian mirrors of this machine's own apt, as `OFFICIAL`; none if it is another distribution's."""
+    """Return this host's Debian mirrors in the format of `OFFICIAL`, or an empty list on another distribution."""
     if not shutil.which("apt-get"):
         return []
-    asked = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
-    listed = subprocess.run(asked, capture_output=True, text=True, check=False).stdout.split()
+    command = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
+    listed = subprocess.run(command, capture_output=True, text=True, check=False).stdout.split()
     roots = (address.rstrip("/").rpartition("/") for address in listed if address.startswith("http"))
     return list(dict.fromkeys(f"{root}/{{archive}}" for root, _, archive in roots if archive.startswith("debian")))
 
 
 def write(packages: Iterable[Path], archive: Path) -> None:
-    """A tar that is a repository for apt once it is unpacked: packages, their index, and the names to ask it for."""
+    """Write a tar file that unpacks to an apt repository: the packages, their index and the list of packages to
+    install.
+    """
     entries = []
     with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:
         for package in packages:
@@ -159,12 +171,12 @@ def write(packages: Iterable[Path], archive: Path) -> None:
 
 
 def described(name: str, content: bytes) -> str:
-    """An index's fields for a file, beside the package's own."""
+    """Return the index fields that describe a package file."""
     return f"Filename: ./{name}\nSize: {len(content)}\nSHA256: {hashlib.sha256(content).hexdigest()}\n"
 
 
 def add(tar: tarfile.TarFile, name: str, content: bytes) -> None:
-    """A file that is the same for the same content."""
+    """Add a file with fixed metadata, so that the archive is reproducible."""
     member = tarfile.TarInfo(name)
     member.size = len(content)
     tar.addfile(member, io.BytesIO(content))

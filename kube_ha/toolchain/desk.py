@@ -19,7 +19,9 @@ OF_CLOUDS: Final = ("pulumi", "kubectl")
 
 
 def setting(stack: str, name: str) -> Any:
-    """Return a top-level setting of a stack file, or None. The command that follows reports errors in the file."""
+    """Return a top-level setting of a stack file, or None. Errors in the file are reported later, by the command
+    itself.
+    """
     try:
         config = yaml.safe_load((STACKS / f"Pulumi.{stack}.yaml").read_bytes())["config"]
         return config.get(f"kube-ha:{name}", config.get(name))
@@ -33,20 +35,20 @@ def is_local(stack: str) -> bool:
 
 
 def allows_substitutes(stack: str) -> bool:
-    """Return whether a stack may use source builds and mock providers where official hosts are unreachable."""
-    asked = str(setting(stack, substitutes.SETTING)).strip().lower()
-    # The words that pydantic reads as true.
-    return is_local(stack) or asked in ("1", "on", "t", "true", "y", "yes")
+    """Return whether a stack may use source builds and mock providers when official hosts are unreachable."""
+    value = str(setting(stack, substitutes.SETTING)).strip().lower()
+    # These are the strings that pydantic parses as true.
+    return is_local(stack) or value in ("1", "on", "t", "true", "y", "yes")
 
 
 def tools(stack: str) -> list[Tool]:
-    """Return the tools of a stack's commands."""
+    """Return the tools that a stack's commands need."""
     if is_local(stack):
-        return [each for each in everything() if each.name not in FOR_TESTS]
+        return [candidate for candidate in everything() if candidate.name not in FOR_TESTS]
     return [tool(name) for name in OF_CLOUDS]
 
 
 def everything() -> list[Tool]:
     """Return all tools except those that are installed on demand."""
     # The workstation may use its own kubectl. Machines get the pinned one.
-    return [*(each for each in TOOLS if not each.on_demand), replace(tool("kubectl"), machines=here())]
+    return [*(candidate for candidate in TOOLS if not candidate.on_demand), replace(tool("kubectl"), machines=here())]

@@ -1,4 +1,4 @@
-"""Official downloads: fetched, checked against the pinned sha256, unpacked."""
+"""Download official releases, verify their pinned SHA-256 and unpack them."""
 
 import fnmatch
 import hashlib
@@ -15,16 +15,16 @@ ARCHIVES = (".tar.gz", ".tgz")
 
 
 def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Fetch, check and unpack a tool into a folder; where it came from, for the listing.
+    """Download, verify and unpack a tool into a directory. Return its origin for the tool list.
 
     Raises:
-        WayError: with the reason.
+        WayError: The download, the verification or the unpacking failed.
     """
     url = expanded(way.url, tool)
     name = url.rsplit("/", 1)[-1]
-    want, saved = pinned(url), into / name
-    if (got := fetcher.save(url, saved)) != want:
-        raise ChecksumError(url, got, want)
+    expected, saved = pinned(url), into / name
+    if (actual := fetcher.save(url, saved)) != expected:
+        raise ChecksumError(url, actual, expected)
     if name.endswith(ARCHIVES):
         with tarfile.open(saved) as archive:
             unpack(archive, way, into)
@@ -33,36 +33,36 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
         saved.rename(into / next(iter(tool.binaries.values())))
     for path in tool.binaries.values():
         if not (into / path).is_file():
-            raise WayError(f"{url} has no {path}")
+            raise WayError(f"{url} does not contain {path}")
         (into / path).chmod(0o755)
     return f"downloaded from {host_of(url)}, sha256 as pinned"
 
 
 def pinned(url: str) -> str:
-    """Return the pinned sha256 of a download, or raise `WayError` if there is none."""
+    """Return the pinned SHA-256 of a download. Raise `WayError` if the URL has no pinned checksum."""
     if url not in checksums.PINNED:
-        raise WayError(f"kube_ha/toolchain/checksums.py has no sha256 of {url}")
+        raise WayError(f"kube_ha/toolchain/checksums.py has no sha256 for {url}")
     return checksums.PINNED[url]
 
 
 def verify_copy(path: Path, tool: Tool) -> None:
-    """Raise `ChecksumError` unless a binary from another source equals the tool's official download."""
+    """Raise `ChecksumError` unless a binary from another source is identical to the tool's official download."""
     with path.open("rb") as opened:
-        got = hashlib.file_digest(opened, "sha256").hexdigest()
-    if got != (want := pinned(expanded(tool.official_url, tool))):
-        raise ChecksumError(path.name, got, want)
+        actual = hashlib.file_digest(opened, "sha256").hexdigest()
+    if actual != (expected := pinned(expanded(tool.official_url, tool))):
+        raise ChecksumError(path.name, actual, expected)
 
 
 def expanded(text: str, tool: Tool) -> str:
-    """A URL of the table with its placeholders filled in.
+    """Fill in the placeholders of a URL template.
 
     Raises:
-        WayError: there is none for such a machine.
+        WayError: The target architecture is not supported.
     """
     target = tool.target
     x64 = {"amd64": "x64", "arm64": "arm64"}.get(target.architecture)
     if x64 is None:
-        raise WayError(f"no download for {target.architecture}: only for x86_64 and aarch64")
+        raise WayError(f"no download for {target.architecture}: only x86_64 and aarch64 are supported")
     x86_64 = {"amd64": "x86_64", "arm64": "aarch_64"}[target.architecture]
     return text.format(
         name=tool.name, version=tool.version, os=target.system, arch=target.architecture, x64=x64, x86_64=x86_64
@@ -70,7 +70,7 @@ def expanded(text: str, tool: Tool) -> str:
 
 
 def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
-    """Unpack the members that the table names, without their leading components."""
+    """Extract the members that match `way.members`, without their leading path components."""
     for member in archive:
         path = PurePosixPath(member.name)
         if not member.isfile() or not any(fnmatch.fnmatch(str(path), pattern) for pattern in way.members):
@@ -81,7 +81,7 @@ def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
         target.parent.mkdir(parents=True, exist_ok=True)
         source = archive.extractfile(member)
         if source is None:
-            raise WayError(f"the archive's {member.name} cannot be read")
+            raise WayError(f"cannot read {member.name} from the archive")
         with source, target.open("wb") as file:
             shutil.copyfileobj(source, file)
         target.chmod(member.mode & 0o755)

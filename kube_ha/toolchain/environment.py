@@ -1,4 +1,4 @@
-"""The environment in which `pulumi` typed by hand does the same as `make up`."""
+"""Environment variables that make a manual `pulumi` command behave like `kube-ha up`."""
 
 import os
 import shlex
@@ -14,52 +14,52 @@ REPOSITORY = project()
 LOCAL_PASSPHRASE = "local"  # noqa: S105 - see variables()
 NO_DOWNLOADS = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"
 DEFAULT_CIDR = "10.77.0.0/16"
-"""Default of `network.cidr`. The settings are too slow to import here; a test compares the two."""
+"""Copy of the default of `network.cidr`. The settings are too slow to import here. A test compares the two values."""
 
 
 def state(repository: Path = REPOSITORY) -> Path:
-    """The folder of what belongs to this clone: Pulumi's state of its local stacks, their kubeconfigs, stand-ins."""
+    """Return the clone's state directory, which holds the local stacks' Pulumi state, kubeconfigs and mock providers."""
     return repository / ".state"
 
 
 def variables(
     environ: Mapping[str, str] = os.environ, repository: Path = REPOSITORY, *, mocks: bool = True
 ) -> dict[str, str]:
-    """Return the variables to set on top of `environ`, and create the state folder.
+    """Return the variables to set on top of `environ`, and create the state directory.
 
-    With `mocks=False` the engine uses the official plugins even if the clone has mock providers.
+    With `mocks=False`, the engine uses the official plugins even if the clone has mock providers.
     """
     state(repository).mkdir(mode=0o700, exist_ok=True)
-    # The local cloud's provider: a clone's Pulumi.yaml says where it is, others find it on PATH.
-    ours = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if installed() else [])]
-    if (copies := sudo.user_tools(repository)).is_dir():
-        ours.append(str(copies))
-    others = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder not in ours]
+    # A clone's Pulumi.yaml gives the path of the local provider. An installed package needs the provider on PATH.
+    tool_dirs = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if installed() else [])]
+    if (user_tools_dir := sudo.user_tools(repository)).is_dir():
+        tool_dirs.append(str(user_tools_dir))
+    other_dirs = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder not in tool_dirs]
     mocks = mocks and plugins.standing_in(repository)
     result = {
-        "PATH": os.pathsep.join([*ours, *others]),
+        "PATH": os.pathsep.join([*tool_dirs, *other_dirs]),
         "PULUMI_HOME": str(plugins.own_home(repository) if mocks else plugins.shared_home()),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
-        # Otherwise the engine downloads the provider of every installed SDK: three clouds for any stack.
+        # Otherwise the engine downloads the provider of every installed SDK, which means three clouds for any stack.
         "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL": "true",
         **without_proxy(environ, local_networks()),
     }
     if own_backend(environ.get("PULUMI_BACKEND_URL", "")):
         result["PULUMI_BACKEND_URL"] = f"file://{state(repository)}"
-    # A known passphrase is as good as none. That is fine for the local stacks alone: their keys open a cluster on this
-    # machine, and lie in a folder of its owner's beside the kubeconfig that says the same. Stacks of a real cloud take
-    # a passphrase that only their owners know, or better the cloud's KMS as their secrets provider.
+    # A known passphrase gives no protection, which is acceptable only for local stacks. Their keys open only a cluster
+    # on this host, and are stored in the owner's directory next to a kubeconfig with the same access. A stack on a real
+    # cloud needs a private passphrase or, better, the cloud's KMS as its secrets provider.
     if not {"PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"} & environ.keys():
         result["PULUMI_CONFIG_PASSPHRASE"] = LOCAL_PASSPHRASE
     if mocks:
         result[NO_DOWNLOADS] = "true"
-    elif environ.get("PULUMI_HOME") == str(plugins.own_home(repository)):  # An earlier `make env` had set it.
+    elif environ.get("PULUMI_HOME") == str(plugins.own_home(repository)):  # Undo an earlier `kube-ha env`.
         result[NO_DOWNLOADS] = "false"
     return result
 
 
 def without_proxy(environ: Mapping[str, str], networks: Iterable[str]) -> dict[str, str]:
-    """Return `NO_PROXY` extended by loopback and `networks`, in both spellings; nothing if no proxy is set."""
+    """Return `NO_PROXY` and `no_proxy`, extended with loopback and `networks`. Return nothing if no proxy is set."""
     if not any(environ.get(name) or environ.get(name.lower()) for name in ("HTTPS_PROXY", "HTTP_PROXY")):
         return {}
     listed = [host.strip() for name in ("NO_PROXY", "no_proxy") for host in environ.get(name, "").split(",")]
@@ -79,10 +79,10 @@ def local_networks() -> Iterator[str]:
 
 
 def own_backend(url: str) -> bool:
-    """Whether the backend is ours to set: none is set, or that of a clone (this one, or one entered before)."""
+    """Return whether kube-ha may set the backend: no backend is set, or it is the state directory of any clone."""
     return not url or (url.startswith("file://") and url.rstrip("/").endswith("/.state"))
 
 
 def exports(values: Mapping[str, str]) -> str:
-    """Lines for `eval` in any POSIX shell."""
+    """Return `export` lines for `eval` in a POSIX shell."""
     return "\n".join(f"export {name}={shlex.quote(value)}" for name, value in values.items())

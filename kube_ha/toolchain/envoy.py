@@ -1,4 +1,4 @@
-"""Envoy, as the file that the balancers of a local stack fetch where they are to run it. It needs only glibc 2.30."""
+"""The Envoy binary, as an artifact for local load balancers that run Envoy. It needs only glibc 2.30."""
 
 from kube_ha.node.balancers import envoy
 from kube_ha.toolchain import download, store, versions
@@ -11,10 +11,10 @@ from kube_ha.toolchain.way_error import WayError
 
 
 def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
-    """The file, got if it is not there.
+    """Return the Envoy artifact, and download it if it is missing.
 
     Raises:
-        WayError: it can be had in no way, or is not the binary of Envoy's own release.
+        WayError: Envoy could not be installed, or the binary differs from the official release.
     """
     tool, installer = versions.tool("envoy"), Installer(fetcher=fetcher)
     installed = installer.present(tool)
@@ -22,12 +22,15 @@ def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
         with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
             installed = installer.install(tool)
     source = installed.binaries["envoy"]
-    got, want = sha256(source), download.pinned(download.expanded(tool.official_url, tool))
-    if got != want:
-        raise WayError(f"{source} refused: its sha256 is {got}, and Envoy's release has {want}; remove its folder")
+    actual, expected = sha256(source), download.pinned(download.expanded(tool.official_url, tool))
+    if actual != expected:
+        raise WayError(
+            f"{source} rejected: its sha256 is {actual}, but Envoy's release has {expected}. Delete its directory and"
+            " try again"
+        )
     return (
         Artifact(
-            name=tool.name, version=tool.version, source=source, sha256=got, path=envoy.PROGRAM, executable=True,
+            name=tool.name, version=tool.version, source=source, sha256=actual, path=envoy.PROGRAM, executable=True,
             roles=("balancer",),
         ),
     )  # fmt: skip

@@ -1,7 +1,7 @@
-"""HTTP client for downloads. It retries, and it separates an unreachable host from a failed download.
+"""HTTP client for downloads, with retries. It distinguishes an unreachable host from a failed download.
 
-Only `UnreachableError` permits a substitute (see substitutes.py). A host that has answered once counts as reachable, so
-a failure in the middle of a run is reported and never changes what gets installed.
+Only `UnreachableError` permits a substitute (see substitutes.py). A host that has responded once counts as reachable,
+so a failure in the middle of a run is reported and never changes what is installed.
 """
 
 import hashlib
@@ -39,7 +39,7 @@ RETRIED: Final = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
 
 
 class UnreachableError(WayError):
-    """No connection to a host could be made in this run."""
+    """All attempts to connect to a host failed in this run."""
 
     def __init__(self, url: str, reason: str) -> None:
         super().__init__(f"{host_of(url)} is unreachable: {reason}")
@@ -51,31 +51,31 @@ class ChecksumError(WayError):
 
     def __init__(self, url: str, got: str, pinned: str) -> None:
         super().__init__(
-            f"{url} refused: its sha256 is {got}, and {pinned} is pinned. Nothing was installed from it. Check whether"
-            " a proxy or mirror changes downloads"
+            f"{url} rejected: its sha256 is {got}, but {pinned} is pinned. Nothing was installed from it."
+            " Check whether a proxy or mirror changes downloads"
         )
 
 
 class TransferError(WayError):
-    """A connection failed, or ended before the file did."""
+    """A connection failed or closed before the end of the file."""
 
 
 class RefusedError(WayError):
-    """A host answered with an HTTP error."""
+    """A host returned an HTTP error."""
 
     def __init__(self, error: urllib.error.HTTPError) -> None:
-        super().__init__(f"{error.url} answered {error.code} {error.reason}")
+        super().__init__(f"{error.url} returned {error.code} {error.reason}")
         self.url = error.url or ""
         self.status = error.code
         self.challenge = error.headers.get("WWW-Authenticate", "") if error.headers else ""
 
 
 class Fetcher:
-    """Downloads files. Each host is probed once for the life of the object."""
+    """File downloader. Each instance probes each host only once."""
 
     def __init__(self) -> None:
         self._probed: dict[str, str] = {}
-        """Origin → why it is unreachable; empty if it answered."""
+        """Reason why each origin is unreachable. Empty if the origin responded."""
         self._glanced: dict[str, bool] = {}
 
     def read(self, url: str) -> bytes:
@@ -88,31 +88,31 @@ class Fetcher:
         return self._retried(url, attempt)
 
     def save(self, url: str, path: Path, headers: Mapping[str, str] | None = None) -> str:
-        """Stream a file to `path` and return its sha256.
+        """Stream a file to `path` and return its SHA-256.
 
         Raises:
-            UnreachableError: the host never answered.
-            RefusedError: the host gave an answer that a retry would not change, such as 404.
-            WayError: every attempt failed.
+            UnreachableError: The host never responded.
+            RefusedError: The host returned a permanent error, such as 404.
+            WayError: Every attempt failed.
         """
         return self._retried(url, lambda: self._transfer(url, path, headers))
 
     def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
-        """Start one request. The `Authorization` header is not sent on to the target of a redirect."""
+        """Start one request. The `Authorization` header is not forwarded on a redirect."""
         self.reach(url)
         request = urllib.request.Request(url, headers={"User-Agent": USER_AGENT})  # noqa: S310 - pinned http(s) URLs
         for name, value in (headers or {}).items():
             add = request.add_unredirected_header if name == "Authorization" else request.add_header
             add(name, value)
         try:
-            # A new opener reads the proxy variables as they are now.
+            # A new opener reads the current proxy variables.
             response: BinaryIO = urllib.request.build_opener().open(request, timeout=READ_SECONDS)
         except urllib.error.HTTPError as error:
             raise RefusedError(error) from error
         return response
 
     def reach(self, url: str) -> None:
-        """Raise `UnreachableError` if the host of `url` answers none of several attempts."""
+        """Raise `UnreachableError` if the host of `url` does not respond after several attempts."""
         origin = origin_of(url)
         if origin not in self._probed:
             for number, seconds in enumerate(PROBE_SECONDS):
@@ -124,15 +124,17 @@ class Fetcher:
             raise UnreachableError(url, self._probed[origin])
 
     def reach_official(self, url: str) -> None:
-        """Like `reach`, for a host that `KUBE_HA_OFFLINE` applies to. Package mirrors are always tried."""
+        """Call `reach`, but fail immediately if `KUBE_HA_OFFLINE` is set. Package mirrors use `reach` and are always
+        tried.
+        """
         if declared_offline():
             raise UnreachableError(url, f"{OFFLINE} is set")
         self.reach(url)
 
     def is_online(self, url: str) -> bool:
-        """Return whether an official host answers a single quick attempt.
+        """Return whether an official host responds to a single quick attempt.
 
-        Use this where a substitute is already installed, so that every offline run does not wait for retries.
+        Use this when a substitute is already installed, so that offline runs do not wait for retries.
         """
         origin = origin_of(url)
         if origin not in self._glanced:
@@ -148,7 +150,7 @@ class Fetcher:
                 file.write(chunk)
                 progress.far(f"{file.tell() >> 20} of {size >> 20} MiB" if size else f"{file.tell() >> 20} MiB")
             if size and file.tell() != size:
-                raise TransferError(f"the transfer broke off at {file.tell()} of {size} bytes")
+                raise TransferError(f"the transfer stopped after {file.tell()} of {size} bytes")
         return digest.hexdigest()
 
     def _retried(self, url: str, attempt: Callable[[], T]) -> T:
@@ -183,7 +185,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 
 
 def probe(origin: str, seconds: float) -> str:
-    """Return why a host cannot be reached, directly or through the proxy; an empty string if it answers at all."""
+    """Return why a host is unreachable, directly or through the proxy. Return an empty string for any HTTP response."""
     request = urllib.request.Request(origin, headers={"User-Agent": USER_AGENT}, method="HEAD")  # noqa: S310 - as above
     try:
         urllib.request.build_opener(_NoRedirects).open(request, timeout=seconds).close()
@@ -191,7 +193,7 @@ def probe(origin: str, seconds: float) -> str:
         error.close()
     except (OSError, HTTPException) as error:
         reason = getattr(error, "reason", error)
-        # An untrusted certificate or a missing proxy login is for the user to fix; the download reports it.
+        # The user can fix an untrusted certificate or a missing proxy login, so let the download report the error.
         fixable = isinstance(reason, ssl.SSLCertVerificationError) or "Tunnel connection failed: 407" in str(reason)
         return "" if fixable else str(reason) or type(reason).__name__
     return ""

@@ -1,4 +1,4 @@
-"""Extracts programs from official container images, for projects that publish no checksums of their binaries."""
+"""Extract programs from official container images, for projects that publish no checksums of their binaries."""
 
 import json
 import shutil
@@ -15,7 +15,7 @@ from kube_ha.toolchain.way_error import WayError
 
 
 def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
-    """Put a tool's binaries into a folder, and return their origin for the listing."""
+    """Extract a tool's binaries into a directory, and return their origin for the tool list."""
     for name, file in way.files.items():
         with tempfile.TemporaryDirectory(dir=into) as folder:
             archive = Path(folder) / "image.tar"
@@ -26,16 +26,16 @@ def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
 
 
 def extract(archive: Path, path: str, target: Path) -> bool:
-    """Copy an executable out of the topmost layer that has it; return whether one did."""
-    # Where /bin is a link to /usr/bin in the base image, the layer stores the file below /usr.
-    wanted = {PurePosixPath(path), PurePosixPath(f"/usr{path}")}
+    """Copy an executable from the topmost layer that contains it. Return whether the file was found."""
+    # If /bin links to /usr/bin in the base image, the layer stores the file under /usr.
+    candidates = {PurePosixPath(path), PurePosixPath(f"/usr{path}")}
     with tarfile.open(archive) as image:
-        (described,) = json.load(member(image, "index.json"))["manifests"]
-        manifest = json.load(member(image, oci.blob(described["digest"])))
+        (descriptor,) = json.load(member(image, "index.json"))["manifests"]
+        manifest = json.load(member(image, oci.blob(descriptor["digest"])))
         for layer in reversed(manifest["layers"]):
             with tarfile.open(fileobj=member(image, oci.blob(layer["digest"])), mode="r|*") as files:
                 for entry in files:
-                    if entry.isfile() and PurePosixPath("/", entry.name) in wanted:
+                    if entry.isfile() and PurePosixPath("/", entry.name) in candidates:
                         with target.open("wb") as output:
                             shutil.copyfileobj(member(files, entry), output)
                         target.chmod(0o755)

@@ -1,4 +1,4 @@
-"""Installs tools into the cache: the official download if its host is reachable, otherwise a substitute."""
+"""Install tools into the cache: the official download if its host is reachable, otherwise a substitute."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -23,14 +23,14 @@ class Installed:
     tool: Tool
     version: str
     source: str
-    """Origin of the tool, for the listing."""
+    """Origin of the tool, shown in the tool list."""
     binaries: Mapping[str, Path]
     new: bool
     """Whether this run installed the tool."""
 
 
 class Installer:
-    """Installs tools. The caller of `install` holds the cache's lock."""
+    """Tool installer. The caller of `install` must hold the cache's lock."""
 
     def __init__(
         self,
@@ -43,13 +43,13 @@ class Installer:
         self.substitutes = substitutes or Substitutes(allowed=True)
         self.apt = packages.Apt()
         self.found: dict[str, on_path.Found] = {}
-        """Tools found on PATH, kept because running each one for its version is slow."""
+        """Cache of the tools found on PATH, because running each tool to get its version is slow."""
 
     def install(self, tool: Tool, position: str = "") -> Installed:
         """Install a tool unless it is present. `position` is shown in the progress line.
 
         Raises:
-            WayError: the installation failed. A failed official download never leads to a substitute.
+            WayError: The installation failed. A failed official download never falls back to a substitute.
         """
         if present := self.present(tool):
             return present
@@ -61,7 +61,7 @@ class Installer:
             raise WayError(f"{tool.name} {tool.version}: {way.label} failed: {error}") from error
 
     def present(self, tool: Tool) -> Installed | None:
-        """Return the tool if PATH or the cache has a copy that this run may use. This needs no lock."""
+        """Return the tool if PATH or the cache has a copy that this run may use, otherwise None. This needs no lock."""
         if tool.machines is None:
             with suppress(on_path.NotGoodEnoughError):
                 return self.from_path(tool)
@@ -76,10 +76,10 @@ class Installer:
         return from_cache(tool, receipt, new=False)
 
     def choose(self, tool: Tool) -> Way:
-        """Return the way to install a tool.
+        """Choose the installation method for a tool.
 
         Raises:
-            WayError: the official host is unreachable, and this run may not use a substitute.
+            WayError: The official host is unreachable, and substitutes are not allowed.
         """
         if tool.official_url:
             try:
@@ -92,39 +92,39 @@ class Installer:
 
     def from_path(self, tool: Tool) -> Installed:
         found = self.found[tool.name] = self.found.get(tool.name) or self.find(tool)
-        # System packages stay on PATH as they are; a link would hide a later upgrade.
+        # Do not link system packages, because a link would hide a later upgrade.
         if not any(isinstance(way, DebianPackage) for way in tool.ways):
             store.link(tool, found.binaries)
         first = next(iter(found.binaries.values()))
         return Installed(tool=tool, version=found.version, source=f"PATH: {first}", binaries=found.binaries, new=False)
 
     def by(self, way: Way, tool: Tool, position: str = "") -> Installed:
-        """Install a tool in one specific way."""
-        # Go comes first, because its installation has a progress line of its own.
+        """Install a tool with the given method."""
+        # Install Go first, because its installation has its own progress line.
         go = self.go() if isinstance(way, GoModules) else None
         started = time.monotonic()
         with step(f"{tool.name} {tool.version}: {way.label}", position):
             if isinstance(way, DebianPackage):
                 self.apt.obtain(way)
                 return replace(self.from_path(tool), source=f"Debian package {way.package}", new=True)
-            with store.partial(tool) as made:
-                source = self.obtain(way, tool, made, go)
+            with store.partial(tool) as partial_dir:
+                source = self.obtain(way, tool, partial_dir, go)
                 receipt = store.Receipt(source=source, seconds=round(time.monotonic() - started, 1))
-                store.publish(tool, made, receipt)
+                store.publish(tool, partial_dir, receipt)
         return from_cache(tool, receipt, new=True)
 
     def obtain(
         self, way: Download | ImageFiles | GoModules | PythonPackage, tool: Tool, into: Path, go: Path | None
     ) -> str:
-        """Put a tool's binaries into a folder, and return their origin."""
+        """Put a tool's binaries into a directory, and return their origin."""
         if isinstance(way, Download):
             return download.obtain(way, tool, into, self.fetcher)
         if isinstance(way, ImageFiles):
             return image_files.obtain(way, tool, into, self.fetcher)
         if isinstance(way, PythonPackage):
             return packages.obtain_python(way, tool, into)
-        assert go is not None, "by() gets Go for every build"  # noqa: S101
-        # C code cannot be cross-compiled here, whatever is installed.
+        assert go is not None, "Go must be installed before a source build"  # noqa: S101
+        # C code cannot be cross-compiled here, so install the C toolchain only for native builds.
         if way.headers and tool.target == here():
             for package in ("gcc", "libc6-dev", "pkg-config", way.headers):
                 self.apt.obtain(DebianPackage(package=package))
@@ -138,7 +138,7 @@ class Installer:
             raise WayError(f"needs Go; {error}") from error
 
     def for_machines(self, architecture: str) -> Callable[[str], Path]:
-        """Return a function that gives the path of a program for Linux machines, and installs it on first use."""
+        """Return a function that looks up a program for Linux machines, and installs the program on first use."""
         machines = Platform("linux", architecture)
 
         def binary(name: str) -> Path:
@@ -149,12 +149,12 @@ class Installer:
 
 
 def is_mirror(way: Way) -> bool:
-    """Return whether a fallback gives the official bytes, and so is no substitute."""
+    """Return whether a fallback provides the same bytes as the official download, and so is not a substitute."""
     return isinstance(way, PythonPackage) and way.identical
 
 
 def is_substitute(tool: Tool, receipt: store.Receipt) -> bool:
-    """Return whether the cached copy of a tool stands in for an official download."""
+    """Return whether the cached copy of a tool is a substitute for an official download."""
     fallback = receipt.source.startswith((go_build.SOURCE, packages.SOURCE))
     return fallback and bool(tool.official_url) and not is_mirror(tool.ways[-1])
 

@@ -1,17 +1,17 @@
-"""Ctrl-C ends a command in one line wherever it is, also while Python still reads the command's modules."""
+"""Print one line instead of a traceback on Ctrl-C, even while Python is still importing modules."""
 
 import sys
 from types import TracebackType
 
 
 def end_in_one_line() -> None:
-    """For the first line of a program: what nobody catches says a word instead of a traceback."""
-    otherwise = sys.excepthook
+    """Install an exception hook that prints `interrupted` for KeyboardInterrupt. Call this first in a program."""
+    previous_hook = sys.excepthook
 
-    def say(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+    def hook(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
         if issubclass(kind, KeyboardInterrupt):
             print("\ninterrupted", file=sys.stderr)
         else:
-            otherwise(kind, error, trace)
+            previous_hook(kind, error, trace)
 
-    sys.excepthook = say
+    sys.excepthook = hook

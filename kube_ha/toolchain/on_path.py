@@ -1,4 +1,4 @@
-"""Looks for tools on PATH and asks them for their version."""
+"""Find tools on PATH and check their versions."""
 
 import os
 import shutil
@@ -16,66 +16,67 @@ SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
 @dataclass(frozen=True)
 class Found:
-    """A good enough tool: where its binaries are, and its version ("" where none was asked for)."""
+    """A suitable tool on PATH. `version` is empty if any version is accepted."""
 
     binaries: Mapping[str, Path]
     version: str
 
 
 class NotGoodEnoughError(Exception):
-    """The tool on PATH will not do; the message says why."""
+    """The tool is not on PATH, or its version is not suitable."""
 
 
 def search_path() -> str:
-    """PATH without the toolchain's own links, with the system's folders for administrators."""
-    own = cache.bin_dir()
-    folders = [folder for folder in os.environ.get("PATH", "").split(os.pathsep) if folder and Path(folder) != own]
+    """Return PATH without the toolchain's own links, plus the system's sbin directories."""
+    toolchain_bin = cache.bin_dir()
+    folders = [
+        folder for folder in os.environ.get("PATH", "").split(os.pathsep) if folder and Path(folder) != toolchain_bin
+    ]
     return os.pathsep.join([*folders, *(folder for folder in SYSTEM_FOLDERS if folder not in folders)])
 
 
 def printed_version(command: list[str]) -> str | None:
-    """The version that a program prints when asked, or None where it prints none within 10 s."""
+    """Run a command and return the version that it prints, or None if it prints no version within 10 s."""
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False, errors="replace")
+        result = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False, errors="replace")
     except (OSError, subprocess.TimeoutExpired):
         return None
-    return version_in(done.stdout) or version_in(done.stderr)
+    return version_in(result.stdout) or version_in(result.stderr)
 
 
 def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -> Found:
-    """The tool on PATH.
+    """Find a tool on PATH.
 
     Raises:
-        NotGoodEnoughError: it is not there, or not good enough.
+        UnsuitableToolError: The tool is missing, or its version is not suitable.
     """
     if tool.match is Match.NEVER:
         raise NotGoodEnoughError("only the pinned build is used")
     first = next(iter(tool.binaries))
-    found = {first: located(first)}
+    paths = {first: located(first)}
     for name in [*tool.binaries, *tool.beside]:
-        found[name] = located(name) if tool.match is Match.ANY else neighbour(found[first], name)
-    version = None if tool.match is Match.ANY else ask([str(found[first]), *tool.asks])
+        paths[name] = located(name) if tool.match is Match.ANY else neighbour(paths[first], name)
+    version = None if tool.match is Match.ANY else ask([str(paths[first]), *tool.asks])
     if not good_enough(tool, version):
-        raise NotGoodEnoughError(f"{found[first]} is {version or 'of no known version'}, want {wanted(tool)}")
-    return Found(binaries={name: found[name] for name in tool.binaries}, version=version or "")
+        raise NotGoodEnoughError(f"{paths[first]} is {version or 'an unknown version'}, expected {wanted(tool)}")
+    return Found(binaries={name: paths[name] for name in tool.binaries}, version=version or "")
 
 
 def wanted(tool: Tool) -> str:
-    """The acceptable versions, for a message."""
+    """Describe the acceptable versions for an error message."""
     return f"{tool.match} {tool.version}" if tool.match is not Match.ANY else Match.ANY.value
 
 
 def located(name: str) -> Path:
-    """The first executable of that name."""
     path = shutil.which(name, path=search_path())
     if path is None:
-        raise NotGoodEnoughError(f"no {name}")
+        raise NotGoodEnoughError(f"{name} not found on PATH")
     return Path(path)
 
 
 def neighbour(first: Path, name: str) -> Path:
-    """The executable `name` of the same installation as `first`: beside it, or beside what it is a link to."""
+    """Return the executable `name` from the same installation as `first`: next to `first` or to its link target."""
     for folder in (first.parent, first.resolve().parent):
         if os.access(folder / name, os.X_OK):
             return folder / name
-    raise NotGoodEnoughError(f"{first} has no {name} beside it")
+    raise NotGoodEnoughError(f"{name} not found next to {first}")

@@ -1,7 +1,7 @@
-"""`make outdated`: which pinned versions have newer ones, as their registries say, and how to take them.
+"""`kube-ha outdated`: list the pinned versions that have newer releases, and explain how to upgrade.
 
-Tools are asked for by their Go modules, the program's libraries at the Python package index, and what machines of a
-cloud get from Debian by apt. A newest fix is of the minor version that is pinned.
+Tools are looked up by their Go modules, libraries in the Python package index, and Debian packages with apt. The
+"newest fix" is the newest patch release of the pinned minor version.
 """
 
 import json
@@ -24,34 +24,39 @@ from kube_ha.toolchain.way_error import WayError, run
 REPOSITORY: Final = Path(__file__).parents[2]
 RELEASED: Final = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 ARCHITECTURE: Final = "amd64"
-"""Both locks of Debian's packages are made at once."""
+"""Only one architecture is checked, because both Debian lock files are generated together."""
 
 HOW: Final = """\
-To take one: of a tool, its version in kube_ha/toolchain/versions.py (of Kubernetes and etcd: kube_ha/releases.py), its
-module under kube_ha/offline/tools/go and its checksums in kube_ha/toolchain/checksums.py (the tests name what is
-missing); of a library, the command at the head of requirements.lock; of Debian,
-`.venv/bin/python -m kube_ha.toolchain.debian_lock`. `make up` then rolls it through the machines, one at a time."""
+To upgrade:
+- A tool: change its version in kube_ha/toolchain/versions.py (Kubernetes and etcd: kube_ha/releases.py), its module
+  under kube_ha/offline/tools/go and its checksums in kube_ha/toolchain/checksums.py. The tests list what is missing.
+- A library: run the command at the top of requirements.lock.
+- Debian packages: run `.venv/bin/python -m kube_ha.toolchain.debian_lock`.
+Then run `kube-ha up`, which updates the machines one at a time."""
 
 
 @dataclass(frozen=True)
 class Newer:
-    """Something pinned that has a newer version."""
+    """A pinned dependency that has a newer version."""
 
     name: str
     pinned: str
     fix: str
-    """The newest of the same minor version; empty where that is pinned, or where versions have no such part."""
+    """Newest patch release of the pinned minor version. Empty if that release is pinned or there are no minor versions.
+    """
     newest: str
 
 
 def newer(name: str, pinned: str, released: Iterable[str]) -> Newer | None:
-    """The versions after a pinned one; None if it is the newest. Previews of a release are none."""
-    numbers = sorted(numbered(found) for one in released if (found := RELEASED.fullmatch(one)))
-    own = RELEASED.fullmatch(pinned)
-    if own is None or not numbers or numbers[-1] <= numbered(own):
+    """Return the releases newer than `pinned`, or None if there are none. Pre-releases are ignored."""
+    numbers = sorted(numbered(match) for version in released if (match := RELEASED.fullmatch(version)))
+    pinned_match = RELEASED.fullmatch(pinned)
+    if pinned_match is None or not numbers or numbers[-1] <= numbered(pinned_match):
         return None
-    same = [number for number in numbers if number[:2] == numbered(own)[:2] and number > numbered(own)]
-    return Newer(name, pinned, dotted(same[-1]) if same else "", dotted(numbers[-1]))
+    patches = [
+        number for number in numbers if number[:2] == numbered(pinned_match)[:2] and number > numbered(pinned_match)
+    ]
+    return Newer(name, pinned, dotted(patches[-1]) if patches else "", dotted(numbers[-1]))
 
 
 def numbered(found: re.Match[str]) -> tuple[int, ...]:
@@ -63,89 +68,89 @@ def dotted(number: Sequence[int]) -> str:
 
 
 def module(tool: Tool) -> str | None:
-    """The Go module whose versions are a tool's; None where it is built from none."""
+    """Return the Go module that a tool's versions come from, or None if the tool is not built with Go."""
     if tool.name == "go":
         return "go"
-    built = next((way for way in tool.ways if isinstance(way, GoModules)), None)
-    if built is None:
+    go_build = next((way for way in tool.ways if isinstance(way, GoModules)), None)
+    if go_build is None:
         return None
-    package = next(iter(built.packages.values()))
-    if tool.name == "coredns":  # Its main package is ours.
+    package = next(iter(go_build.packages.values()))
+    if tool.name == "coredns":  # Its main package is in this repository.
         package = "github.com/coredns/coredns"
     required: list[str] = re.findall(
         r"^(?:require |\t)(\S+) v",
-        (REPOSITORY / "kube_ha/offline/tools/go" / built.module / "go.mod").read_text(),
+        (REPOSITORY / "kube_ha/offline/tools/go" / go_build.module / "go.mod").read_text(),
         re.MULTILINE,
     )
-    return max((one for one in required if f"{package}/".startswith(f"{one}/")), key=len)
+    return max((candidate for candidate in required if f"{package}/".startswith(f"{candidate}/")), key=len)
 
 
 def tools(go: Path) -> Iterator[Newer | None]:
-    """Raises `WayError` where the module proxy does not answer."""
-    modules = {tool.name: found for tool in TOOLS if (found := module(tool))}
-    with tempfile.TemporaryDirectory() as nowhere:
-        asked = [f"{one}@latest" for one in sorted(set(modules.values()))]
-        told = run([go, "list", "-m", "-versions", "-json", *asked], cwd=Path(nowhere))
-    released = {one["Path"]: one.get("Versions", []) for one in documents(told)}
+    """Yield the newer versions of the Go tools. Raise `WayError` if the module proxy does not respond."""
+    modules = {tool.name: path for tool in TOOLS if (path := module(tool))}
+    with tempfile.TemporaryDirectory() as empty_dir:
+        queries = [f"{item}@latest" for item in sorted(set(modules.values()))]
+        output = run([go, "list", "-m", "-versions", "-json", *queries], cwd=Path(empty_dir))
+    released = {item["Path"]: item.get("Versions", []) for item in documents(output)}
     for tool in TOOLS:
         if tool.name in modules:
             yield newer(tool.name, tool.version, released[modules[tool.name]])
 
 
 def documents(text: str) -> Iterator[dict[str, Any]]:
-    """JSON objects that follow each other."""
-    decoder, at = json.JSONDecoder(), 0
-    while at < len(text.rstrip()):
-        found, at = decoder.raw_decode(text, at)
-        yield found
-        at += len(text[at:]) - len(text[at:].lstrip())
+    """Parse concatenated JSON objects."""
+    decoder, offset = json.JSONDecoder(), 0
+    while offset < len(text.rstrip()):
+        document, offset = decoder.raw_decode(text, offset)
+        yield document
+        offset += len(text[offset:]) - len(text[offset:].lstrip())
 
 
 def libraries() -> Iterator[Newer]:
-    """Those that pyproject.toml names; what they need comes along with them."""
+    """Yield the outdated libraries that pyproject.toml lists. Indirect dependencies are upgraded with them."""
     project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
-    named = [
+    requirements = [
         *project["project"]["dependencies"],
-        *(one for group in project["dependency-groups"].values() for one in group),
+        *(item for group in project["dependency-groups"].values() for item in group),
     ]
-    direct = {re.split(r"[^\w.-]", one)[0].lower() for one in named}
-    told = run([sys.executable, "-m", "uv", "pip", "list", "--outdated", "--format=json", "--python", sys.executable])
-    for one in json.loads(told[told.index("[") :]):
-        if one["name"].lower() in direct:
-            yield Newer(one["name"], one["version"], "", one["latest_version"])
+    direct = {re.split(r"[^\w.-]", item)[0].lower() for item in requirements}
+    output = run([sys.executable, "-m", "uv", "pip", "list", "--outdated", "--format=json", "--python", sys.executable])
+    for item in json.loads(output[output.index("[") :]):
+        if item["name"].lower() in direct:
+            yield Newer(item["name"], item["version"], "", item["latest_version"])
 
 
 def packages() -> Iterator[Newer]:
-    """Of Debian, which publishes nothing but fixes within a release."""
+    """Yield the outdated Debian packages. Within a Debian release, every update is a fix."""
     pinned = {
-        one.fields["Package"]: one.fields["Version"]
-        for one in debian_lock.packages((debian_lock.FOLDER / ARCHITECTURE).read_text())
+        package.fields["Package"]: package.fields["Version"]
+        for package in debian_lock.packages((debian_lock.FOLDER / ARCHITECTURE).read_text())
     }
-    for one in debian_lock.resolved(ARCHITECTURE):
-        name, version = one.fields["Package"], one.fields["Version"]
+    for package in debian_lock.resolved(ARCHITECTURE):
+        name, version = package.fields["Package"], package.fields["Version"]
         if pinned.get(name) != version:
             yield Newer(f"{name} (Debian)", pinned.get(name, "none"), version, version)
 
 
 def main() -> int:
-    """Ask and print; the exit status is 1 where one of the registries could not be asked."""
-    found: list[Newer] = []
+    """Print the outdated dependencies. Return 1 if a registry could not be queried, otherwise 0."""
+    upgrades: list[Newer] = []
     status = 0
-    asked = {
+    checks = {
         "tools": lambda: tools(Installer().go()),
-        "libraries of the program": libraries,
+        "Python libraries": libraries,
         "Debian's packages": packages,
     }
-    for what, ask in asked.items():
+    for label, check in checks.items():
         try:
-            with step(what):
-                found += filter(None, ask())
+            with step(label):
+                upgrades += filter(None, check())
         except WayError as error:
-            complain(f"{what}: {error}")
+            complain(f"{label}: {error}")
             status = 1
-    if found:
-        print_table(("", "pinned", "newest fix", "newest"), map(astuple, found), log_width=None)
-    print(f"\n{HOW}" if found else "nothing is outdated")
+    if upgrades:
+        print_table(("", "pinned", "newest fix", "newest"), map(astuple, upgrades), log_width=None)
+    print(f"\n{HOW}" if upgrades else "nothing is outdated")
     return status
 
 

@@ -1,16 +1,16 @@
-"""Which machines a program is made for: the desk that Pulumi runs on, or the machines of a cloud."""
+"""Target platforms of programs: the workstation that runs Pulumi, or the machines of a cloud."""
 
 import platform
 from dataclasses import dataclass
 from typing import Final
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
-"""As operating systems spell it → as Go, OCI and Debian do."""
+"""Architecture names of Go, OCI and Debian, by the names that operating systems report."""
 
 
 @dataclass(frozen=True)
 class Platform:
-    """An operating system and an architecture, as Go spells them."""
+    """An operating system and an architecture, with Go's names."""
 
     system: str
     architecture: str
@@ -20,6 +20,5 @@ class Platform:
 
 
 def here() -> Platform:
-    """This machine's."""
     machine = platform.machine()
     return Platform(platform.system().lower(), ARCHITECTURES.get(machine, machine))

@@ -1,6 +1,6 @@
-"""The provider plugins tls and random for local stacks: the official ones, or mock providers without internet access.
+"""Install the tls and random provider plugins for local stacks, or mock providers if there is no internet access.
 
-Mock providers live in a `PULUMI_HOME` inside the clone, which a cloud stack does not use (see environment.py). The
+Mock providers are kept in a `PULUMI_HOME` inside the clone, which cloud stacks do not use (see environment.py). The
 engine downloads a cloud stack's plugins itself.
 """
 
@@ -30,7 +30,7 @@ SHEBANG = "#!/bin/sh\n"
 
 @dataclass(frozen=True)
 class Plugin:
-    """A provider plugin that is ready."""
+    """An installed provider plugin."""
 
     name: str
     version: str
@@ -52,12 +52,11 @@ def own_home(repository: Path) -> Path:
 
 
 def standing_in(repository: Path) -> bool:
-    """Return whether this clone has mock providers."""
     return any(is_mock(own_home(repository), name) for name in NAMES)
 
 
 def is_mock(pulumi_home: Path, name: str) -> bool:
-    """Return whether the plugin `name` in a `PULUMI_HOME` is one of our mock providers."""
+    """Return whether the plugin `name` in a `PULUMI_HOME` is a kube-ha mock provider."""
     for path in pulumi_home.glob(f"plugins/resource-{name}-v*/pulumi-resource-{name}"):
         with path.open("rb") as executable:
             start = executable.read(4096)
@@ -78,14 +77,13 @@ def stacks_with_keys(repository: Path) -> list[str]:
 
 
 def wants_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) -> bool:
-    """Return whether this run uses the mock providers."""
     if standing_in(repository):
         if not fetcher.is_online(PLUGIN_HOST):
             substitutes.origins.add(PLUGIN_HOST)
             return True
-        # Another provider could replace the CAs of a running cluster.
+        # Switching providers could replace the CAs of a running cluster.
         if running := stacks_with_keys(repository):
-            warn(f"keeping the mock providers that made the keys of {', '.join(running)}, until `make down`")
+            warn(f"keeping the mock providers that created the keys of {', '.join(running)}, until `kube-ha down`")
         return bool(running)
     if official_installed():
         return False
@@ -98,14 +96,14 @@ def wants_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) ->
 
 
 def official_installed() -> bool:
-    return all(folder(shared_home(), *each).is_dir() for each in versions().items())
+    return all(folder(shared_home(), *entry).is_dir() for entry in versions().items())
 
 
 def ensure(repository: Path, *, mocks: bool) -> list[Plugin]:
     """Install the mock providers, or install the official plugins and remove the mock providers.
 
     Raises:
-        WayError: an official plugin could not be installed.
+        WayError: An official plugin could not be installed.
     """
     for name, version in versions().items():
         if mocks:
@@ -114,23 +112,23 @@ def ensure(repository: Path, *, mocks: bool) -> list[Plugin]:
             install(name, version)
     if not mocks:
         shutil.rmtree(own_home(repository) / "plugins", ignore_errors=True)
-    return [Plugin(*each, "mock provider" if mocks else "official plugin") for each in versions().items()]
+    return [Plugin(*entry, "mock provider" if mocks else "official plugin") for entry in versions().items()]
 
 
 def install(name: str, version: str) -> None:
-    """Download a missing plugin with the Pulumi CLI, which retries and locks by itself."""
+    """Download a missing plugin with the Pulumi CLI, which handles retries and locking."""
     if folder(shared_home(), name, version).is_dir():
         return
     command = [str(cache.binary("pulumi")), "plugin", "install", "resource", name, version]
     env = {**os.environ, "PULUMI_HOME": str(shared_home()), "PULUMI_SKIP_UPDATE_CHECK": "true"}
-    what = f"provider plugin {name} {version}: official download"
-    with step(what):
+    label = f"provider plugin {name} {version}: official download"
+    with step(label):
         try:
             subprocess.run(command, env=env, capture_output=True, text=True, check=True, timeout=INSTALL_SECONDS)
         except subprocess.CalledProcessError as error:
-            raise WayError(f"{what} failed: {error.stderr.strip() or f'exit code {error.returncode}'}") from error
+            raise WayError(f"{label} failed: {error.stderr.strip() or f'exit code {error.returncode}'}") from error
         except subprocess.TimeoutExpired as error:
-            raise WayError(f"{what} took more than {INSTALL_SECONDS} s. Run the command again") from error
+            raise WayError(f"{label} took more than {INSTALL_SECONDS} s. Run the command again") from error
 
 
 def folder(pulumi_home: Path, name: str, version: str) -> Path:
@@ -139,15 +137,15 @@ def folder(pulumi_home: Path, name: str, version: str) -> Path:
 
 
 def stand_in(repository: Path, name: str, version: str) -> None:
-    """Install a mock provider where the CLI looks for the plugin. On PATH it would cause a warning in every run."""
+    """Install a mock provider in the plugin directory. A plugin on PATH would cause a warning in every run."""
     path = launcher(repository, name, version)
     for other in path.parents[1].glob(f"resource-{name}-v*/"):
         if other != path.parent:
             shutil.rmtree(other)
     if not path.is_file() or path.read_text() != script(name):
-        with cache.writing(path) as fresh:
-            fresh.write_text(script(name))
-            fresh.chmod(0o755)
+        with cache.writing(path) as temp_file:
+            temp_file.write_text(script(name))
+            temp_file.chmod(0o755)
 
 
 def launcher(repository: Path, name: str, version: str) -> Path:

@@ -1,5 +1,4 @@
-"""Tells the user what takes long: a spinner on a terminal, plain lines elsewhere (a CI log, a pipe), or what display a
-program has."""
+"""Show the progress of long steps: a spinner on a terminal, plain lines in logs, or a program's own display."""
 
 import contextvars
 import sys
@@ -16,31 +15,30 @@ from rich.text import Text
 from kube_ha.places import typed
 
 HEARTBEAT_SECONDS = 30.0
-"""How often a log without a terminal is told that something still runs: CI ends what is silent for long."""
+"""Seconds between progress lines when there is no terminal. CI systems stop jobs that are silent for too long."""
 
 DISPLAY_SECONDS = 3.0
-"""How often a program's display is told, which shows the last that it was told."""
+"""Seconds between updates of a program's display, which shows only the latest message."""
 
 NAMED_STEPS = 3
-"""How many of the remaining steps a progress line names."""
+"""Number of remaining steps that a progress line lists by name."""
 
 
 class Messages(Console):
-    """The console for messages. They name commands as the reader types them."""
+    """Console that adapts commands in messages to the way kube-ha is installed."""
 
     def print(self, *objects: Any, **options: Any) -> None:
-        """Print them."""
-        super().print(*(typed(one) if isinstance(one, str) else one for one in objects), **options)
+        super().print(*(typed(item) if isinstance(item, str) else item for item in objects), **options)
 
 
-# Messages hold what others wrote: lists, URNs and paths in brackets are no markup.
+# Messages contain external text. Brackets in lists, URNs and paths must not be parsed as markup.
 console = Messages(stderr=True, highlight=False, markup=False)
 
 Tell = Callable[[str], None]
 
 
 class Running:
-    """This process's current step; one thing at a time."""
+    """Progress state of this process, which runs one step at a time."""
 
     def __init__(self) -> None:
         self.display: Tell | None = None
@@ -53,12 +51,11 @@ running = Running()
 
 
 def complain(message: object, head: str = "error:") -> None:
-    """Say what went wrong."""
     console.print(Text(head, "red"), str(message), soft_wrap=True)
 
 
 def say(message: str) -> None:
-    """Tell the user something."""
+    """Show a message in the program's display, or on the console if there is no display."""
     if running.display:
         running.display(message)
     else:
@@ -66,7 +63,7 @@ def say(message: str) -> None:
 
 
 def warn(message: str) -> None:
-    """Print a line that stays visible, also in a program's display."""
+    """Print a warning that stays visible, even in a program's display."""
     if running.warn:
         running.warn(message)
     else:
@@ -74,7 +71,7 @@ def warn(message: str) -> None:
 
 
 def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], log_width: int | None = 240) -> None:
-    """Print a table to standard output. A log has no width to keep to, and gets `log_width`."""
+    """Print a table to standard output. Without a terminal, the width is `log_width`."""
     table = Table(*columns, box=None, pad_edge=False, show_header=bool(columns))
     for row in rows:
         table.add_row(*row)
@@ -82,7 +79,7 @@ def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], 
 
 
 def far(how: str) -> None:
-    """Say how far the step is that runs."""
+    """Update the progress text of the current step."""
     running.far = f" {how}"
     running.show(running.far)
 
@@ -98,7 +95,7 @@ def shown_by(display: Tell, warnings: Tell | None = None) -> Iterator[None]:
 
 
 def position(names: Sequence[str], index: int) -> str:
-    """Describe a step's place in a list of steps, with the next ones that remain."""
+    """Describe a step's position in a list of steps, and name the next steps."""
     remaining = names[index + 1 :]
     more = f" and {len(remaining) - NAMED_STEPS} more" if len(remaining) > NAMED_STEPS else ""
     then = f"; then {', '.join(remaining[:NAMED_STEPS])}{more}" if remaining else ""
@@ -107,49 +104,49 @@ def position(names: Sequence[str], index: int) -> str:
 
 @contextmanager
 def step(what: str, position: str = "") -> Iterator[None]:
-    """Show `what` and its position among other steps while the block runs, and its duration when it succeeds."""
+    """Show `description` and `position` while the block runs, and the duration when the block succeeds."""
     started = time.monotonic()
     running.far = ""
-    shown = f"{what} ({position})" if position else what
+    label = f"{what} ({position})" if position else what
     if running.display:
         display = running.display
-        display(f"{shown} …")
-        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{shown} …{running.far}")):
+        display(f"{label} …")
+        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{label} …{running.far}")):
             yield
         return
     if console.is_terminal:
-        with console.status(f"{shown} …") as status:
-            running.show = lambda far: status.update(f"{shown} …{far}")
+        with console.status(f"{label} …") as status:
+            running.show = lambda progress_text: status.update(f"{label} …{progress_text}")
             try:
                 yield
             finally:
                 running.show = lambda _: None
     else:
-        console.print(f"{shown} …", soft_wrap=True)
+        console.print(f"{label} …", soft_wrap=True)
         with heartbeat(HEARTBEAT_SECONDS, lambda: console.print(still(what, started), soft_wrap=True)):
             yield
     console.print(f"{what}: {time.monotonic() - started:.0f} s", soft_wrap=True)
 
 
 def still(what: str, started: float) -> str:
-    """A line for a log."""
+    """Return a progress line for a step that is still running."""
     return f"{what} …{running.far} {time.monotonic() - started:.0f} s so far"
 
 
 @contextmanager
 def heartbeat(seconds: float, beat: Callable[[], None]) -> Iterator[None]:
-    """Call `beat` every now and then while the block runs."""
-    over = threading.Event()
+    """Call `beat` every `seconds` while the block runs."""
+    finished = threading.Event()
 
     def beats() -> None:
-        while not over.wait(seconds):
+        while not finished.wait(seconds):
             beat()
 
-    # A program's display may belong to the context that it runs in.
+    # A program's display may depend on context variables, so copy the context to the thread.
     thread = threading.Thread(target=contextvars.copy_context().run, args=(beats,), daemon=True)
     thread.start()
     try:
         yield
     finally:
-        over.set()
+        finished.set()
         thread.join()

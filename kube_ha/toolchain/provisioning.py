@@ -1,4 +1,4 @@
-"""Installs a list of tools and what the Pulumi engine needs: plans first, then shows the remaining steps."""
+"""Install a list of tools and the Pulumi engine's prerequisites. All steps are planned first, to show progress."""
 
 import shutil
 from collections.abc import Sequence
@@ -17,25 +17,25 @@ from kube_ha.toolchain.way_error import WayError
 LOG_WIDTH: Final = 200
 GIB: Final = 1 << 30
 BUILD_GIB: Final = 14
-"""Free disk for the first source build: Go's caches, the programs and the machine image."""
+"""Free disk space that the first source build needs for Go's caches, the programs and the machine image."""
 
 
 def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
-    """Install the missing tools. If none is missing, another installing process is not waited for.
+    """Install the missing tools. If no tool is missing, do not wait for another installing process.
 
     Args:
-        tools: the tools to install.
-        quiet: whether the table of tools is left out when nothing is new.
-        substitutes: whether source builds and mock providers may replace unreachable downloads.
-        then: names of the caller's later steps, for the progress line.
+        tools: The tools to install.
+        quiet: Whether to omit the table of tools when nothing was installed.
+        substitutes: Whether source builds and mock providers may replace unreachable downloads.
+        then: Names of the caller's later steps, for the progress line.
 
     Raises:
-        WayError: a tool could not be installed. The run stops there, and the next run resumes.
+        WayError: A tool could not be installed. The next run resumes at that tool.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
-    plan = {each.name: installer.choose(each) for each in tools if not installer.present(each)}
-    with_engine = any(each.name == "pulumi" for each in tools)
-    # A stack that allows no substitutes leaves its plugins to the engine.
+    plan = {item.name: installer.choose(item) for item in tools if not installer.present(item)}
+    with_engine = any(item.name == "pulumi" for item in tools)
+    # If substitutes are not allowed, the engine downloads the plugins itself.
     with_plugins = with_engine and substitutes
     mocks = with_plugins and plugins.wants_mocks(environment.REPOSITORY, installer.fetcher, installer.substitutes)
     installer.substitutes.announce()
@@ -46,13 +46,13 @@ def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, the
     steps = [*plan, *then]
     positions = {name: position(steps, index) for index, name in enumerate(steps)}
     with store.lock(waiting) if plan or not python_host.ready() else nullcontext():
-        installed = [installer.install(each, positions.get(each.name, "")) for each in tools]
+        installed = [installer.install(item, positions.get(item.name, "")) for item in tools]
         if with_engine:
             python_host.ensure()
-    rows = [(each.tool.name, each.version, each.source) for each in installed]
+    rows = [(item.tool.name, item.version, item.source) for item in installed]
     if with_plugins:
-        ready = plugins.ensure(environment.REPOSITORY, mocks=mocks)
-        rows += [(f"pulumi plugin {each.name}", each.version, each.source) for each in ready]
+        installed_plugins = plugins.ensure(environment.REPOSITORY, mocks=mocks)
+        rows += [(f"pulumi plugin {item.name}", item.version, item.source) for item in installed_plugins]
     if plan or not quiet:
         print_table(("tool", "version", "from"), dict.fromkeys(rows), LOG_WIDTH)
     if builds:
@@ -69,6 +69,6 @@ def check_room_for_builds() -> None:
     free = shutil.disk_usage(cache.root()).free / GIB
     if free < BUILD_GIB and not go_build.caches().exists():
         raise WayError(
-            f"building the tools from source needs {BUILD_GIB} GiB in {cache.root()}, and {free:.1f} GiB are free."
-            " Free some space, or set XDG_CACHE_HOME to a folder on a larger disk"
+            f"building the tools from source needs {BUILD_GIB} GiB in {cache.root()}, but only {free:.1f} GiB"
+            " are free. Free some space, or set XDG_CACHE_HOME to a folder on a larger disk"
         )

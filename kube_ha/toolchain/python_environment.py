@@ -22,20 +22,20 @@ def is_usable(folder: Path) -> bool:
 
 
 def ensure(folder: Path) -> str:
-    """Make `folder` a usable environment. Return an error message, or an empty string on success."""
+    """Make `folder` a usable virtual environment. Return an error message, or an empty string on success."""
     if is_usable(folder):
         return ""
     if sys.version_info < MINIMUM:
         return (
-            f"kube-ha needs Python 3.11 or newer, and {sys.executable} is {VERSION}. Install a newer Python and name"
-            " it, for example: make PYTHON=python3.12 up"
+            f"kube-ha needs Python 3.11 or newer, but {sys.executable} is {VERSION}. Install a newer Python"
+            " and select it, for example: make PYTHON=python3.12 up"
         )
-    made = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "venv", "--clear", folder], capture_output=True, text=True, check=False
     )
-    if made.returncode == 0:
+    if result.returncode == 0:
         return ""
-    output = (made.stdout + made.stderr).strip()
+    output = (result.stdout + result.stderr).strip()
     if "ensurepip" in output and shutil.which("apt-get"):
         return f"Python {VERSION} cannot create virtual environments. Run: {INSTALL_VENV}"
     return f"{sys.executable} could not create {folder}: {output}"

@@ -1,4 +1,4 @@
-"""Boot and stop machines. A machine is a systemd-nspawn container with a real init and its own namespaces and cgroups."""
+"""Boot and stop machines, which are systemd-nspawn containers with their own init, namespaces and cgroups."""
 
 import contextlib
 import os

@@ -32,7 +32,7 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
 def failure(
     verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], taken: float
 ) -> str:
-    """Return the timeout error: each machine's last status and console lines, and the host's CPU usage if it was high."""
+    """Return the timeout error, with each machine's status and console lines, and the CPU usage if it was high."""
     parts = [f"{len(missing)} machines are not {verb} after {seconds:.0f} s"]
     if taken >= FULL:
         parts.append(

@@ -73,7 +73,7 @@ def struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset())
 def add(
     properties: struct_pb2.Struct, more: Mapping[str, Any], secrets: frozenset[str] = frozenset()
 ) -> struct_pb2.Struct:
-    """Return a copy of `properties`, with wrappers intact, merged with `extra`. Mark the names in `secrets` as secret."""
+    """Return a copy of `properties` merged with `extra`, keeping wrappers. Mark the names in `secrets` as secret."""
     merged = struct_pb2.Struct()
     merged.CopyFrom(properties)
     merged.MergeFrom(struct(more, secrets))

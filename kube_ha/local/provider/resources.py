@@ -153,7 +153,7 @@ class LocalResource(pulumi.CustomResource):
         super().__init__(f"local:index:{type(self).__name__}", resource_name, props, opts)
 
     def translate_input_property(self, prop: str) -> str:
-        """Convert a property name to camelCase. Local cloud names contain no underscores, so map keys are unaffected."""
+        """Convert a property name to camelCase. Map keys are unaffected: local cloud names have no underscores."""
         return camel(prop)
 
     def translate_output_property(self, prop: str) -> str:

@@ -1,4 +1,4 @@
-"""Validated specifications of the local cloud's resources, shared by the provider, the supervisor and the state file."""
+"""Validated specs of the local cloud's resources, shared by the provider, the supervisor and the state file."""
 
 import hashlib
 import json
