@@ -29,8 +29,6 @@ TOGETHER: Final = 8
 
 @dataclass(frozen=True)
 class Request:
-    """A successful API request that modified an object."""
-
     at: float
     did: frozenset[str]
     """Possible effects on the object: `created`, `changed` or `deleted`."""

@@ -26,6 +26,11 @@ class Rotated:
     def key(self) -> str:
         return f"{NAMESPACE}:{self.name}"
 
+    @property
+    def command(self) -> str:
+        """The command that performs one step of this rotation."""
+        return "kube-ha rotate-cas" if self.name == "authorities" else f"kube-ha rotate-{self.name}"
+
     def wanted(self, settings: Settings) -> AuthoritySettings:
         generations: AuthoritySettings = getattr(settings, self.name)
         return generations
@@ -70,7 +75,6 @@ def said(generations: AuthoritySettings) -> str:
 
 
 def write(engine: Engine, rotated: Rotated, generations: AuthoritySettings) -> None:
-    """Write the generations to the stack's configuration."""
     engine.read("config", "rm", rotated.key, "--stack", engine.stack)
     values = {f"{rotated.key}.signing": generations.signing}
     values |= {f"{rotated.key}.trusted[{index}]": number for index, number in enumerate(generations.trusted)}

@@ -35,7 +35,6 @@ def show(engine: Engine, kind: str, address: str) -> int:
 
 
 def remind(engine: Engine) -> None:
-    """Before the first update, remind the user to configure their own load balancer. The nodes wait for it."""
     endpoint = configuration.settings(engine).load_balancer.endpoint
     if endpoint is not None and not engine.resources():
         say(

@@ -33,8 +33,6 @@ DETECTION_SECONDS: Final = 7.0
 
 @dataclass(frozen=True)
 class Front:
-    """An API address and the TLS context that verifies its certificate."""
-
     host: str
     port: int
     tls: ssl.SSLContext
@@ -43,7 +41,6 @@ class Front:
         return f"{self.host}:{self.port}"
 
     def connected(self) -> ssl.SSLSocket:
-        """Open a TLS connection. Raise `OSError` on failure."""
         tcp_socket = socket.create_connection((self.host, self.port), PATIENCE_SECONDS)
         try:
             return self.tls.wrap_socket(tcp_socket, server_hostname=self.host)
@@ -87,7 +84,6 @@ def findings(
 
 
 def unreachable(front: Front) -> Finding | None:
-    """Return a problem if a TLS handshake with the API server fails, otherwise None."""
     for tries_left in reversed(range(TRIES)):
         try:
             front.connected().close()
@@ -170,14 +166,13 @@ def shares(front: Front, nodes: dict[str, Front]) -> Iterator[Finding]:
 
 
 def unready(nodes: dict[str, Front]) -> list[str]:
-    """Return the nodes that fail a direct readiness check."""
     with ThreadPoolExecutor(len(nodes)) as pool:
         answers = pool.map(Front.ready, nodes.values())
         return [name for name, ready in zip(nodes, answers, strict=True) if not ready]
 
 
 def count(front: Front, nodes: dict[str, Front], times: int) -> tuple[Counter[str], int]:
-    """Open `times` connections. Return the count per node, identified by its certificate, and the number of failures."""
+    """Open `times` connections. Return the count per node (identified by certificate) and the number of failures."""
     counts, failed = Counter[str](), 0
     for _ in range(times):
         try:
@@ -191,7 +186,6 @@ def count(front: Front, nodes: dict[str, Front], times: int) -> tuple[Counter[st
 
 
 def silent(front: Front, seconds: float) -> Finding:
-    """Test whether a connection stays open while it is idle for `seconds`."""
     connection = http.client.HTTPSConnection(front.host, front.port, timeout=PATIENCE_SECONDS, context=front.tls)
     try:
         for pause in (seconds, 0):

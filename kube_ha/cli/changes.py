@@ -95,7 +95,6 @@ def since(text: str, now: datetime) -> float:
 
 
 def rows(changes: Iterable[Change], wanted: Asked, trail: AuditTrail) -> list[Row]:
-    """Return the rows in time order. Consecutive updates of one object share a row."""
     result: list[Row] = []
     latest: dict[Name, Row] = {}
     for change in changes:

@@ -26,7 +26,6 @@ def run(engine: Engine) -> int:
 
 
 def machine_names(resources: Sequence[Resource]) -> set[str]:
-    """Return the names of the control plane nodes and etcd members in a stack's state."""
     declaration = declared(resources) or {}
     return {machine["name"] for role in ("masters", "members") for machine in declaration.get(role, ())}
 
@@ -77,7 +76,6 @@ def is_complete(machines: Mapping[str, Facts], expected: Collection[str]) -> boo
 
 
 def found(memory: Memory) -> Mapping[str, Facts]:
-    """Return each machine's reported settings, by machine name."""
     keys = Keys(memory.uid)
     entries = memory.store.list(keys.all_settings)
     newest = max((entry.modified for entry in entries), default=0.0)

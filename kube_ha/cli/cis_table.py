@@ -38,7 +38,6 @@ def at_least(number: int) -> Wanted:
 
 
 def unless(value: object) -> Wanted:
-    """Require any other value, or no value."""
     return Wanted(f"is not {value}", lambda actual: actual != value)
 
 
@@ -68,8 +67,6 @@ CIPHERS: Final = Wanted("has strong ciphers only", strong)
 
 @dataclass(frozen=True)
 class Value:
-    """A requirement on one effective setting of a component."""
-
     source: str
     path: tuple[str, ...]
     wanted: Wanted
@@ -100,7 +97,6 @@ class File:
         return f"{self.pattern}: {f'owned by {self.owner}' if self.owner else f'{self.most:o} or less'}"
 
     def wrong(self, facts: Facts) -> str | None:
-        """Describe the violations, or return None if all files are correct."""
         files = {path: entry for path, entry in facts["files"].items() if fnmatch(path, self.pattern)}
         if not files and not self.optional:
             return f"{self.pattern} is missing"
@@ -128,8 +124,6 @@ class Other:
 
 @dataclass(frozen=True)
 class Check:
-    """One recommendation of the benchmark."""
-
     number: str
     title: str
     look: Value | File | Other | None
@@ -174,7 +168,6 @@ def kubelet(path: str, wanted: Wanted = SET) -> Value:
 def private(
     mode: str, owner: str, title: str, pattern: str, *, most: int = 0o600, optional: bool = False
 ) -> list[Check]:
-    """Return the two checks for a file: its permissions and its owner."""
     return [
         Check(mode, f"{title}: permissions", File(pattern, most=most, optional=optional)),
         Check(owner, f"{title}: owner", File(pattern, owner="root:root", optional=optional)),
@@ -225,12 +218,12 @@ CHECKS: Final = (
     Check("1.1.21", "Keys: permissions", File(f"{PKI}/*.key", most=0o600)),
     Check(
         "1.2.1", "Anonymous requests are off", api("anonymous-auth", OFF),
-        "Allowed on four exact paths only: health checks for load balancers and kubelets, and discovery for" " kubeadm join.",
+        "Allowed on four exact paths only: health checks, and discovery for kubeadm join.",
     ),
     Check("1.2.2", "There is no file of static tokens", api("token-auth-file", UNSET)),
     Check(
         "1.2.3", "Admission plugin DenyServiceExternalIPs", plugins(has("DenyServiceExternalIPs")),
-        "It would block updates to Services that have external IPs. RBAC or a ValidatingAdmissionPolicy can" " forbid new ones.",
+        "It blocks updates to Services with external IPs. A ValidatingAdmissionPolicy can forbid new ones.",
     ),
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
     Check("1.2.5", "The API server verifies kubelets' certificates", api("kubelet-certificate-authority")),
@@ -239,7 +232,7 @@ CHECKS: Final = (
     Check("1.2.8", "Authorization mode RBAC is on", api("authorization-mode", has("RBAC"))),
     Check(
         "1.2.9", "Admission plugin EventRateLimit", plugins(has("EventRateLimit")),
-        "This plugin is still alpha. API Priority and Fairness, on by default, stops one client from" " starving others.",
+        "The plugin is alpha. API Priority and Fairness already stops one client from starving others.",
     ),
     Check("1.2.10", "No admission plugin AlwaysAdmit", plugins(lacks("AlwaysAdmit"))),
     Check(
@@ -262,7 +255,7 @@ CHECKS: Final = (
     Check("1.2.25", "The API server verifies clients' certificates", api("client-ca-file")),
     Check("1.2.26", "The API server verifies etcd's certificate", api("etcd-cafile")),
     Check("1.2.27", "Encryption at rest is configured", api("encryption-provider-config")),
-    Check("1.2.28", "Encryption at rest uses a strong provider", Other("the first provider of each resource encrypts", encrypts)),
+    Check("1.2.28", "Encryption at rest uses a strong provider", Other("the first provider encrypts", encrypts)),
     Check("1.2.29", "The API server accepts strong ciphers only", api("tls-cipher-suites", CIPHERS)),
     Check("1.2.30", "Tokens of pods expire on time", api("service-account-extend-token-expiration", OFF)),
     Check("1.3.1", "Terminated pods are garbage-collected", manager("terminated-pod-gc-threshold")),
@@ -276,19 +269,19 @@ CHECKS: Final = (
     Check("1.4.2", "The scheduler listens on loopback", scheduler("bind-address", equals("127.0.0.1"))),
     Check("2.1", "etcd has a serving certificate", etcd("client-transport-security/cert-file")),
     Check("2.2", "etcd verifies clients' certificates", etcd("client-transport-security/client-cert-auth", YES)),
-    Check("2.3", "etcd does not use a self-signed serving certificate", etcd("client-transport-security/auto-tls", NOT_YES)),
+    Check("2.3", "etcd self-signs no serving certificate", etcd("client-transport-security/auto-tls", NOT_YES)),
     Check("2.4", "etcd has a peer certificate", etcd("peer-transport-security/cert-file")),
     Check("2.5", "etcd verifies peers' certificates", etcd("peer-transport-security/client-cert-auth", YES)),
-    Check("2.6", "etcd does not use a self-signed peer certificate", etcd("peer-transport-security/auto-tls", NOT_YES)),
+    Check("2.6", "etcd self-signs no peer certificate", etcd("peer-transport-security/auto-tls", NOT_YES)),
     Check("2.7", "etcd has a dedicated CA", Other("etcd's client CA differs from the cluster CA", own_authority)),
     Check(
         "3.1.1", "Users do not authenticate by client certificates", None,
-        "`kube-ha kubeconfig` contains one for the stack's administrator. Users log in through" " kube-ha:authentication.oidc.",
+        "Only `kube-ha kubeconfig` has one, for the administrator. Users use kube-ha:authentication.oidc.",
     ),
-    Check("3.1.2", "Users do not authenticate by service accounts", None, "This is your responsibility. The stack issues no such tokens to users."),
-    Check("3.1.3", "Users do not authenticate by bootstrap tokens", None, "This is your responsibility. `kube-ha worker` creates a token for joining workers."),
+    Check("3.1.2", "Users do not authenticate by service accounts", None, "Your task. The stack issues none."),
+    Check("3.1.3", "Users do not authenticate by bootstrap tokens", None, "Your task. Workers use one to join."),
     Check("3.2.1", "An audit policy is configured", api("audit-policy-file")),
-    Check("3.2.2", "The audit policy covers secrets and changes", Other("Secrets are logged without content, and a catch-all rule exists", covers)),
+    Check("3.2.2", "The audit policy covers secrets and changes", Other("all logged, no Secret content", covers)),
     *private("4.1.1", "4.1.2", "Kubelet's unit", "/etc/systemd/system/kubelet.service"),
     # kube-proxy reads its kubeconfig from a ConfigMap.
     *private("4.1.3", "4.1.4", "kube-proxy's kubeconfig", "/etc/kubernetes/proxy.conf", optional=True),

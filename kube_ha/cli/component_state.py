@@ -48,7 +48,6 @@ def settings_of(resources: Sequence[Resource], cluster: str) -> dict[str, str]:
 
 
 def provider_of(resources: Sequence[Resource], cluster: str, package: str) -> dict[str, Any]:
-    """Return the settings of the provider that manages a cluster's resources."""
     managed = (resource for resource in resources_of(resources, cluster) if resource["type"].startswith(f"{package}:"))
     urn = next((resource["provider"].rpartition("::")[0] for resource in managed if resource.get("provider")), None)
     return next((dict(resource.get("inputs") or {}) for resource in resources if resource["urn"] == urn), {})

@@ -11,7 +11,7 @@ from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 
 
 def of(engine: Engine, namespace: str) -> dict[str, str]:
-    """Return the values in a namespace, by key without the prefix. Non-string values are JSON. Secrets are decrypted."""
+    """Return a namespace's values by unprefixed key. Non-string values are JSON, and secrets are decrypted."""
     if isinstance(engine, ComponentEngine):
         return engine.config(namespace)
     config = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}

@@ -5,7 +5,7 @@ import sys
 from kube_ha.cli.refused import RefusedError
 
 
-def confirm(stack: str, what: str, without_terminal: str = "YES=1 answers") -> None:
+def confirm(stack: str, what: str, without_terminal: str = "To confirm without a prompt, add --yes") -> None:
     """Ask the user to type the cluster's name.
 
     Args:

@@ -62,6 +62,5 @@ def name(resource: Resource) -> str:
 
 
 def described(resource: Resource) -> str:
-    """Return a description such as `Volume local-master-1 (protected)`."""
     kind = resource["type"].split(":")[-1]
     return f"{kind} {name(resource)}" + (" (protected)" if resource.get("protect") else "")

@@ -39,8 +39,6 @@ class DatabaseError(ValueError):
 
 
 class Entry(NamedTuple):
-    """The change to one key in one revision."""
-
     key: bytes
     value: bytes
     deleted: bool
@@ -92,7 +90,7 @@ def summary(file: Path) -> Summary:
 
 
 def cluster_ip(service: bytes) -> str:
-    """Return the ClusterIP of a stored Service, or "" if the value is unreadable, for example because it is encrypted."""
+    """Return a stored Service's ClusterIP, or "" if the value is unreadable, for example because it is encrypted."""
     part = service.removeprefix(PROTOBUF)
     try:
         for number in (RAW, SPEC, CLUSTER_IP):
@@ -172,7 +170,6 @@ class _Tree:
 
 
 def _fnv(content: bytes) -> int:
-    """Return the 64-bit FNV-1a hash."""
     digest = 0xCBF29CE484222325
     for byte in content:
         digest = (digest ^ byte) * 0x100000001B3 & 0xFFFFFFFFFFFFFFFF

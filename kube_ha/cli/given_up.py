@@ -1,6 +1,4 @@
-"""Unprotects resources that were removed from a stack's settings. Their protection would make an update or preview
-fail.
-"""
+"""Unprotects resources that were removed from a stack's settings, so that an update can delete them."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -44,7 +42,6 @@ def members(engine: Engine) -> set[str]:
 
 
 def change(engine: Engine, how: str, resources: list[Resource]) -> None:
-    """Run `pulumi state protect` or `pulumi state unprotect` on the resources."""
     if resources:
         engine.read("state", how, *(resource["urn"] for resource in resources), "--yes", "--stack", engine.stack)
 

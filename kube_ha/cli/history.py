@@ -13,7 +13,7 @@ from kube_ha.node.kubernetes.stored import Name, is_ending, is_kind, named
 
 
 class History:
-    """The snapshots and recorded changes of one cluster. Methods raise `CloudError` if the object store is unreachable."""
+    """A cluster's snapshots and recorded changes. Methods raise `CloudError` if the object store is unreachable."""
 
     def __init__(self, known: Memory) -> None:
         self._store = ChangeStore(known.store, known.uid)
@@ -76,7 +76,6 @@ def deletion(changes: Iterable[Change], namespace: str, kind_and_name: str) -> C
 
 
 def is_meant(one: Name | None, namespace: str, kind_and_name: str) -> bool:
-    """Return whether `namespace` and `kind_and_name` identify the object."""
     if one is None:
         return False
     if not kind_and_name:

@@ -34,7 +34,6 @@ def of(engine: Engine) -> str:
 
 
 def endpoint(kubeconfig: str) -> tuple[str, int]:
-    """Return the API server's host and port."""
     server = urlsplit(cluster(yaml.safe_load(kubeconfig))["server"])
     return str(server.hostname), server.port or 443
 
@@ -54,7 +53,7 @@ def through(kubeconfig: str, port: int) -> str:
 
 
 def answers(kubeconfig: str) -> bool:
-    """Return whether a TLS handshake with the API server succeeds. Another server at the same address does not count."""
+    """Return whether a TLS handshake with the API server succeeds. Another server at its address does not count."""
     entry = cluster(yaml.safe_load(kubeconfig))
     host, port = endpoint(kubeconfig)
     ca_bundle = authorities(kubeconfig).decode() or None

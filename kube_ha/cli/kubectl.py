@@ -35,7 +35,6 @@ class Kubectl:
 
 @contextmanager
 def with_text(kubeconfig: str) -> Iterator[Kubectl]:
-    """Yield a `Kubectl` that uses a temporary file with this kubeconfig content."""
     # A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile("w", prefix="kubeconfig-") as file:
         file.write(kubeconfig)

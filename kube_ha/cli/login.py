@@ -17,7 +17,6 @@ CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
 
 
 def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[str, str]:
-    """Return the environment for running Pulumi on a stack."""
     backend = {} if desk.is_local(stack) else variables(stack, repository, os.environ)
     return {**os.environ, **environment.variables(mocks=desk.allows_substitutes(stack)), **backend}
 

@@ -73,7 +73,6 @@ def zone_of(found: re.Match[str]) -> timezone | None:
 
 
 def dates(text: str, today: date) -> Iterator[date]:
-    """Yield every date that the text could mean."""
     if text in NAMED:
         yield today - timedelta(days=NAMED[text])
     for matched in filter(None, (pattern.fullmatch(text) for pattern in DATES)):

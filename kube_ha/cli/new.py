@@ -91,7 +91,6 @@ def environment(folder: Path) -> Path:
 
 
 def project(python: Path) -> dict[str, Any]:
-    """Return the content of Pulumi.yaml."""
     return {
         "name": "kube-ha",
         "description": "Kubernetes control planes that stay available",

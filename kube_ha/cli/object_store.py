@@ -22,11 +22,11 @@ OF_THE_CLOUD: Final = {
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
 }
-"""For managed control planes: the cloud's replacement for snapshots, and its replacement for the change history."""
+"""Each cloud's replacements for snapshots and for the change history of a managed control plane."""
 
 
 class Store(Protocol):
-    """The object store methods of the agent's `Cloud`, plus `unwrap` for the stack's owner. Methods raise `CloudError`."""
+    """The agent's object store interface, plus `unwrap` for the stack's owner. Methods raise `CloudError`."""
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 
@@ -48,8 +48,6 @@ class Store(Protocol):
 
 
 class LocalStore:
-    """A `Store` that uses the local cloud's control API."""
-
     def __init__(self, bucket: BucketClient) -> None:
         self._bucket = bucket
 

@@ -51,7 +51,6 @@ def workers_of_before(engine: Engine) -> list[str]:
 
 
 def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
-    """Wait until every namespace has exactly these CA fingerprints. Raise `EngineError` on timeout."""
     deadline = time.monotonic() + SECONDS
     while True:
         try:

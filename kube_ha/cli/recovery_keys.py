@@ -39,7 +39,7 @@ def write(memory: Memory, file: Path) -> int:
 
 
 def newest(memory: Memory) -> tuple[str, str] | None:
-    """Return the object key and decrypted content of the newest recovery keys, or None. Raise `CloudError` on failure."""
+    """Return the object key and decrypted content of the newest recovery keys, or None. May raise `CloudError`."""
     stored = memory.store.list(SnapshotKeys(memory.uid).recovery)
     if not stored:
         return None

@@ -63,7 +63,6 @@ def restore(engine: Engine, wanted: Wanted) -> int:
 
 
 def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
-    """Perform `restore`, with `folder` for temporary files."""
     started, storage = time.monotonic(), memory(engine)
     source = chosen(engine, storage, wanted, folder)
     record = record_of(storage)
@@ -178,7 +177,6 @@ def tell(begun: float, line: str) -> float:
 
 
 def await_ready(engine: Engine, begun: float) -> int:
-    """Wait until the API server is ready. Return the exit status."""
     deadline = time.monotonic() + READY_SECONDS
     while time.monotonic() < deadline:
         # Opening API access also fails while no API server is running, so retry that too.
@@ -198,7 +196,6 @@ def await_ready(engine: Engine, begun: float) -> int:
 
 
 def record_of(known: Memory) -> Record:
-    """Return the cluster record. Raise `RefusedError` if the etcd cluster never formed."""
     try:
         return Record.model_validate_json(known.store.get(Keys(known.uid).record)[0])
     except NotFoundError:
@@ -224,7 +221,6 @@ def progress_of(known: Memory, order: RestoreOrder) -> Progress:
 
 
 def presences(known: Memory) -> list[dict[str, Any]]:
-    """Return the records that the machines write about themselves."""
     prefix = Keys(known.uid).presence("").removesuffix(".json")
     return [json.loads(known.store.get(entry.key)[0]) for entry in known.store.list(prefix)]
 

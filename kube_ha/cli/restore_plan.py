@@ -100,7 +100,6 @@ def check(snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[s
 
 
 def refuse_newer(name: str, written_by: str, etcd: str) -> None:
-    """Raise `RefusedError` if a snapshot was written by a newer minor version of etcd than the stack runs."""
     if minor(written_by) > minor(etcd):
         raise RefusedError(
             f"snapshot {name} was written by etcd {written_by}, but this stack runs etcd {etcd}. Restore it"
@@ -122,7 +121,7 @@ def loss(revision: int, taken: float, newest: int | None, now: float, before: Re
 
 
 def lost_revisions(revision: int, newest: int, before: RestoreOrder | None) -> int:
-    """Count the revisions written after a snapshot, excluding the numbers that restores skipped (see `revision_bump`)."""
+    """Count the revisions written after a snapshot, excluding those that restores skipped (see `revision_bump`)."""
     if before is None or newest < before.begins_at or revision >= before.begins_at:
         return max(newest - revision, 0)
     # The snapshot is older than the last restore, so count the writes on both sides of that restore's bump.
@@ -131,15 +130,14 @@ def lost_revisions(revision: int, newest: int, before: RestoreOrder | None) -> i
 
 
 def refuse_while_another_runs(progress: Progress | None, now: float) -> None:
-    """Raise `RefusedError` if another restore is in progress."""
     # An order that no majority can perform is inactive as soon as a member reports that. It has stopped nothing.
     if progress is None or progress.finished or progress.is_impossible or progress.order.withdrawn:
         return
     order = progress.order
     raise RefusedError(
         f"a restore of {order.snapshot} started {max(now - order.time, 0):.0f} s ago and is still in"
-        f" progress: {progress.stage()}. Wait for it to finish, or replace it with `kube-ha restore"
-        " --supersede`"
+        f" progress: {progress.stage()}. Wait for it to finish, or add --supersede to your restore command to"
+        " replace it"
     )
 
 

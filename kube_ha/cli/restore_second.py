@@ -75,8 +75,6 @@ def advanced(known: Memory, source: Source, at: float | None, folder: Path) -> S
 
 
 class Last:
-    """Tracks the revision and time of the last replayed change."""
-
     def __init__(self, revision: int, time: float) -> None:
         self.revision, self.time = revision, time
         self.damage = ""
@@ -118,5 +116,4 @@ def fetched(known: Memory, source: Source, folder: Path) -> Path:
 
 
 def clock(moment: float) -> str:
-    """Format a Unix time in the local time zone."""
     return f"{datetime.fromtimestamp(moment).astimezone():%F %T}"

@@ -132,7 +132,6 @@ def brought(known: Memory, file: Path, services: str | None = None) -> Source:
 
 
 def etcd_of(known: Memory) -> str:
-    """Return the minor version of etcd that the stack is configured to run."""
     desired = size.read(known.store)
     return (desired and desired.etcd) or FORMER
 
@@ -165,6 +164,5 @@ def fit(known: Memory, held: Summary, file: Path) -> str:
 
 
 def listed(names: list[str]) -> str:
-    """Join the first few names, and count the rest."""
     rest = len(names) - SHOWN
     return ", ".join(names[:SHOWN]) + (f" and {rest} more" if rest > 0 else "")

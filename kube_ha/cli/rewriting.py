@@ -30,7 +30,6 @@ Answer = TypeVar("Answer")
 
 
 def encrypt_anew(kubectl: Kubectl) -> None:
-    """Re-encrypt every Secret. Raise `EngineError` if a Secret cannot be written."""
     names = _patiently(partial(listed, kubectl))
     for begin in range(0, len(names), PAGE):
         page = names[begin : begin + PAGE]

@@ -48,8 +48,6 @@ class Rotation(ABC):
 
 
 class Authorities(Rotation):
-    """Rotates the cluster's four CAs."""
-
     rotated = AUTHORITIES
     trust = "every machine also trusts CA generation {newest}. Generation {signing} still signs certificates."
     sign = (

@@ -24,7 +24,6 @@ UNITS = (("d", 86400), ("h", 3600), ("min", 60))
 
 
 def take(memory: Memory) -> int:
-    """Request a snapshot and print its name."""
     console.print("requesting a snapshot …")
     print(asked(memory, RequestKind.SNAPSHOT).snapshot)
     return 0
@@ -45,7 +44,6 @@ def prove(memory: Memory, name: str | None) -> int:
 
 
 def show(memory: Memory) -> int:
-    """Print the table of snapshots, oldest first."""
     snapshot_store = SnapshotStore(memory.store, memory.uid)
     catalogue = snapshot_store.catalogue()
     if not catalogue.snapshots:
@@ -97,7 +95,6 @@ def readable(size: float) -> str:
 
 
 def existing(known: SnapshotStore, name: str) -> Snapshot:
-    """Return the snapshot with this name. Raise `RefusedError` if it does not exist."""
     snapshots = known.catalogue().snapshots
     for snapshot in snapshots:
         if snapshot.name == name:
@@ -144,7 +141,6 @@ def ask(memory: Memory, key: str, request: Request) -> Request:
 
 
 def answer(memory: Memory, key: str) -> Response | None:
-    """Return the latest response, or None if there is none."""
     try:
         return Response.model_validate_json(memory.store.get(key)[0])
     except NotFoundError:

@@ -36,7 +36,6 @@ def signed_since(kubectl: Kubectl) -> datetime:
 
 
 def in_secrets(kubectl: Kubectl) -> list[str]:
-    """Return the Secrets whose token was not signed by the current key."""
     current_key = key_of(kubectl.run("create", "token", "default", f"--namespace={SYSTEM}"))
     secrets = kubectl.get("secrets", "--all-namespaces", f"--field-selector=type={SECRET_TYPE}")["items"]
     tokens = {named(secret): base64.b64decode(secret.get("data", {}).get("token", "")).decode() for secret in secrets}
@@ -44,7 +43,7 @@ def in_secrets(kubectl: Kubectl) -> list[str]:
 
 
 def in_pods(kubectl: Kubectl, since: datetime) -> list[str]:
-    """Return the pods that may have read a token before `since`. Skip kube-system, whose programs reload their tokens."""
+    """Return the pods that may have read a token before `since`. Pods in kube-system reload their tokens."""
     selector = f"--field-selector=metadata.namespace!={SYSTEM},status.phase=Running"
     pods = kubectl.get("pods", "--all-namespaces", selector)["items"]
     old = [pod for pod in pods if created(pod) < since and started(pod) < since + LIFE]
@@ -59,7 +58,6 @@ def key_of(token: str) -> str | None:
 
 
 def has_token(pod: Object) -> bool:
-    """Return whether the pod has a projected service account token."""
     projected = [volume.get("projected", {}) for volume in pod["spec"].get("volumes", [])]
     return any(
         "serviceAccountToken" in source for projection in projected for source in projection.get("sources") or []

@@ -30,7 +30,7 @@ class Deleted:
     overwrite: bool = False
 
     def plain(self) -> "Deleted":
-        """Normalize `kind/namespace/name`, as `kube-ha changes` prints it, and `namespace/NAME` into separate fields."""
+        """Split `kind/namespace/name`, as `kube-ha changes` prints it, or `namespace/NAME` into separate fields."""
         match self.object.split("/"):
             case [kind, namespace, name] if self.namespace in ("", namespace):
                 return replace(self, namespace=namespace, object=f"{kind}/{name}")
@@ -76,8 +76,6 @@ def undelete(engine: Engine, deleted: Deleted) -> int:
 
 @dataclass(frozen=True)
 class State:
-    """An earlier state of the cluster."""
-
     snapshot: str | None = None
     """Base snapshot. With None, the machines use the newest snapshot that contains the requested objects."""
     revision: int = 0
@@ -86,7 +84,7 @@ class State:
 
 
 def meant(known: Memory, deleted: Deleted) -> State:
-    """Return the state that the options select. The default is the state just before the deletion, if it was recorded."""
+    """Return the state that the options select. The default is the state just before the deletion, if recorded."""
     if deleted.snapshot:
         snapshots = SnapshotStore(known.store, known.uid).catalogue().snapshots
         return State(restore_plan.chosen(snapshots, deleted.snapshot, deleted.at, time.time()).name)

@@ -29,26 +29,25 @@ from kube_ha.toolchain.progress import console, say, step
 
 LOCAL_NEXT = """\
 Try next:
-  eval "$(make -s env)"
+  eval "$(kube-ha env)"
   export KUBECONFIG={kubeconfig}
   kubectl get pods --all-namespaces
-  {make} machines{stack}
-  {make} kill MACHINE=master-1{stack}     it comes back by itself
-  {make} cut ZONE=zone-a{stack}           then: {make} heal{stack}
-  {make} drill{stack}
-  {make} down{stack}"""
+  {cli} machines{stack}
+  {cli} kill master-1{stack}         the machine is replaced automatically
+  {cli} cut --zone zone-a{stack}     then: {cli} heal{stack}
+  {cli} drill{stack}
+  {cli} down{stack}"""
 CLOUD_NEXT = """\
 Try next:
 {connect}  export KUBECONFIG={kubeconfig}
   kubectl get pods --all-namespaces
-  make preview{stack}"""
+  kube-ha preview{stack}"""
 OWN_PLUGIN = "Nodes stay NotReady until you install a network plugin. See docs/networking.md\n\n"
 DNS_ENDPOINT = ".gke.goog"
 CONNECT = "  kube-ha connect{stack}     in another terminal: opens a tunnel to the private API until Ctrl-C\n"
 
 
 def up(engine: Engine) -> int:
-    """Deploy the stack and print how to use it. Return the exit status."""
     refuse_known_passphrase(engine)
     check.refuse(engine)
     interrupted.release_lock(engine)
@@ -119,12 +118,11 @@ def look(engine: Engine, path: Path) -> tuple[bool, int]:
 
 
 def next_steps(stack: str, kubeconfig: Path, *, local: bool, direct: bool = True, own_plugin: bool = False) -> str:
-    """Return suggested commands that the user can copy."""
-    suffix = "" if stack == "local" else f" STACK={stack}"
+    suffix = "" if stack == "local" else f" --stack {stack}"
     connect = "" if direct else CONNECT.format(stack=suffix)
-    make = "sudo make" if os.environ.get("SUDO_USER") else "make"
+    cli = "sudo kube-ha" if os.environ.get("SUDO_USER") else "kube-ha"
     template = LOCAL_NEXT if local else CLOUD_NEXT
-    steps = template.format(kubeconfig=kubeconfig, stack=suffix, connect=connect, make=make)
+    steps = template.format(kubeconfig=kubeconfig, stack=suffix, connect=connect, cli=cli)
     return OWN_PLUGIN + steps if own_plugin else steps
 
 

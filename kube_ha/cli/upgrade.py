@@ -74,7 +74,6 @@ def look(engine: Engine, told: Told) -> Running:
 
 
 def show(engine: Engine, told: Told, now: Running) -> None:
-    """Print the current version and the possible target versions."""
     if unfinished(told, now):
         say(f"stack {engine.stack}: {on_its_way(engine, told, now)}")
         return
@@ -110,7 +109,6 @@ def accepted(engine: Engine, to: str) -> str:
 
 
 def judge(engine: Engine, told: Told, now: Running, target: str) -> None:
-    """Run the preflight checks for a self-managed cluster. Raise `UpgradeBlockedError` if they find a problem."""
     storage = memory(engine)
     with administrator(engine) as kubectl:
         findings = [
@@ -123,7 +121,6 @@ def judge(engine: Engine, told: Told, now: Running, target: str) -> None:
 
 
 def refuse(engine: Engine, found: Sequence[Finding], now: str, target: str) -> None:
-    """Print the findings. Raise `UpgradeBlockedError` if any finding is a problem."""
     if not found:
         say(f"stack {engine.stack}: all checks for Kubernetes {target} passed")
         return
@@ -170,7 +167,7 @@ def judge_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
     """
     with managed(engine) as (kubectl, current):
         if reason := out_of_reach(target, {VERSION: current}, managed=True):
-            label = f"{NAMESPACE}:{VERSION}" if by_hand else f"TO={target}"
+            label = f"{NAMESPACE}:{VERSION}" if by_hand else f"--to {target}"
             raise StaysError(f"{label}: got {reason}")
         if not by_hand or target != current:
             refuse(engine, list(upgrade_checks.of_cluster(kubectl, target, 1, drains=True)), current, target)
@@ -178,7 +175,7 @@ def judge_managed(engine: Engine, target: str, *, by_hand: bool = False) -> None
 
 @contextmanager
 def managed(engine: Engine) -> Iterator[tuple[Kubectl, str]]:
-    """Yield a kubectl for a managed cluster and the cluster's minor version. Raise `RefusedError` if it is unreachable."""
+    """Yield a kubectl for a managed cluster, and its minor version. Raise `RefusedError` if it is unreachable."""
     remote = cloud_commands.of(configuration.settings(engine).cloud).remote_kubectl(engine)
     with remote or administrator(engine) as kubectl:
         major, number = minor(json.loads(kubectl.run("get", "--raw=/version"))["gitVersion"].removeprefix("v"))

@@ -35,7 +35,6 @@ class OwnStack(Engine):
 
     @cached_property
     def pulumi(self) -> str:
-        """The user's own Pulumi CLI, if it is on the PATH."""
         return shutil.which("pulumi") or super().pulumi
 
     def read(self, *arguments: str, typed: str | None = None) -> str:
@@ -57,8 +56,6 @@ class OwnStack(Engine):
 
 
 class OwnComponent(OwnStack, ComponentEngine):
-    """An engine for one component of the currently running program."""
-
     def __init__(self, cluster: str) -> None:
         ComponentEngine.__init__(self, pulumi.get_stack(), Path(pulumi.get_root_directory() or "."), cluster)
 

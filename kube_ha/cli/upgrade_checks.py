@@ -51,7 +51,6 @@ def of_changes(known: Memory, declared: Mapping[str, Any]) -> Iterator[Finding]:
 
 
 def of_agents(kubectl: Kubectl, control_plane: Collection[str], wanted: int) -> Iterator[Finding]:
-    """Report control plane nodes that are missing, or whose agent is not ready."""
     if len(control_plane) < wanted:
         yield problem(f"only {len(control_plane)} of {wanted} control plane nodes are registered. Wait for the others")
     for name in control_plane:
@@ -92,7 +91,6 @@ def of_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> 
 
 
 def of_nodes(found: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
-    """Report Nodes that are not Ready, or whose kubelet is too old for the target version."""
     for node in found:
         name, version = nodes.name(node), nodes.version(node)
         if not nodes.ready(node):

@@ -121,7 +121,6 @@ def await_machines(engine: Engine, told: Told, done: Callable[[Running, Told], b
 
 
 def progress(told: Told, now: Running) -> str:
-    """List the machines that are done and the machines that remain."""
     remaining = now.left(told)
     finished = [f"{name} ({version})" for name, version in now.replaced.items() if name not in remaining]
     waiting = [f"{name} ({reason})" for name, reason in remaining.items()]
@@ -129,7 +128,6 @@ def progress(told: Told, now: Running) -> str:
 
 
 def ways(stack: str, target: str, before: str) -> str:
-    """Return the commands to resume and to roll back."""
     resume = f"To resume, run `kube-ha upgrade --stack {stack} --to {target}`"
     return (
         resume if before == target else f"{resume}. To roll back, run `kube-ha upgrade --stack {stack} --to {before}`"

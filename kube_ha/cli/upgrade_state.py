@@ -17,8 +17,6 @@ from kube_ha.settings.kubernetes_version import VERSION, WORKERS, kept
 
 @dataclass(frozen=True)
 class Told:
-    """The versions that a stack's state declares."""
-
     declared: Mapping[str, Any]
     """The control plane's declaration from the most recently started update."""
     before: Mapping[str, Any]
@@ -26,7 +24,6 @@ class Told:
 
     @classmethod
     def of(cls, engine: Engine) -> Self:
-        """Read the versions from the state. Raise `RefusedError` if the stack is not deployed."""
         resources = engine.resources()
         declaration = declared(resources)
         if declaration is None:
@@ -39,12 +36,10 @@ class Told:
 
     @property
     def control_plane(self) -> str:
-        """Desired version of the control plane nodes."""
         return str(self.declared[VERSION])
 
     @property
     def workers(self) -> str:
-        """Desired version of the worker groups."""
         return str(self.before.get(WORKERS) or self.before[VERSION])
 
 
@@ -95,7 +90,6 @@ class Running:
 
 
 def running(engine: Engine) -> Running:
-    """Return the nodes' versions. Raise `RefusedError` if the API is unreachable."""
     with administrator(engine) as kubectl:
         return Running.of(kubectl.get("nodes")["items"])
 

@@ -1,4 +1,4 @@
-"""Gives the workstation access to a stack's API server, directly or through a tunnel via one of the stack's machines."""
+"""Gives the workstation access to a stack's API server, directly or through a tunnel."""
 
 import socket
 import threading
@@ -74,7 +74,6 @@ def administrator(engine: Engine) -> Iterator[Kubectl]:
 
 
 def forwarding(engine: Engine, text: str) -> Forwarding:
-    """Return the port-forwarding service of the stack's cloud. Raise `RefusedError` if there is none."""
     return commands(engine).forwarding(engine, *kubeconfig.endpoint(text))
 
 

@@ -108,9 +108,6 @@ def uploaded_for_workers(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
 
 
 def made(resources: Sequence[Resource], what: tuple[str, str], output: str) -> str:
-    """Return an output of a resource that the stack created for workers. Raise `RefusedError` if the resource is
-    missing.
-    """
     kind, suffix = what
     outputs = [
         resource["outputs"] for resource in resources if resource["type"] == kind and resource["urn"].endswith(suffix)

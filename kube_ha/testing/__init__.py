@@ -1,4 +1,7 @@
-"""Unit tests for Pulumi programs that use kube-ha: no engine, no cloud account, no downloads (docs/components.md)."""
+"""Helpers for unit tests of Pulumi programs that use kube-ha. They need no engine, cloud account or downloads.
+
+See docs/components.md.
+"""
 
 from kube_ha.testing.mocks import Mocks
 from kube_ha.testing.resources import Resource

@@ -6,7 +6,7 @@ from typing import Any, Final
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 ACCOUNT: Final = "123456789012"
-"""The account of a provider that neither assumes a role nor lists allowed accounts."""
+"""Default account ID, used if the provider neither assumes a role nor lists allowed accounts."""
 ID_PREFIXES: Final = {"Vpc": "vpc", "Subnet": "subnet", "SecurityGroup": "sg", "RouteTable": "rtb"}
 
 
@@ -42,7 +42,7 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
 
 
 def instance_type(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    """Every type is large enough. Graviton families, such as m7g and t4g, are arm64."""
+    """Describe every instance type as large enough. Graviton families, such as m7g and t4g, are arm64."""
     family = args["instanceType"].partition(".")[0]
     is_arm = family.lstrip("abcdefghijklmnopqrstuvwxyz").lstrip("0123456789").startswith("g")
     return {
@@ -53,8 +53,8 @@ def instance_type(args: Properties, provider: Properties, known: Inventory) -> P
 
 
 def offerings(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    """Every zone offers every type."""
-    filters = {one["name"]: one["values"] for one in args["filters"]}
+    """Report every instance type as available in every zone."""
+    filters = {entry["name"]: entry["values"] for entry in args["filters"]}
     offers = [(name, zone) for name in filters["instance-type"] for zone in filters["location"]]
     return {"instanceTypes": [name for name, _ in offers], "locations": [zone for _, zone in offers]}
 
@@ -64,12 +64,12 @@ def vpc(args: Properties, provider: Properties, known: Inventory) -> Properties:
 
 
 def subnet(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    found = known.find("aws:ec2/subnet:Subnet", id_ends=args["id"])
-    return {"availableIpAddressCount": 250, **found.outputs, "id": args["id"]}
+    resource = known.find("aws:ec2/subnet:Subnet", id_ends=args["id"])
+    return {"availableIpAddressCount": 250, **resource.outputs, "id": args["id"]}
 
 
 def route_table(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    """Every subnet has a route table of its own."""
+    """Return a separate route table for every subnet."""
     table = args["subnetId"].replace("subnet", "rtb", 1)
     return {
         "routeTableId": table,

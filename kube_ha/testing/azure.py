@@ -8,7 +8,7 @@ from uuid import NAMESPACE_URL, uuid5
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 SUBSCRIPTION: Final = "00000000-0000-4000-8000-000000000001"
-"""The subscription of a provider that names none."""
+"""Default subscription ID, used if the provider sets none."""
 NETWORK: Final = "azure-native:network"
 
 
@@ -25,25 +25,28 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     collection = f"{kind[0].lower()}{kind[1:]}s"
     if kind == "Subnet":
         collection = f"virtualNetworks/{inputs['virtualNetworkName']}/subnets"
-    identity = group if kind == "ResourceGroup" else f"{group}/providers/Microsoft.{module.title()}/{collection}/{name}"
+    resource_id = (
+        group if kind == "ResourceGroup" else f"{group}/providers/Microsoft.{module.title()}/{collection}/{name}"
+    )
     outputs: dict[str, Any] = {"name": name, "location": inputs.get("location", provider.get("location"))}
-    assigned = {"principalId": guid(identity)}
+    assigned = {"principalId": guid(resource_id)}
     match kind:
         case "UserAssignedIdentity":
             outputs |= {**assigned, "clientId": guid(name)}
         case "ManagedCluster":
             outputs |= dict.fromkeys(("fqdn", "privateFQDN"), f"{name}.azmk8s.io")
-            outputs["identity"] = {"type": "UserAssigned"}  # The input lists identities, and the output maps them.
+            # The input is a list of identities, but the output is a map.
+            outputs["identity"] = {"type": "UserAssigned"}
             outputs["oidcIssuerProfile"] = {"issuerURL": f"https://oic.prod-aks.azure.com/{name}/"}
         case "Key":
             outputs |= dict.fromkeys(("keyUri", "keyUriWithVersion"), f"https://{name}.vault.azure.net/keys/{name}/1")
         case "BackupVault" | "DiskEncryptionSet":
             outputs["identity"] = {**inputs.get("identity", {}), **assigned}
         case "RoleAssignment":
-            outputs["createdOn"] = "2020-01-01T00:00:00Z"  # Long ago, so nothing waits for the role to spread.
+            outputs["createdOn"] = "2020-01-01T00:00:00Z"  # An old date, so nothing waits for role propagation.
         case "Extension":
             outputs["aksAssignedIdentity"] = assigned
-    return identity, outputs
+    return resource_id, outputs
 
 
 def client(args: Properties, provider: Properties, known: Inventory) -> Properties:
@@ -61,10 +64,10 @@ def credentials(args: Properties, provider: Properties, known: Inventory) -> Pro
 
 
 def virtual_network(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    found = known.find(f"{NETWORK}:VirtualNetwork", id_ends=f"/{args['virtualNetworkName']}")
-    subnets = [one for one in known.of_type(f"{NETWORK}:Subnet") if one.id.startswith(f"{found.id}/")]
-    listed = [{**one.outputs, "id": one.id, "name": one.id.rpartition("/")[2]} for one in subnets]
-    return {"subnets": listed, **found.outputs, "id": found.id, "name": args["virtualNetworkName"]}
+    network = known.find(f"{NETWORK}:VirtualNetwork", id_ends=f"/{args['virtualNetworkName']}")
+    subnets = [subnet for subnet in known.of_type(f"{NETWORK}:Subnet") if subnet.id.startswith(f"{network.id}/")]
+    subnet_outputs = [{**subnet.outputs, "id": subnet.id, "name": subnet.id.rpartition("/")[2]} for subnet in subnets]
+    return {"subnets": subnet_outputs, **network.outputs, "id": network.id, "name": args["virtualNetworkName"]}
 
 
 def route_table(args: Properties, provider: Properties, known: Inventory) -> Properties:

@@ -5,7 +5,7 @@ from typing import Any, Final
 from kube_ha.testing.resources import Inventory, Lookup, Properties
 
 PROJECT: Final = "mock-project"
-"""The project if neither the provider nor the configuration names one."""
+"""Default project, used if neither the provider nor the configuration sets one."""
 
 
 def create(type_: str, name: str, inputs: Properties, provider: Properties) -> tuple[str, Properties]:
@@ -13,8 +13,8 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     kind, name = type_.rpartition(":")[2], inputs.get("name", name)
     project = inputs.get("project") or provider.get("project", PROJECT)
     place = {"Network": "global", "Subnetwork": f"regions/{inputs.get('region', provider.get('region'))}"}
-    identity = f"projects/{project}/{place.get(kind, 'locations/mock')}/{kind[0].lower()}{kind[1:]}s/{name}"
-    outputs: dict[str, Any] = {"name": name, "project": project, "etag": "mock", "selfLink": identity}
+    resource_id = f"projects/{project}/{place.get(kind, 'locations/mock')}/{kind[0].lower()}{kind[1:]}s/{name}"
+    outputs: dict[str, Any] = {"name": name, "project": project, "etag": "mock", "selfLink": resource_id}
     match kind:
         case "Account":
             email = f"{inputs['accountId']}@{project}.iam.gserviceaccount.com"
@@ -25,12 +25,12 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
                 "endpoint": "192.0.2.1",
                 "masterAuth": {**inputs.get("masterAuth", {}), "clusterCaCertificate": "bW9jaw=="},
             }
-    return identity, outputs
+    return resource_id, outputs
 
 
 def subnetwork(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    found = known.find("gcp:compute/subnetwork:Subnetwork", id_ends=f"/{args['name']}")
-    return {**found.outputs, "name": args["name"]}
+    resource = known.find("gcp:compute/subnetwork:Subnetwork", id_ends=f"/{args['name']}")
+    return {**resource.outputs, "name": args["name"]}
 
 
 LOOKUPS: Final[dict[str, Lookup]] = {

@@ -19,16 +19,16 @@ LOOKUPS: Final[Mapping[str, Lookup]] = {
     **aws.LOOKUPS,
     **azure.LOOKUPS,
     **gcp.LOOKUPS,
-    # A component reads its last update's settings. The mocked stack is new.
+    # A component reads the settings of its last update. A mocked stack is always new, so it has none.
     "pulumi:pulumi:readStackResourceOutputs": lambda *_: {"outputs": {}},
 }
 
 
 class Mocks(pulumi.runtime.Mocks):
-    """Records resources, invents their IDs and ARNs, and answers lookups from what the program has created.
+    """Mocks that record resources, generate their IDs and ARNs, and answer lookups from the recorded resources.
 
     Args:
-        lookups: token → result, for the program's own lookups, or to override the built-in answers.
+        lookups: Results by function token, for the program's own lookups or to override the built-in results.
     """
 
     def __init__(self, lookups: Mapping[str, Properties] | None = None) -> None:
@@ -44,25 +44,27 @@ class Mocks(pulumi.runtime.Mocks):
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
         create = CREATE.get(args.typ.partition(":")[0])
         provider = self._provider(args.provider, args.typ)
-        identity, added = create(args.typ, args.name, args.inputs, provider) if create else (f"{args.name}-id", {})
-        identity, outputs = args.resource_id or identity, {**args.inputs, **added}
-        self.resources.append(Resource(args.typ, args.name, identity, args.inputs, outputs, name_in(args.provider)))
-        return identity, outputs
+        resource_id, added = create(args.typ, args.name, args.inputs, provider) if create else (f"{args.name}-id", {})
+        resource_id, outputs = args.resource_id or resource_id, {**args.inputs, **added}
+        self.resources.append(Resource(args.typ, args.name, resource_id, args.inputs, outputs, name_in(args.provider)))
+        return resource_id, outputs
 
     def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]]]:
         if args.token in self.lookups:
             return dict(self.lookups[args.token]), []
         if args.token not in LOOKUPS:
-            raise LookupError(f"the mocks have no answer to {args.token}. Pass one: Mocks(lookups={{token: result}})")
-        known = Inventory([*self.resources, *self._existing])
-        return dict(LOOKUPS[args.token](args.args, self._provider(args.provider, args.token), known)), []
+            raise LookupError(
+                f"no mock result for the lookup {args.token}. Provide one with Mocks(lookups={{token: result}})"
+            )
+        inventory = Inventory([*self.resources, *self._existing])
+        return dict(LOOKUPS[args.token](args.args, self._provider(args.provider, args.token), inventory)), []
 
     def _provider(self, reference: str | None, token: str) -> Properties:
         """Return the settings of the provider that a request names."""
         providers = self.resources.of_type(f"pulumi:providers:{token.partition(':')[0]}")
-        return next((one.inputs for one in providers if one.name == name_in(reference)), {})
+        return next((provider.inputs for provider in providers if provider.name == name_in(reference)), {})
 
 
 def name_in(reference: str | None) -> str:
-    """Return a provider's name. A reference is its URN and its ID."""
+    """Return the provider's name from a provider reference, which has the form `URN::ID`."""
     return reference.split("::")[-2] if reference else ""

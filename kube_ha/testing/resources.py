@@ -1,4 +1,4 @@
-"""The resources that the mocks know."""
+"""The mocked resources and the inventory that lookups search."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -9,7 +9,7 @@ Properties = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Resource:
-    """A mocked resource. Property names are camelCase, as the engine has them."""
+    """A mocked resource. Property names are camelCase, as in the Pulumi engine."""
 
     type: str
     name: str
@@ -21,20 +21,18 @@ class Resource:
 
 
 class Inventory(list[Resource]):
-    """The resources that lookups can find."""
-
     def of_type(self, type_: str) -> list[Resource]:
-        return [one for one in self if one.type == type_]
+        return [resource for resource in self if resource.type == type_]
 
     def find(self, type_: str, *, id_ends: str) -> Resource:
-        """Return the resource whose ID ends like this. Raises `LookupError`."""
-        for one in self.of_type(type_):
-            if one.id.lower().endswith(id_ends.lower()):
-                return one
+        """Return the resource whose ID ends with `id_ends`, ignoring case. Raise `LookupError` if there is none."""
+        for resource in self.of_type(type_):
+            if resource.id.lower().endswith(id_ends.lower()):
+                return resource
         raise LookupError(
-            f"the mocks know no {type_} {id_ends}. Create it in the program, or describe it with Mocks.add()"
+            f"no mocked {type_} matches {id_ends}. Create it in the program, or describe it with Mocks.add()"
         )
 
 
 Lookup = Callable[[Properties, Properties, Inventory], Properties]
-"""Answers a lookup, given its arguments, its provider's settings, and the known resources."""
+"""Function that returns a lookup's result from its arguments, its provider's settings and the inventory."""

@@ -42,11 +42,11 @@ def run(
     mocks: Mocks | None = None,
     project: str = "project",
 ) -> Result:
-    """Run a program, wait for all its resources, and return them. An error in the program is raised here.
+    """Run a program with mocks and return its resources and outputs. Errors in the program propagate to the caller.
 
     Args:
-        program: a function, or the path of a `__main__.py`.
-        config: the stack's configuration, by keys such as `aws:region`. Keys without a namespace are the project's.
+        program: A function, or the path of a `__main__.py`.
+        config: Stack configuration, with keys such as `aws:region`. Keys without a namespace belong to the project.
     """
     mocks = mocks or Mocks()
     values = {"gcp:project": gcp.PROJECT, **(config or {})}
@@ -81,10 +81,10 @@ def run(
 
 
 def run_stack(stack: str, folder: str | Path = ".", *, mocks: Mocks | None = None) -> Result:
-    """Run `stacks/Pulumi.<stack>.yaml` in a project that `kube-ha new` wrote."""
+    """Run the stack `stacks/Pulumi.<stack>.yaml` of a project created by `kube-ha new`."""
     file = Path(folder) / "stacks" / f"Pulumi.{stack}.yaml"
     if not file.is_file():
-        raise FileNotFoundError(f"stack {stack}: there is no {file}")
+        raise FileNotFoundError(f"stack {stack} not found: there is no file {file}")
     config = state_secrets.read(file).get("config") or {}
     plain = {key: SECRET if isinstance(value, dict) and "secure" in value else value for key, value in config.items()}
     return run(Path(folder) / "__main__.py", stack=stack, config=plain, mocks=mocks, project=NAMESPACE)

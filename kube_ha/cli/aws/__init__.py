@@ -1,1 +1,1 @@
-"""The commands' part on AWS; each cloud's folder has the same names."""
+"""AWS-specific parts of the commands. Each cloud's package uses the same module names."""

@@ -1,4 +1,4 @@
-"""Whether an account on AWS has room for a stack, and what a month of it costs."""
+"""Checks whether an AWS account can run a stack, and estimates the monthly cost."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -20,28 +20,28 @@ NO_BLOCK: Final = "NoSuchPublicAccessBlockConfiguration"
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
-    """All of them at once; without credentials still what it costs."""
+    """Yield all findings. The cost estimate is included even without credentials."""
     chosen = needs.first_choice(settings)
     extended = False
     try:
         aws = Aws(settings.region, said)
-        who = aws.identity()
-        yield fact(f"account {who.account} in {settings.region}, as {who.arn}")
+        identity = aws.identity()
+        yield fact(f"account {identity.account} in {settings.region}, as {identity.arn}")
         with explained(aws.profile):
-            looks = {
-                "types of machines": machines(aws, settings, chosen),
-                "types of machines on AWS's free plan": free_plan.findings(aws, chosen),
+            checks = {
+                "instance types": machines(aws, settings, chosen),
+                "instance types on the AWS free plan": free_plan.findings(aws, chosen),
                 settings.machines.image or "image": image(aws, settings),
                 settings.load_balancer.certificate or "certificate": certificate(aws, settings),
             }
-            yield from all_of(looks, ClientError, quotas.refusal)
-            yield from public_buckets(aws, who.account, settings)
-            now, grown = needs.needs(settings, chosen), needs.needs(settings, chosen, grown=True)
-            larger = quotas.findings(aws, stack, grown) if grown != now else ()
-            yield from room(quotas.findings(aws, stack, now), larger)
+            yield from all_of(checks, ClientError, quotas.refusal)
+            yield from public_buckets(aws, identity.account, settings)
+            initial, grown = needs.needs(settings, chosen), needs.needs(settings, chosen, grown=True)
+            larger = quotas.findings(aws, stack, grown) if grown != initial else ()
+            yield from room(quotas.findings(aws, stack, initial), larger)
             if settings.control_plane is Management.MANAGED:
-                said_of_version, extended = eks.version(aws, settings)
-                yield said_of_version
+                version_finding, extended = eks.version(aws, settings)
+                yield version_finding
                 yield from eks.findings(aws, stack, settings, needs.needs(settings, chosen))
             else:
                 yield from existing_network.findings(aws, stack, settings)
@@ -57,44 +57,46 @@ def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterato
 
 
 def machines(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
-    """Zones that lack the stack's instance types; writes into `chosen` those that all zones have."""
-    own = ((setting, names, settings.topology.zones) for setting, names in needs.types(settings).items())
-    types, workers = [*own, *needs.pool_types(settings)], needs.types_of_workers(settings)
-    asked = [*(names for _, names, _ in types), *(names for names, _ in workers.values())]
-    offers = offered(aws, sorted({name for names in asked for name in names}))
+    """Report zones that do not offer the stack's instance types. Update `chosen` with types that all zones offer."""
+    control_plane_types = (
+        (setting, names, settings.topology.zones) for setting, names in needs.types(settings).items()
+    )
+    types, workers = [*control_plane_types, *needs.pool_types(settings)], needs.types_of_workers(settings)
+    candidates = [*(names for _, names, _ in types), *(names for names, _ in workers.values())]
+    offers = offered(aws, sorted({name for names in candidates for name in names}))
     for setting, names, zones in types:
-        if found := best(names, zones, offers):
-            if chosen[setting] in names:  # else another one that a group names
-                chosen[setting] = found
+        if best_type := best(names, zones, offers):
+            if chosen[setting] in names:  # Otherwise a group has set its own type.
+                chosen[setting] = best_type
             continue
         yield problem(
-            f"{missing(names, zones, offers)}; set {NAMESPACE}:{setting} to a type that all zones of the"
-            f" stack have, or choose other {NAMESPACE}:zones"
+            f"{missing(names, zones, offers)}. Set {NAMESPACE}:{setting} to a type that all of the stack's"
+            f" zones offer, or change {NAMESPACE}:zones"
         )
-    for setting, (names, within) in workers.items():
-        if without := lacking(names, within, offers):
+    for setting, (names, worker_zones) in workers.items():
+        if unavailable := lacking(names, worker_zones, offers):
             yield problem(
-                f"{', '.join(without)} has no {' and no '.join(names)}; add a type that it has to {NAMESPACE}:{setting}"
+                f"{', '.join(unavailable)} does not offer {' or '.join(names)}. Add a type that is offered there"
+                f" to {NAMESPACE}:{setting}"
             )
         else:
             chosen[setting] = next(name for name in names if offers[name])
 
 
 def image(aws: Aws, settings: Settings) -> Iterator[Finding]:
-    """Whether machines of the one that the stack names get an encrypted root disk."""
-    named = settings.machines.image
-    if named is None:
+    """Report a custom AMI whose root device the stack would not resize or encrypt."""
+    image_id = settings.machines.image
+    if image_id is None:
         return
-    found = aws.client("ec2").describe_images(ImageIds=[named])["Images"]
-    for root in {one.get("RootDeviceName") for one in found} - {ROOT_DEVICE}:
+    images = aws.client("ec2").describe_images(ImageIds=[image_id])["Images"]
+    for root in {entry.get("RootDeviceName") for entry in images} - {ROOT_DEVICE}:
         yield problem(
-            f"{named} has its root disk at {root}, which the stack would neither size nor encrypt; set"
-            f" {NAMESPACE}:machines.image to one that has it at {ROOT_DEVICE}, as Debian's do"
+            f"{image_id} uses the root device {root}, which the stack would neither resize nor encrypt. Set"
+            f" {NAMESPACE}:machines.image to an image with the root device {ROOT_DEVICE}, such as Debian's"
         )
 
 
 def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
-    """Whether a load balancer can have the one that the stack names."""
     arn = settings.load_balancer.certificate
     if arn is None:
         return
@@ -105,45 +107,46 @@ def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
             raise
         status = "not in this account"
     if status != "ISSUED":
-        yield problem(f"{arn} is {status}; set {NAMESPACE}:loadBalancer.certificate to one that ACM has as ISSUED")
+        yield problem(
+            f"{arn} is {status}. Set {NAMESPACE}:loadBalancer.certificate to an ACM certificate with the status ISSUED"
+        )
 
 
 def offered(aws: Aws, names: list[str]) -> Mapping[str, set[str]]:
-    """Type of machine → the zones that have it."""
-    found = defaultdict(set)
-    asked = {"LocationType": "availability-zone", "Filters": [{"Name": "instance-type", "Values": names}]}
-    for one in aws.listed("ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", **asked):
-        found[one["InstanceType"]].add(one["Location"])
-    return found
+    zones_by_type = defaultdict(set)
+    request = {"LocationType": "availability-zone", "Filters": [{"Name": "instance-type", "Values": names}]}
+    for offering in aws.listed("ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", **request):
+        zones_by_type[offering["InstanceType"]].add(offering["Location"])
+    return zones_by_type
 
 
 def reached(stack: str, settings: Settings) -> Finding:
-    """How this desk will get at the API. Its own public address is something that only others can tell it."""
+    """Describe how the workstation will reach the API. Its public IP address cannot be determined locally."""
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         return note(
-            f"the API will answer {ranges} ({NAMESPACE}:loadBalancer.cidrs): whether that holds this desk, `curl"
-            " https://checkip.amazonaws.com` tells"
+            f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs). To see this"
+            " workstation's public address, run `curl https://checkip.amazonaws.com`"
         )
-    way = f"the API will have private addresses only: reach it by `make connect STACK={stack}`"
+    message = f"the API will be private. Reach it with `kube-ha connect --stack {stack}`"
     if plugin.find() is None:
-        return note(f"{way}, and takes {plugin.NAME}: {plugin.how_to_get()}")
-    return fact(way)
+        return note(f"{message}, which needs {plugin.NAME}. To install it: {plugin.how_to_get()}")
+    return fact(message)
 
 
 def public_buckets(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
-    """Whether the account lets everybody read a bucket, where the stack has one as the issuer of pods' tokens."""
+    """Report an account-wide public access block. Pod identity needs a public bucket as its token issuer."""
     if not settings.add_ons.pod_identity:
         return
     try:
-        found = aws.client("s3control").get_public_access_block(AccountId=account)["PublicAccessBlockConfiguration"]
+        block = aws.client("s3control").get_public_access_block(AccountId=account)["PublicAccessBlockConfiguration"]
     except ClientError as error:
         if (code := error.response["Error"]["Code"]) != NO_BLOCK:
-            yield note(f"whether buckets may be public: not checked ({code})")
+            yield note(f"S3 Block Public Access: not checked ({code})")
         return
-    if blocking := [name for name in ("BlockPublicPolicy", "RestrictPublicBuckets") if found.get(name)]:
+    if blocking := [name for name in ("BlockPublicPolicy", "RestrictPublicBuckets") if block.get(name)]:
         yield problem(
-            f"{NAMESPACE}:{POD_IDENTITY} takes a bucket that everybody may read, and account {account} has"
-            f" {' and '.join(blocking)} for all buckets; switch that off in the account's Block Public Access settings"
-            f" of S3, or remove {NAMESPACE}:{POD_IDENTITY}"
+            f"{NAMESPACE}:{POD_IDENTITY} needs a publicly readable bucket, but account {account} enforces"
+            f" {' and '.join(blocking)} on all buckets. Turn this off in the account's S3 Block Public Access"
+            f" settings, or remove {NAMESPACE}:{POD_IDENTITY}"
         )

@@ -1,4 +1,4 @@
-"""The AWS part of the commands."""
+"""Command behavior that is specific to AWS."""
 
 from collections.abc import Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""EKS' requirements of a region, an account and this desk, beside those of every stack on AWS."""
+"""Additional account checks for EKS: zones, versions, quotas during updates, and the AWS CLI."""
 
 import shutil
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ from kube_ha.components.aws.needs import Needs
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 WITHOUT_EKS: Final = frozenset({"use1-az3", "usw1-az2", "cac1-az3"})
-"""Ids of zones in which EKS takes no subnet of a control plane; which letter they have is each account's own."""
+"""Zone IDs in which EKS does not accept control plane subnets. Zone names differ between accounts, but IDs do not."""
 
 EXTENDED: Final = "EXTENDED_SUPPORT"
 
@@ -24,56 +24,59 @@ CLI: Final = "https://docs.aws.amazon.com/cli/latest/userguide/getting-started-i
 
 
 def findings(aws: Aws, stack: str, settings: Settings, needs: Needs) -> Iterator[Finding]:
-    """In the order in which they are said."""
     if shutil.which("aws") is None:
-        yield problem(f"kubectl gets its token for EKS from the `aws` command, which is not installed: {CLI}")
-    yield from all_of({"zones without EKS": zones(aws, settings)}, ClientError, quotas.refusal)
+        yield problem(f"kubectl needs the `aws` command to get EKS tokens, and it is not installed. See {CLI}")
+    yield from all_of({"EKS support in the zones": zones(aws, settings)}, ClientError, quotas.refusal)
     yield from surge(aws, stack, needs)
 
 
 def zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
-    """Those of the stack that EKS does not use."""
-    found = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
-    having = [one["ZoneName"] for one in found if one["ZoneId"] not in WITHOUT_EKS]
-    if lacking := [zone for zone in settings.topology.zones if zone not in having]:
+    all_zones = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
+    supported = [entry["ZoneName"] for entry in all_zones if entry["ZoneId"] not in WITHOUT_EKS]
+    if unsupported := [zone for zone in settings.topology.zones if zone not in supported]:
         yield problem(
-            f"EKS uses no {', '.join(lacking)} of this account; set {NAMESPACE}:zones to some of {', '.join(having)}"
+            f"EKS is not available in {', '.join(unsupported)} for this account. Choose {NAMESPACE}:zones from"
+            f" {', '.join(supported)}"
         )
 
 
 def surge(aws: Aws, stack: str, needs: Needs) -> Iterator[Finding]:
-    """Before EKS replaces the first node, it starts up to two new ones in each zone."""
-    more = 2 * len(needs.zones)
-    updating = replace(needs, machines={kind: count + more for kind, count in needs.machines.items()})
-    for found in quotas.findings(aws, stack, updating, quotas.MACHINES):
-        if found.kind is Kind.PROBLEM:
-            yield note(f"while nodes are updated, up to {more} more run for some minutes; {found.text}")
+    """Check the quota for node updates. EKS starts up to two new nodes per zone before it replaces the first node."""
+    extra_nodes = 2 * len(needs.zones)
+    updating = replace(needs, machines={kind: count + extra_nodes for kind, count in needs.machines.items()})
+    for finding in quotas.findings(aws, stack, updating, quotas.MACHINES):
+        if finding.kind is Kind.PROBLEM:
+            yield note(f"a node update runs up to {extra_nodes} extra nodes for a few minutes. {finding.text}")
 
 
 def version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
-    """The findings on the Kubernetes version, and whether it costs extra as an old one."""
+    """Return the finding for the Kubernetes version, and whether that version is in paid extended support."""
     try:
         offered = aws.client("eks").describe_cluster_versions()["clusterVersions"]
     except ClientError as error:
-        return note(f"versions of Kubernetes: not checked ({quotas.refusal(error)})"), False
-    wanted = settings.managed_version
-    fitting = [one for one in offered if (one["clusterVersion"] == wanted if wanted else one["defaultVersion"])]
-    if not fitting:
-        names = ", ".join(sorted(one["clusterVersion"] for one in offered))
+        return note(f"Kubernetes versions: not checked ({quotas.refusal(error)})"), False
+    requested = settings.managed_version
+    matching = [
+        entry for entry in offered if (entry["clusterVersion"] == requested if requested else entry["defaultVersion"])
+    ]
+    if not matching:
+        names = ", ".join(sorted(entry["clusterVersion"] for entry in offered))
         setting = f"{NAMESPACE}:kubernetesVersion"
-        said = f"EKS has no Kubernetes {wanted} in {aws.region}; set {setting} to one of {names}, or leave it out"
-        return problem(said), False
-    found = fitting[0]
-    return of_version(found, settings), found["versionStatus"] == EXTENDED
+        message = (
+            f"EKS does not offer Kubernetes {requested} in {aws.region}. Set {setting} to one of {names}, or remove"
+            " the setting"
+        )
+        return problem(message), False
+    version_info = matching[0]
+    return of_version(version_info, settings), version_info["versionStatus"] == EXTENDED
 
 
 def of_version(found: dict[str, Any], settings: Settings) -> Finding:
-    """Until when it costs no more than others, and what comes then."""
     name, end = found["clusterVersion"], found["endOfStandardSupportDate"]
-    more = f"US$ {prices.EKS_EXTENDED_HOUR * prices.HOURS:,.0f} a month more"
-    stays = LEVERS[settings.scenario].support == "EXTENDED"
+    surcharge = f"an extra US$ {prices.EKS_EXTENDED_HOUR * prices.HOURS:,.0f} per month"
+    uses_extended_support = LEVERS[settings.scenario].support == "EXTENDED"
     if found["versionStatus"] == EXTENDED:
         last = found["endOfExtendedSupportDate"]
-        return note(f"Kubernetes {name} has had its standard support: it costs {more}, until {last:%d %B %Y}")
-    then = f"it costs {more}" if stays else "EKS upgrades it by itself"
-    return fact(f"Kubernetes {name}, in standard support until {end:%d %B %Y}; from then on {then}")
+        return note(f"Kubernetes {name} is in extended support until {last:%d %B %Y}, which costs {surcharge}")
+    afterwards = f"it costs {surcharge}" if uses_extended_support else "EKS upgrades it automatically"
+    return fact(f"Kubernetes {name} is in standard support until {end:%d %B %Y}. After that, {afterwards}")

@@ -1,6 +1,6 @@
-"""Whether the fixed addresses of etcd's members are free in a network that is there already.
+"""Checks that the fixed addresses of the etcd members are free in an existing VPC.
 
-The stack reserves them, but a reservation takes back no address that is in use.
+The stack reserves these addresses, but a reservation does not reclaim an address that is already in use.
 """
 
 from collections.abc import Iterator, Mapping
@@ -21,24 +21,23 @@ SETTING: Final = f"{NAMESPACE}:network.existing.privateSubnets"
 
 
 def findings(aws: Aws, stack: str, settings: Settings) -> Iterator[Finding]:
-    """Of a self-managed stack; none where it makes its own network."""
-    named = settings.network.existing
-    if named is None:
+    existing = settings.network.existing
+    if existing is None:
         return
-    subnets = {zone: named.private_subnets[zone] for zone in settings.chosen_zones}
+    subnets = {zone: existing.private_subnets[zone] for zone in settings.chosen_zones}
     try:
         yield from taken(aws.client("ec2"), stack, subnets, settings.topology)
     except ClientError as error:
         if error.response["Error"]["Code"].startswith("InvalidSubnet"):
-            yield problem(f"{SETTING}: {error.response['Error']['Message']}; name subnets of {aws.region}")
+            yield problem(f"{SETTING}: {error.response['Error']['Message']}. Use subnets in {aws.region}")
         else:
-            yield note(f"addresses of etcd's members: not checked ({quotas.refusal(error)})")
+            yield note(f"etcd member addresses: not checked ({quotas.refusal(error)})")
 
 
 def taken(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) -> Iterator[Finding]:
-    """The addresses that members cannot have; `subnets` are by zone."""
+    """Report member addresses that other network interfaces use. `subnets` maps zones to subnet IDs."""
     described = ec2.describe_subnets(SubnetIds=list(subnets.values()))["Subnets"]
-    ranges = {one["SubnetId"]: IPv4Network(one["CidrBlock"]) for one in described}
+    ranges = {entry["SubnetId"]: IPv4Network(entry["CidrBlock"]) for entry in described}
     try:
         reserved = {zone: addresses.reserved(ranges[subnet]) for zone, subnet in subnets.items()}
     except ValueError as error:
@@ -47,20 +46,23 @@ def taken(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) 
     pages = ec2.get_paginator("describe_network_interfaces").paginate(
         Filters=[{"Name": "subnet-id", "Values": list(ranges)}], PaginationConfig={"PageSize": 1000}
     )
-    own = {"Key": CLUSTER_TAG, "Value": stack}
-    foreign = [one for page in pages for one in page["NetworkInterfaces"] if own not in one.get("TagSet", ())]
+    cluster_tag = {"Key": CLUSTER_TAG, "Value": stack}
+    foreign = [
+        entry for page in pages for entry in page["NetworkInterfaces"] if cluster_tag not in entry.get("TagSet", ())
+    ]
     fixed = addresses.members(reserved, topology)
     for member in topology.members:
-        for one in foreign:
-            if holds(one, fixed[member.name]):
+        for entry in foreign:
+            if holds(entry, fixed[member.name]):
                 yield problem(
                     f"{fixed[member.name]}, the fixed address of {member.name}, is in use by"
-                    f" {one['NetworkInterfaceId']}; free it, or name another subnet in {SETTING}.{member.zone}"
+                    f" {entry['NetworkInterfaceId']}. Release the address, or choose another subnet in"
+                    f" {SETTING}.{member.zone}"
                 )
 
 
 def holds(interface: Mapping[str, Any], address: str) -> bool:
-    """Whether it has the address, alone or in a delegated prefix, as nodes of EKS have them for their pods."""
-    held = [one["PrivateIpAddress"] for one in interface["PrivateIpAddresses"]]
-    held += [one["Ipv4Prefix"] for one in interface.get("Ipv4Prefixes", ())]
-    return any(IPv4Address(address) in IPv4Network(one) for one in held)
+    """Return whether an interface has the address, either directly or in a delegated prefix as on EKS nodes."""
+    held = [entry["PrivateIpAddress"] for entry in interface["PrivateIpAddresses"]]
+    held += [entry["Ipv4Prefix"] for entry in interface.get("Ipv4Prefixes", ())]
+    return any(IPv4Address(address) in IPv4Network(entry) for entry in held)

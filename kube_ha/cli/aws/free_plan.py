@@ -1,4 +1,4 @@
-"""AWS's free plan, which a new account may be on: EC2 launches only a few types there, whatever the quotas say."""
+"""Checks for the AWS free plan of new accounts, which allows only a few instance types regardless of quotas."""
 
 from collections.abc import Iterator, Mapping
 
@@ -11,24 +11,27 @@ from kube_ha.settings.stack import NAMESPACE
 
 
 def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
-    """The stack's types that the plan lacks; `chosen` is setting → type. Raises `ClientError`."""
+    """Report instance types that the free plan does not allow. `chosen` maps settings to types. May raise
+    `ClientError`.
+    """
     if not is_free(aws):
         return
-    wanted = [{"Name": "free-tier-eligible", "Values": ["true"]}]
-    eligible = aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=wanted)
-    memory = {one["InstanceType"]: one["MemoryInfo"]["SizeInMiB"] for one in eligible}
-    if refused := {setting: name for setting, name in chosen.items() if name not in memory}:
-        settings = " and ".join(f"{NAMESPACE}:{setting}" for setting in refused)
+    filters = [{"Name": "free-tier-eligible", "Values": ["true"]}]
+    eligible = aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
+    memory = {entry["InstanceType"]: entry["MemoryInfo"]["SizeInMiB"] for entry in eligible}
+    if ineligible := {setting: name for setting, name in chosen.items() if name not in memory}:
+        settings = " and ".join(f"{NAMESPACE}:{setting}" for setting in ineligible)
         large = ", ".join(sorted(name for name, mib in memory.items() if mib >= LEAST_NODE_MIB))
         yield problem(
-            f"the account is on AWS's free plan, which launches no {' and no '.join(dict.fromkeys(refused.values()))};"
-            " change to the paid plan (`aws freetier upgrade-account-plan --account-plan-type PAID`)"
+            "the account is on the AWS free plan, which does not allow"
+            f" {' or '.join(dict.fromkeys(ineligible.values()))}. Switch to the paid plan (`aws freetier"
+            " upgrade-account-plan --account-plan-type PAID`)"
             + (f", or set {settings} to one of {large}" if large else "")
         )
 
 
 def is_free(aws: Aws) -> bool:
-    """Not where it cannot be read: older accounts have no plan, and few roles may ask about billing."""
+    """Return False if the plan cannot be read. Older accounts have no plan, and few roles have billing access."""
     try:
         return bool(aws.client("freetier").get_account_plan_state()["accountPlanType"] == "FREE")
     except (BotoCoreError, ClientError):

@@ -1,4 +1,4 @@
-"""A cluster's leftovers in an account, unknown to any state: EKS' logs, and its workloads' resources."""
+"""AWS resources that a cluster leaves behind and no state tracks: EKS logs, and resources of workloads."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
@@ -15,39 +15,43 @@ BALANCERS: Final = "elasticloadbalancing:loadbalancer"
 
 
 def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """Remove the logs of a cluster that is gone, and name the volumes of its pods. Raises `RefusedError`."""
-    if any(one["type"] == EKS for one in resources):
+    """Delete a deleted cluster's log group, and yield a line for each pod volume. Raise `RefusedError` on failure."""
+    if any(resource["type"] == EKS for resource in resources):
         return
     with explained(aws.profile):
-        if not any(one["type"] == LOGS and one["outputs"]["name"] == log_group(stack) for one in resources):
+        if not any(
+            resource["type"] == LOGS and resource["outputs"]["name"] == log_group(stack) for resource in resources
+        ):
             remove_logs(aws.client, stack)
         yield from volumes(aws, stack)
 
 
 def of_pods(aws: Aws, stack: str) -> Iterator[str]:
-    """The volumes of a self-managed cluster's pods. Raises `RefusedError`."""
     with explained(aws.profile):
         yield from volumes(aws, stack)
 
 
 def log_group(stack: str) -> str:
-    """EKS' log group of a control plane."""
     return f"/aws/eks/{stack}/cluster"
 
 
 def remove_logs(client: Callable[[str], Any], stack: str) -> None:
-    """EKS writes for some minutes after a cluster's end, and so makes again the log group that went with it. The next
-    `up` would fail on that."""
+    """Delete the log group of a deleted EKS cluster.
+
+    EKS writes logs for a few minutes after the deletion, which recreates the group. The next update would fail on it.
+    """
     eks, logs, group = client("eks"), client("logs"), log_group(stack)
     try:
         eks.describe_cluster(name=stack)
     except eks.exceptions.ResourceNotFoundException:
-        if any(one["logGroupName"] == group for one in logs.describe_log_groups(logGroupNamePrefix=group)["logGroups"]):
+        if any(
+            entry["logGroupName"] == group for entry in logs.describe_log_groups(logGroupNamePrefix=group)["logGroups"]
+        ):
             logs.delete_log_group(logGroupName=group)
 
 
 def volumes(aws: Aws, stack: str) -> Iterator[str]:
-    """Those of pods, which their cluster's end does not remove."""
+    """Yield a line, with the delete command, for each pod volume. Deleting a cluster does not delete these volumes."""
     filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
     for volume in aws.listed("ec2", "describe_volumes", "Volumes", Filters=filters):
         tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
@@ -57,29 +61,29 @@ def volumes(aws: Aws, stack: str) -> Iterator[str]:
 
 
 def check_balancers(aws: Aws, stack: str) -> None:
-    """Load balancers that Services have stand in the stack's network, which cannot go before them.
-
-    Raises:
-        RefusedError: there are some; says how they go.
-    """
+    """Raise `RefusedError` if Services or Ingresses still have load balancers, which block the deletion of the VPC."""
     tagged = aws.client("resourcegroupstaggingapi").get_paginator("get_resources")
-    found = [
-        one["ResourceARN"]
+    arns = [
+        resource["ResourceARN"]
         for key, value in ((kubernetes_tag(stack), OWNED), ("elbv2.k8s.aws/cluster", stack))
         for page in tagged.paginate(TagFilters=[{"Key": key, "Values": [value]}], ResourceTypeFilters=[BALANCERS])
-        for one in page["ResourceTagMappingList"]
+        for resource in page["ResourceTagMappingList"]
     ]
-    if found:
+    if arns:
         raise RefusedError(
-            f"nothing was deleted: load balancers of workloads of {stack} stand in its network ({', '.join(found)});"
-            " delete the Services and Ingresses that have them first, or the load balancers where the cluster is gone"
+            f"nothing was deleted: workloads of {stack} still have load balancers in its VPC"
+            f" ({', '.join(arns)}). Delete their Services and Ingresses first. If the cluster no longer"
+            " exists, delete the load balancers directly"
         )
 
 
 def remove_groups(aws: Aws, stack: str) -> None:
-    """Remove the security groups of load balancers that somebody deleted after the cluster's end: the network cannot go
-    before them. On EKS one with this mark is the cluster's own."""
+    """Delete the security groups of workload load balancers that were deleted by hand. They block the deletion of the
+    VPC.
+
+    Do not call this for EKS, where the cluster's own security group has the same tag.
+    """
     ec2 = aws.client("ec2")
-    marked = [{"Name": f"tag:{kubernetes_tag(stack)}", "Values": [OWNED]}]
-    for group in ec2.describe_security_groups(Filters=marked)["SecurityGroups"]:
+    filters = [{"Name": f"tag:{kubernetes_tag(stack)}", "Values": [OWNED]}]
+    for group in ec2.describe_security_groups(Filters=filters)["SecurityGroups"]:
         ec2.delete_security_group(GroupId=group["GroupId"])

@@ -1,4 +1,4 @@
-"""The addresses of the control plane nodes on AWS: by arithmetic, also before anything is made."""
+"""Calculates the fixed addresses of the control plane nodes on AWS. Works before the stack is deployed."""
 
 from collections.abc import Mapping
 from ipaddress import IPv4Network
@@ -9,10 +9,10 @@ from kube_ha.settings.stack import Settings
 
 
 def reserved(settings: Settings, said: Mapping[str, str]) -> Mapping[str, str]:
-    """Master → its address, where masters carry etcd's members; `said` is what the stack's file says of the account.
+    """Return each etcd member's address by name. With stacked etcd, these are the control plane nodes' addresses.
 
     Raises:
-        RefusedError: AWS, which knows the ranges of a network that is there already, cannot be asked.
+        RefusedError: The subnets of an existing VPC could not be looked up.
     """
     existing, topology = settings.network.existing, settings.topology
     if existing is None:
@@ -20,6 +20,6 @@ def reserved(settings: Settings, said: Mapping[str, str]) -> Mapping[str, str]:
     subnets = {existing.private_subnets[zone]: zone for zone in settings.chosen_zones}
     aws = Aws(settings.region, said)
     with explained(aws.profile):
-        found = aws.client("ec2").describe_subnets(SubnetIds=list(subnets))["Subnets"]
-    ranges = {subnets[one["SubnetId"]]: addresses.reserved(IPv4Network(one["CidrBlock"])) for one in found}
+        described = aws.client("ec2").describe_subnets(SubnetIds=list(subnets))["Subnets"]
+    ranges = {subnets[subnet["SubnetId"]]: addresses.reserved(IPv4Network(subnet["CidrBlock"])) for subnet in described}
     return addresses.members({zone: ranges[zone] for zone in settings.chosen_zones}, topology)

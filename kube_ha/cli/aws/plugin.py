@@ -1,4 +1,4 @@
-"""The program that carries a session of AWS Session Manager: AWS's own `session-manager-plugin`."""
+"""Finds and checks AWS's `session-manager-plugin`."""
 
 import platform
 import shutil
@@ -10,7 +10,7 @@ from kube_ha.cli.refused import RefusedError
 
 NAME: Final = "session-manager-plugin"
 LAST_WITH_TOKEN_IN_ARGUMENTS: Final = (1, 2, 497, 0)
-"""Newer ones take the session's token from their environment, where other users of the machine do not see it."""
+"""Newer versions read the session token from the environment, where other users of the workstation cannot see it."""
 
 DOWNLOADS: Final = "https://s3.amazonaws.com/session-manager-downloads/plugin/latest"
 PAGE: Final = (
@@ -19,7 +19,6 @@ PAGE: Final = (
 
 
 def how_to_get(system: str = platform.system(), machine: str = platform.machine()) -> str:
-    """The command that installs it."""
     if system == "Darwin":
         return "brew install --cask session-manager-plugin"
     folder = "ubuntu_arm64" if machine in {"aarch64", "arm64"} else "ubuntu_64bit"
@@ -27,22 +26,17 @@ def how_to_get(system: str = platform.system(), machine: str = platform.machine(
 
 
 def find() -> Path | None:
-    """Its path."""
-    found = shutil.which(NAME)
-    return Path(found) if found else None
+    path = shutil.which(NAME)
+    return Path(path) if path else None
 
 
 def checked() -> Path:
-    """The same, of a version that keeps tokens to itself.
-
-    Raises:
-        RefusedError: it is not there, or too old; with how to get it.
-    """
-    found = find()
-    if found is None:
-        raise RefusedError(f"{NAME} is not installed, which AWS's Session Manager needs: {how_to_get()}")
-    said = subprocess.run([found, "--version"], capture_output=True, text=True, check=False).stdout.strip()
-    parts = said.split(".")
+    """Return the plugin's path. Raise `RefusedError` if it is missing, or too old to keep the session token private."""
+    path = find()
+    if path is None:
+        raise RefusedError(f"AWS Session Manager needs {NAME}, which is not installed. To install it: {how_to_get()}")
+    version = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout.strip()
+    parts = version.split(".")
     if not all(part.isdigit() for part in parts) or tuple(map(int, parts)) <= LAST_WITH_TOKEN_IN_ARGUMENTS:
-        raise RefusedError(f"{found}: version {said or 'unknown'} is too old: {how_to_get()}")
-    return found
+        raise RefusedError(f"{path}: version {version or 'unknown'} is too old. To update it: {how_to_get()}")
+    return path

@@ -1,4 +1,4 @@
-"""AWS's own deletion protections, and the resources that outlive a stack."""
+"""Turns off AWS deletion protections, and lists the resources that are kept after a stack is destroyed."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -15,7 +15,7 @@ GONE: Final = frozenset({"LoadBalancerNotFound", "ResourceNotFoundException"})
 
 
 def lift(aws: Aws, resources: Sequence[Resource]) -> None:
-    """Switch off every protection of a stack that its own deletion would fail on. Raises `RefusedError`."""
+    """Turn off every protection that would block the stack's deletion. Raise `RefusedError` on failure."""
     for resource in resources:
         if resource["type"] == CONTROL_PLANE:
             stack = name(resource)
@@ -30,7 +30,7 @@ def lift(aws: Aws, resources: Sequence[Resource]) -> None:
             try:
                 unlock(aws, resource["outputs"])
             except ClientError as error:
-                # An earlier run may have come that far.
+                # An earlier run may already have deleted the resource.
                 if error.response.get("Error", {}).get("Code") not in GONE:
                     raise
 
@@ -41,13 +41,13 @@ def balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
 
 
 def hook(aws: Aws, outputs: Mapping[str, Any]) -> None:
-    """Machines of a stack that goes have nobody to leave to."""
+    """Delete a lifecycle hook. When the whole stack is destroyed, machines have no work to hand over."""
     try:
         aws.client("autoscaling").delete_lifecycle_hook(
             AutoScalingGroupName=outputs["autoscalingGroupName"], LifecycleHookName=outputs["name"]
         )
     except ClientError as error:
-        # All that is wrong with a request has this code, a group or a hook that is gone as well.
+        # Auto Scaling uses this code for every invalid request, including a missing group or hook.
         if error.response.get("Error", {}).get("Code") != "ValidationError":
             raise
 
@@ -69,23 +69,22 @@ LOCKS: Final[Mapping[str, Callable[[Aws, Mapping[str, Any]], None]]] = {
 
 KEPT: Final = {
     "aws:s3/bucket:Bucket": (
-        "bucket {bucket}: `aws s3 rb s3://{bucket}`, once it was emptied at"
-        " https://{region}.console.aws.amazon.com/s3/bucket/{bucket}/empty (locked snapshots when their time is over)"
+        "bucket {bucket}: empty it at https://{region}.console.aws.amazon.com/s3/bucket/{bucket}/empty"
+        " (locked snapshots only after their retention ends), then run `aws s3 rb s3://{bucket}`"
     ),
     "aws:kms/key:Key": (
-        "key {keyId}: `aws kms schedule-key-deletion --region {region} --key-id {keyId}`; without it nobody reads the"
-        " snapshots"
+        "key {keyId}: `aws kms schedule-key-deletion --region {region} --key-id {keyId}`. Without this key,"
+        " the snapshots cannot be read"
     ),
     "aws:backup/vault:Vault": (
-        "vault {name}: `aws backup delete-backup-vault --region {region} --backup-vault-name {name}`, once its backups"
-        " are over"
+        "vault {name}: `aws backup delete-backup-vault --region {region} --backup-vault-name {name}`, after"
+        " its backups have expired"
     ),
 }
-"""Type of what is meant to outlive its stack → what it is, and what removes it."""
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """The resources that outlive the stack, each with the command that removes it."""
+    """Yield a line, with the delete command, for each retained resource."""
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:
             yield KEPT[resource["type"]].format(**{**resource["outputs"], "region": region})

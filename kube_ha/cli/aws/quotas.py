@@ -1,4 +1,4 @@
-"""An AWS account's quotas, their use by others, and a stack's demand."""
+"""Compares a stack's demand and the account's other usage with the AWS service quotas."""
 
 import re
 from collections import Counter
@@ -14,64 +14,65 @@ from kube_ha.components.aws.needs import Needs
 from kube_ha.components.aws.policies import CLUSTER_TAG
 
 STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
-"""How the types begin that AWS counts together: families A, C, D, H, I, M, R, T and Z."""
+"""Instance types that share the "Standard" vCPU quota: families A, C, D, H, I, M, R, T and Z."""
 
 
 @dataclass(frozen=True)
 class Account:
-    """The usage beside a stack: its own resources are known by their tag, and not counted twice."""
+    """Counts an account's usage outside a stack. The stack's resources are excluded by tag, so they are not counted
+    twice.
+    """
 
     aws: Aws
     stack: str
 
     def others(self, service: str, operation: str, found_in: str, **asked: Any) -> list[dict[str, Any]]:
-        """Things of an account that are not the stack's."""
         client = self.aws.client(service)
         pages = client.get_paginator(operation).paginate(**asked) if client.can_paginate(operation) else None
-        answers = pages or [getattr(client, operation)(**asked)]
-        own = {"Key": CLUSTER_TAG, "Value": self.stack}
-        return [one for answer in answers for one in answer[found_in] if own not in one.get("Tags", [])]
+        responses = pages or [getattr(client, operation)(**asked)]
+        cluster_tag = {"Key": CLUSTER_TAG, "Value": self.stack}
+        return [
+            entry for response in responses for entry in response[found_in] if cluster_tag not in entry.get("Tags", [])
+        ]
 
     def processors(self, types: Collection[str]) -> Mapping[str, int]:
-        """Type → its vCPUs, of those that the quota is about."""
+        """Return the vCPU count of each instance type that the Standard quota covers."""
         counted = sorted(kind for kind in types if STANDARD.match(kind))
         if not counted:
             return {}
-        # Asked for by its name, a type that is not there would be an error.
-        wanted = [{"Name": "instance-type", "Values": counted}]
-        found = self.aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=wanted)
-        return {one["InstanceType"]: one["VCpuInfo"]["DefaultVCpus"] for one in found}
+        # Use a filter, because requesting an unknown type by name is an error.
+        filters = [{"Name": "instance-type", "Values": counted}]
+        described = self.aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
+        return {entry["InstanceType"]: entry["VCpuInfo"]["DefaultVCpus"] for entry in described}
 
 
 Amount = tuple[int, int]
-"""How much the stack takes, and how much others have."""
+"""The stack's demand, and the usage by other resources."""
 
 
 def machines(account: Account, needs: Needs) -> Amount:
-    """In vCPUs."""
     return processors(account, needs.machines, spot=False)
 
 
 def spot_machines(account: Account, needs: Needs) -> Amount:
-    """In vCPUs."""
     return processors(account, needs.spot, spot=True)
 
 
 def processors(account: Account, wanted: Mapping[str, int], *, spot: bool) -> Amount:
-    """Of on-demand or of spot instances: each have a quota of their own."""
-    living = [{"Name": "instance-state-name", "Values": ["pending", "running"]}]
-    reservations = account.others("ec2", "describe_instances", "Reservations", Filters=living)
-    own = {"Key": CLUSTER_TAG, "Value": account.stack}
-    instances = [one for reservation in reservations for one in reservation["Instances"]]
+    """Count the vCPUs of on-demand or of spot instances, which have separate quotas."""
+    filters = [{"Name": "instance-state-name", "Values": ["pending", "running"]}]
+    reservations = account.others("ec2", "describe_instances", "Reservations", Filters=filters)
+    cluster_tag = {"Key": CLUSTER_TAG, "Value": account.stack}
+    instances = [entry for reservation in reservations for entry in reservation["Instances"]]
     others = Counter(
-        one["InstanceType"]
-        for one in instances
-        if own not in one.get("Tags", []) and ("InstanceLifecycle" in one) is spot
+        entry["InstanceType"]
+        for entry in instances
+        if cluster_tag not in entry.get("Tags", []) and ("InstanceLifecycle" in entry) is spot
     )
-    each = account.processors(wanted.keys() | others.keys())
+    vcpus = account.processors(wanted.keys() | others.keys())
 
     def total(counted: Mapping[str, int]) -> int:
-        return sum(each.get(kind, 0) * count for kind, count in counted.items())
+        return sum(vcpus.get(kind, 0) * count for kind, count in counted.items())
 
     return total(wanted), total(others)
 
@@ -85,75 +86,77 @@ def networks(account: Account, needs: Needs) -> Amount:
 
 
 def gateways(account: Account, needs: Needs) -> Amount:
-    """In the fullest of the stack's zones."""
+    """Count NAT gateways in the stack's zone that has the most."""
     states = [{"Name": "state", "Values": ["pending", "available"]}]
     others = account.others("ec2", "describe_nat_gateways", "NatGateways", Filters=states)
-    zones = {one["SubnetId"]: one["AvailabilityZone"] for one in account.others("ec2", "describe_subnets", "Subnets")}
-    used = Counter(zones.get(one["SubnetId"], "") for one in others)
+    zones = {
+        entry["SubnetId"]: entry["AvailabilityZone"] for entry in account.others("ec2", "describe_subnets", "Subnets")
+    }
+    used = Counter(zones.get(entry["SubnetId"], "") for entry in others)
     return min(needs.gateways, 1), max(used[zone] for zone in needs.zones)
 
 
 @dataclass(frozen=True)
 class Quota:
-    """One of Service Quotas'."""
-
     service: str
     code: str
     what: str
     amount: Callable[[Account, Needs], Amount]
     default: int = 5
-    """Of a new account."""
+    """Default quota of a new account."""
 
     def page(self, region: str) -> str:
-        """The page for requesting more."""
         return f"https://{region}.console.aws.amazon.com/servicequotas/home/services/{self.service}/quotas/{self.code}"
 
 
-MACHINES: Final = (Quota("ec2", "L-1216C47A", "vCPUs of running on-demand machines", machines),)
+MACHINES: Final = (Quota("ec2", "L-1216C47A", "vCPUs of running on-demand instances", machines),)
 QUOTAS: Final = (
     *MACHINES,
-    Quota("ec2", "L-34B43A08", "vCPUs of running spot machines", spot_machines),
+    Quota("ec2", "L-34B43A08", "vCPUs of running spot instances", spot_machines),
     Quota("ec2", "L-0263D0A3", "Elastic IP addresses", addresses),
     Quota("vpc", "L-F678F1CE", "VPCs", networks),
-    Quota("vpc", "L-FE5A380F", "NAT gateways in a zone", gateways),
+    Quota("vpc", "L-FE5A380F", "NAT gateways per zone", gateways),
 )
 
 
 def findings(aws: Aws, stack: str, needs: Needs, quotas: Sequence[Quota] = QUOTAS) -> Iterator[Finding]:
-    """Quotas without room for the stack; one that may not be read is a note."""
+    """Report quotas that are too low for the stack. A quota that cannot be read is only a note."""
     account = Account(aws, stack)
     for quota in quotas:
         page = quota.page(aws.region)
         try:
-            wanted, others = quota.amount(account, needs)
+            needed, others = quota.amount(account, needs)
         except ClientError as error:
-            yield note(f"{quota.what}: not counted ({refusal(error)}); the quota is at {page}")
+            yield note(f"{quota.what}: not checked ({refusal(error)}). See the quota at {page}")
             continue
-        total = wanted + others
-        limit, unread = limit_of(aws, quota)
-        if not wanted or total <= limit:
+        total = needed + others
+        limit, read_error = limit_of(aws, quota)
+        if not needed or total <= limit:
             continue
-        short = f"{quota.what}: the stack takes {wanted}, others have {others}"
-        if unread:
-            yield note(f"{short}, a new account may have {limit}; this one's quota cannot be read ({unread}): {page}")
+        usage = f"{quota.what}: the stack needs {needed}, other resources use {others}"
+        if read_error:
+            yield note(
+                f"{usage}, and the default quota is {limit}. This account's quota cannot be read ({read_error})."
+                f" Check it at {page}"
+            )
         else:
-            yield problem(f"{short}, and the quota is {limit}; ask for {total} or more at {page}")
+            yield problem(f"{usage}, and the quota is {limit}. Request at least {total} at {page}")
 
 
 def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:
-    """An account's quota; or that of a new account, and why it could not be read."""
-    client, asked = aws.client("service-quotas"), {"ServiceCode": quota.service, "QuotaCode": quota.code}
+    """Return the quota and "". If it cannot be read, return the default for new accounts and the error."""
+    client, request = aws.client("service-quotas"), {"ServiceCode": quota.service, "QuotaCode": quota.code}
     try:
         try:
-            found = client.get_service_quota(**asked)
+            response = client.get_service_quota(**request)
         except client.exceptions.NoSuchResourceException:
-            # Nobody ever asked for more.
-            found = client.get_aws_default_service_quota(**asked)
+            # The account has never requested an increase.
+            response = client.get_aws_default_service_quota(**request)
     except ClientError as error:
         return quota.default, refusal(error)
-    return int(found["Quota"]["Value"]), ""
+    return int(response["Quota"]["Value"]), ""
 
 
 def refusal(error: ClientError) -> str:
-    """The refused call and its error: `GetServiceQuota: AccessDeniedException`."""
+    """Return the operation and error code, such as `GetServiceQuota: AccessDeniedException`."""
     return f"{error.operation_name}: {error.response.get('Error', {}).get('Code', 'refused')}"

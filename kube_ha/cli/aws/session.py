@@ -1,7 +1,7 @@
-"""The one way of this command line to AWS: as whom the stack's file says, as the program's own provider does it.
+"""The commands' AWS session, which uses the same credentials as the program's AWS provider.
 
-`aws:profile`, `aws:accessKey` and its like, `aws:assumeRoles` and `aws:allowedAccountIds`; what it leaves out is found
-as every tool of AWS finds it (AWS_PROFILE, AWS_ACCESS_KEY_ID, a login of `aws sso` …).
+The session honors `aws:profile`, `aws:accessKey` and related keys, `aws:assumeRoles` and `aws:allowedAccountIds`.
+Anything else comes from the standard credential chain, such as AWS_PROFILE, AWS_ACCESS_KEY_ID or an `aws sso` login.
 """
 
 import json
@@ -26,7 +26,7 @@ STRANGE: Final = frozenset(
 )
 
 PATIENCE: Final = Config(connect_timeout=10, read_timeout=60, retries={"mode": "standard", "total_max_attempts": 4})
-"""A desk without a way to AWS is told so in half a minute."""
+"""Short timeouts, so that a workstation without access to AWS gets an error in about half a minute."""
 
 ASSUMED: Final = {
     "externalId": "ExternalId",
@@ -37,20 +37,16 @@ ASSUMED: Final = {
     "tags": "Tags",
     "transitiveTagKeys": "TransitiveTagKeys",
 }
-"""A key of `aws:assumeRoles` → what AWS calls it."""
+"""STS parameter name for each key of `aws:assumeRoles`."""
 
 
 @dataclass(frozen=True)
 class Identity:
-    """As whom AWS knows this desk."""
-
     account: str
     arn: str
 
 
 class Aws:
-    """A stack's region, asked with the stack's own credentials."""
-
     def __init__(self, region: str, said: Mapping[str, str]) -> None:
         self.region, self.said = region, said
         self.profile = said.get("profile")
@@ -66,51 +62,50 @@ class Aws:
                 self.session = assumed(self.session, role)
 
     def client(self, service: str) -> Any:
-        """Of the region."""
         return self.session.client(service, config=PATIENCE)
 
     def listed(self, service: str, operation: str, found_in: str, **asked: Any) -> list[Any]:
-        """The list `found_in` over all pages of an answer."""
         pages = self.client(service).get_paginator(operation).paginate(**asked)
-        return [one for page in pages for one in page[found_in]]
+        return [item for page in pages for item in page[found_in]]
 
     def identity(self) -> Identity:
-        """The caller's identity.
-
-        Raises:
-            RefusedError: nobody that AWS knows, or of an account that is not the stack's; with the remedy.
+        """Return the caller's identity. Raise `RefusedError` if the credentials are invalid or the account is not
+        allowed.
         """
         with explained(self.profile):
-            found = self.client("sts").get_caller_identity()
+            response = self.client("sts").get_caller_identity()
         allowed = json.loads(self.said.get("allowedAccountIds", "[]"))
         forbidden = json.loads(self.said.get("forbiddenAccountIds", "[]"))
-        account = str(found["Account"])
+        account = str(response["Account"])
         if (allowed and account not in map(str, allowed)) or account in map(str, forbidden):
             raise RefusedError(
-                f"credentials are of account {account}, which the stack's file does not allow (aws:allowedAccountIds): "
-                "choose another profile, with AWS_PROFILE or aws:profile"
+                f"the credentials belong to account {account}, which the stack file does not allow"
+                " (aws:allowedAccountIds or aws:forbiddenAccountIds). Choose another profile with"
+                " AWS_PROFILE or aws:profile"
             )
-        return Identity(account, str(found["Arn"]))
+        return Identity(account, str(response["Arn"]))
 
 
 def of(engine: Engine) -> Aws:
-    """A stack's. Raises `RefusedError` where its profile is not there, `EngineError` where its settings cannot be."""
+    """Return a stack's session. Raise `RefusedError` if its profile is missing, or `EngineError` if its settings are
+    invalid.
+    """
     return Aws(configuration.settings(engine).region, configuration.of(engine, "aws"))
 
 
 def assumed(session: boto3.Session, role: Mapping[str, Any]) -> boto3.Session:
-    """A session in a role; taken on again before it ends."""
-    given = {ASSUMED[key]: value for key, value in role.items() if key in ASSUMED}
-    if "Tags" in given:
-        given["Tags"] = [{"Key": key, "Value": value} for key, value in given["Tags"].items()]
-    if "PolicyArns" in given:
-        given["PolicyArns"] = [{"arn": arn} for arn in given["PolicyArns"]]
-    # boto3 has no other way to a role that is taken on again by itself.
+    """Return a session for an assumed role. Its credentials are refreshed before they expire."""
+    arguments = {ASSUMED[key]: value for key, value in role.items() if key in ASSUMED}
+    if "Tags" in arguments:
+        arguments["Tags"] = [{"Key": key, "Value": value} for key, value in arguments["Tags"].items()]
+    if "PolicyArns" in arguments:
+        arguments["PolicyArns"] = [{"arn": arn} for arn in arguments["PolicyArns"]]
+    # boto3 has no public API for refreshable assumed-role credentials.
     fetcher = AssumeRoleCredentialFetcher(
         client_creator=session._session.create_client,
         source_credentials=session.get_credentials(),
         role_arn=role["roleArn"],
-        extra_args=given,
+        extra_args=arguments,
     )
     inner = botocore.session.get_session()
     inner._credentials = DeferredRefreshableCredentials(method="assume-role", refresh_using=fetcher.fetch_credentials)
@@ -119,25 +114,25 @@ def assumed(session: boto3.Session, role: Mapping[str, Any]) -> boto3.Session:
 
 @contextmanager
 def explained(profile: str | None) -> Iterator[None]:
-    """Within this, AWS not knowing who asks is a refusal that says what to do."""
+    """Convert AWS errors into a `RefusedError` that tells the user what to do."""
     login = f"aws sso login{f' --profile {profile}' if profile else ''}"
     try:
         yield
     except (NoCredentialsError, PartialCredentialsError):
         raise RefusedError(
-            f"no credentials for AWS: log in (`{login}`, or `aws configure`), or name a profile with AWS_PROFILE or"
-            " aws:profile in the stack's file"
+            f"no AWS credentials found. Log in with `{login}` or `aws configure`, or select a profile with"
+            " AWS_PROFILE or with aws:profile in the stack file"
         ) from None
     except ProfileNotFound as error:
-        raise RefusedError(f"{error}: `aws configure list-profiles` shows those there are") from None
+        raise RefusedError(f"{error}. List the available profiles with `aws configure list-profiles`") from None
     except ClientError as error:
         code = str(error.response.get("Error", {}).get("Code", ""))
         if code in SPENT:
-            raise RefusedError(f"credentials for AWS have expired: `{login}`, or fetch new ones") from None
+            raise RefusedError(f"the AWS credentials have expired. Run `{login}`, or get new credentials") from None
         if code in STRANGE:
-            raise RefusedError(f"AWS does not know these credentials ({code}): `aws configure`, or `{login}`") from None
+            raise RefusedError(f"AWS rejected the credentials ({code}). Run `aws configure` or `{login}`") from None
         raise RefusedError(f"AWS: {error}") from None
     except BotoCoreError as error:
         if "SSO" in type(error).__name__ or "Token" in type(error).__name__:
-            raise RefusedError(f"the login for AWS has expired: `{login}`") from None
+            raise RefusedError(f"the AWS login has expired. Run `{login}`") from None
         raise RefusedError(f"AWS: {error}") from None

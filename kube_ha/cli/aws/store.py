@@ -1,4 +1,4 @@
-"""A stack's object store on AWS, as whoever owns the account reaches it."""
+"""Access to a stack's S3 bucket with the credentials of the stack's owner."""
 
 import json
 from base64 import b64decode
@@ -12,7 +12,7 @@ from kube_ha.node.agent.clouds.aws_objects import Objects
 
 
 class AwsStore(Objects):
-    """`object_store.Store` by S3 and KMS."""
+    """An `object_store.Store` that uses S3 and KMS."""
 
     def __init__(self, bucket: str, aws: Aws) -> None:
         client = aws.client("s3")
@@ -20,7 +20,9 @@ class AwsStore(Objects):
         self._kms: Any = aws.client("kms")
 
     def unwrap(self, wrapped: bytes) -> bytes:
-        """Undo the agent's `Aws.wrap`: the content under a key of its own, and that key under the cluster's."""
+        """Decrypt the agent's envelope: the content is encrypted with a data key, and the data key with the cluster's
+        KMS key.
+        """
         envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
         with translated("unwrap"):
             key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]

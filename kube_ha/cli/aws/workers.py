@@ -1,4 +1,4 @@
-"""The command that starts a worker on AWS: an instance in no group, with what the stack made for it."""
+"""Builds the AWS CLI command that launches a standalone worker instance."""
 
 import json
 import shlex
@@ -13,38 +13,46 @@ from kube_ha.node.boot.machine import Role
 TEMPLATE: Final = "aws:ec2/launchTemplate:LaunchTemplate"
 GROUP: Final = "aws:ec2/securityGroup:SecurityGroup"
 RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
-"""In the private subnet of each zone, also of a network that was there before."""
+"""Every private subnet has a CIDR reservation, even in an existing VPC, so the reservation identifies a zone's subnet.
+"""
 
 
 def command(stack: str, region: str, zone: str, profile: str, resources: Sequence[Resource]) -> str:
-    """Of the masters' type and image; change what you like. Its user data is what `make worker` printed."""
+    """Return an example command that uses the control plane's instance type and image.
 
-    def named(kind: str, suffix: str = "") -> Resource:
-        return next(one for one in resources if one["type"] == kind and one["urn"].endswith(suffix))
+    The command reads its user data from worker.yaml, the saved output of `kube-ha worker`.
+    """
 
-    # Templates of groups of workers name no type.
+    def find_resource(kind: str, suffix: str = "") -> Resource:
+        return next(resource for resource in resources if resource["type"] == kind and resource["urn"].endswith(suffix))
+
+    # The launch templates of worker groups have no instance type.
     machine = next(
-        one["outputs"] for one in resources if one["type"] == TEMPLATE and one["outputs"].get("instanceType")
+        resource["outputs"]
+        for resource in resources
+        if resource["type"] == TEMPLATE and resource["outputs"].get("instanceType")
     )
-    # By the cluster's tag masters find the interface that pods are routed to, and may attach volumes; by the other one
-    # load balancers of Services find their targets.
+    # Control plane nodes use the cluster tag to find the interface for pod routes and to be allowed to attach volumes.
+    # Load balancers of Services use the Kubernetes tag to find their targets.
     tags = {"network-interface": {CLUSTER_TAG: stack}, "instance": {CLUSTER_TAG: stack, kubernetes_tag(stack): OWNED}}
     disk = f"VolumeSize={ROOT_GIB[Role.MASTER]},VolumeType=gp3,DeleteOnTermination=true"
-    words = {
+    options = {
         "region": region,
         "image-id": machine["imageId"],
         "instance-type": machine["instanceType"],
-        "subnet-id": named(RESERVATION, f"-{zone}")["outputs"]["subnetId"],
-        "security-group-ids": named(GROUP, "-workers")["id"],
+        "subnet-id": find_resource(RESERVATION, f"-{zone}")["outputs"]["subnetId"],
+        "security-group-ids": find_resource(GROUP, "-workers")["id"],
         "iam-instance-profile": f"Name={profile}",
         "metadata-options": "HttpTokens=required,HttpPutResponseHopLimit=1",
         "block-device-mappings": f"DeviceName={ROOT_DEVICE},Ebs={{{disk}}}",
         "tag-specifications": json.dumps(
             [
-                {"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in found.items()]}
-                for kind, found in tags.items()
+                {"ResourceType": kind, "Tags": [{"Key": key, "Value": value} for key, value in resource_tags.items()]}
+                for kind, resource_tags in tags.items()
             ]
         ),
         "user-data": "file://worker.yaml",
     }
-    return " ".join(["aws ec2 run-instances", *(f"--{name} {shlex.quote(word)}" for name, word in words.items())])
+    return " ".join(
+        ["aws ec2 run-instances", *(f"--{name} {shlex.quote(argument)}" for name, argument in options.items())]
+    )

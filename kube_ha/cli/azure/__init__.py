@@ -1,1 +1,1 @@
-"""The commands' part on Azure; each cloud's folder has the same names."""
+"""Azure-specific parts of the commands. Each cloud's package uses the same module names."""

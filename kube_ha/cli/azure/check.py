@@ -1,4 +1,4 @@
-"""Whether a subscription of Azure has what a stack takes, and what a month of it costs."""
+"""Checks whether an Azure subscription can run a stack, and estimates the monthly cost."""
 
 import shutil
 from collections.abc import Iterator, Mapping
@@ -15,12 +15,12 @@ from kube_ha.components.azure.managed.levers import LEVERS
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 GRANTING: Final = "Microsoft.Authorization/roleAssignments/write"
-"""The permission that `Contributor` lacks."""
+"""The permission to assign roles, which the `Contributor` role lacks."""
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
-    """All of them at once; without credentials still what it costs."""
-    wanted, grown = needs.needs(settings), needs.needs(settings, grown=True)
+    """Yield all findings. The cost estimate is included even without credentials."""
+    required, grown = needs.needs(settings), needs.needs(settings, grown=True)
     balanced = True
     try:
         azure = Azure(settings.region, said)
@@ -28,55 +28,64 @@ def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterato
             name = azure.get("", "2022-12-01")["displayName"]
         yield fact(f"subscription {name} ({azure.subscription}) in {settings.region}, as {azure.who}")
         look_up = existing_network.looking_up(azure, settings)
-        looks = {
+        checks = {
             "roles": granting(azure),
             "resource providers": registered(azure, settings),
-            "versions of Kubernetes": offers.versions(azure, settings.managed_version),
+            "Kubernetes versions": offers.versions(azure, settings.managed_version),
             "network": existing_network.findings(azure, settings, look_up),
-            "types of machines and quotas": offers.machines(azure, stack, wanted, grown),
+            "VM sizes and quotas": offers.machines(azure, stack, required, grown),
         }
-        yield from all_of(looks, HttpResponseError, refusal)
+        yield from all_of(checks, HttpResponseError, refusal)
         balanced = existing_network.balanced(settings, look_up)
     except RefusedError as error:
         yield problem(str(error))
     yield reached(stack, settings)
-    yield from costs(*(needs.month(one, settings.region, balanced=balanced) for one in (wanted, grown)))
+    yield from costs(*(needs.month(demand, settings.region, balanced=balanced) for demand in (required, grown)))
 
 
 def granting(azure: Azure) -> Iterator[Finding]:
-    """Whether whoever deploys may hand out roles, as the stack does to its identities."""
+    """Report if the caller cannot assign roles. The stack assigns roles to its managed identities."""
     if azure.may(GRANTING):
         return
     yield problem(
-        f"{azure.who} may not hand out roles in the subscription: have its owner run `az role assignment create --role"
-        f" 'Role Based Access Control Administrator' --scope /subscriptions/{azure.subscription} --assignee …`"
+        f"{azure.who} is not allowed to assign roles in the subscription. Ask an owner to run `az role"
+        " assignment create --role 'Role Based Access Control Administrator' --scope"
+        f" /subscriptions/{azure.subscription} --assignee …`"
     )
 
 
 def registered(azure: Azure, settings: Settings) -> Iterator[Finding]:
-    """The provider registers what is missing when it first needs it, but does not wait as long as some take."""
-    wanted = needs.namespaces(LEVERS[settings.scenario])
+    """Report unregistered resource providers. Pulumi registers them on first use, but can time out while waiting."""
+    required = needs.namespaces(LEVERS[settings.scenario])
     ready = {
-        one["namespace"].lower()
-        for one in azure.listed("/providers", "2021-04-01")
-        if one["registrationState"] == "Registered"
+        entry["namespace"].lower()
+        for entry in azure.listed("/providers", "2021-04-01")
+        if entry["registrationState"] == "Registered"
     }
-    if missing := [name for name in wanted if name.lower() not in ready]:
+    if missing := [name for name in required if name.lower() not in ready]:
         commands = " && ".join(f"az provider register --wait --namespace {name}" for name in missing)
         yield note(
-            f"resource providers that `up` has to register first, which may take longer than it waits: `{commands}`"
+            "some resource providers are not registered, and the update may time out while it registers"
+            f" them. To register them now, run `{commands}`"
         )
 
 
 def reached(stack: str, settings: Settings) -> Finding:
-    """How this desk will get at the API."""
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
-        told = f"the API will answer {ranges} ({NAMESPACE}:loadBalancer.cidrs), and kubectl takes kubelogin beside it"
-        return fact(told) if shutil.which("kubelogin") else note(f"{told}: `az aks install-cli`")
-    way = (
-        f"the API will have private addresses only: `make connect STACK={stack}` says how Azure runs kubectl beside it"
+        public_message = (
+            f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs). kubectl needs kubelogin"
+        )
+        return (
+            fact(public_message)
+            if shutil.which("kubelogin")
+            else note(f"{public_message}. Install it with `az aks install-cli`")
+        )
+    private_message = (
+        f"the API will be private. `kube-ha connect --stack {stack}` shows how to run kubectl through Azure"
     )
     if shutil.which("az"):
-        return fact(way)
-    return note(f"{way}, and takes the Azure CLI: https://learn.microsoft.com/cli/azure/install-azure-cli")
+        return fact(private_message)
+    return note(
+        f"{private_message}, which needs the Azure CLI: https://learn.microsoft.com/cli/azure/install-azure-cli"
+    )

@@ -1,4 +1,4 @@
-"""The Azure part of the commands."""
+"""Command behavior that is specific to Azure."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager

@@ -1,5 +1,5 @@
-"""This desk's identity on Azure, as the program's provider finds it: by `azure-native:*` of the stack's file, then by
-ARM_* in the environment, then by `az login`.
+"""Finds Azure credentials as the provider does: in the stack file's `azure-native:*` keys, then in ARM_* variables,
+then from `az login`.
 """
 
 import os
@@ -26,15 +26,15 @@ GITHUB: Final = {
     "oidcRequestToken": "ACTIONS_ID_TOKEN_REQUEST_TOKEN",
     "oidcRequestUrl": "ACTIONS_ID_TOKEN_REQUEST_URL",
 }
-"""Variables not named after their settings: GitHub sets them."""
+"""Settings whose environment variables are set by GitHub Actions and do not follow the ARM_* pattern."""
 AUDIENCE: Final = "api://AzureADTokenExchange"
 
 Said = Callable[[str], str]
-"""Setting of the provider (`clientId`) → its value; nothing where neither file nor environment has it."""
+"""Function that returns the value of a provider setting such as `clientId`, or "" if it is not set."""
 
 
 def said(file: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> Said:
-    """The file comes first."""
+    """Return a lookup function that prefers the stack file over the environment."""
 
     def find(setting: str) -> str:
         return file.get(setting) or environ.get(GITHUB.get(setting, variable(setting)), "")
@@ -43,15 +43,15 @@ def said(file: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> Sa
 
 
 def variable(setting: str) -> str:
-    """`clientId` is ARM_CLIENT_ID."""
+    """Return a setting's environment variable, such as ARM_CLIENT_ID for `clientId`."""
     return "ARM_" + "".join(f"_{letter}" if letter.isupper() else letter for letter in setting).upper()
 
 
 def find(said: Said) -> TokenCredential:
-    """In the order in which the provider looks.
+    """Return a credential, trying the methods in the provider's order.
 
     Raises:
-        RefusedError: a way was chosen, and something that it takes is missing.
+        RefusedError: The selected method is missing a required setting.
     """
     if said("useDefaultAzureCredential") == "true":
         return DefaultAzureCredential()
@@ -68,15 +68,16 @@ def find(said: Said) -> TokenCredential:
 
 
 def application(said: Said) -> tuple[str, str]:
-    """Tenant and ID of an application that logs in by itself."""
     for setting in ("tenantId", "clientId"):
         if not said(setting):
-            raise RefusedError(f"credentials of an application need {variable(setting)}, or azure-native:{setting}")
+            raise RefusedError(
+                f"service principal credentials are incomplete. Set {variable(setting)} or azure-native:{setting}"
+            )
     return said("tenantId"), said("clientId")
 
 
 def assertion(said: Said) -> Callable[[], str]:
-    """Asks whoever runs this for a token that says so: what `useOidc` exchanges for one of Azure's."""
+    """Return a function that gets the OIDC token that `useOidc` exchanges for an Azure token."""
     if token := said("oidcToken"):
         return lambda: token
     if path := said("oidcTokenFilePath"):
@@ -84,16 +85,17 @@ def assertion(said: Said) -> Callable[[], str]:
     url, bearer = said("oidcRequestUrl"), said("oidcRequestToken")
     if not (url and bearer):
         raise RefusedError(
-            f"azure-native:useOidc needs {variable('oidcToken')}, or a job that may have `id-token: write`"
+            f"azure-native:useOidc needs an OIDC token. Set {variable('oidcToken')}, or give the GitHub job"
+            " the permission `id-token: write`"
         )
 
-    def ask() -> str:
+    def fetch_token() -> str:
         headers = {"Authorization": f"Bearer {bearer}"}
-        asked = HttpRequest("GET", url, params={"audience": said("oidcAudience") or AUDIENCE}, headers=headers)
+        request = HttpRequest("GET", url, params={"audience": said("oidcAudience") or AUDIENCE}, headers=headers)
         client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient("", policies=[RetryPolicy()])
         with client:
-            answer = client.send_request(asked)
-            answer.raise_for_status()
-            return str(answer.json()["value"])
+            response = client.send_request(request)
+            response.raise_for_status()
+            return str(response.json()["value"])
 
-    return ask
+    return fetch_token

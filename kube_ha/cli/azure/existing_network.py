@@ -1,4 +1,4 @@
-"""Whether a stack can live in the network that it names, and whoever deploys may put it there."""
+"""Checks that an existing virtual network suits the stack, and that the caller may deploy into it."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -23,7 +23,7 @@ from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.stack import Settings
 
 LookUp = Callable[[], tuple[Properties, Sequence[Properties]]]
-"""The network, and the routes of what leaves its nodes."""
+"""Function that returns the virtual network and the routes of the node subnet."""
 
 VERSION: Final = "2024-05-01"
 GONE: Final = 404
@@ -32,58 +32,57 @@ TAKES: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
-"""Action on each subnet → role that allows it: the program puts the cluster there, and lets its identity in."""
+"""Actions needed on each subnet, with a role that grants each. The program joins the cluster to the subnet and gives
+the cluster's identity access to it.
+"""
 
 
 def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Finding]:
-    """Nothing where the stack makes its own."""
-    named = settings.network.existing
-    if named is None:
+    existing = settings.network.existing
+    if existing is None:
         return
     try:
         network, routes = look_up()
     except HttpResponseError as error:
         if error.status_code != GONE:
             raise
-        yield problem(f"{KEY}.vpc: there is no {named.vpc}")
+        yield problem(f"{KEY}.vpc: {existing.vpc} not found")
         return
-    yield from map(problem, lacking(settings, named, network, routes))
-    for name in named.private_subnets.values():
-        if found := subnet(network, name):
-            yield from rights(azure, found["id"])
-    leaves = outbound(subnet(network, named.private_subnets[NODES]), routes)
-    yield fact(f"network {network['name']}: what leaves the cluster does so by {leaves}")
+    yield from map(problem, lacking(settings, existing, network, routes))
+    for name in existing.private_subnets.values():
+        if properties := subnet(network, name):
+            yield from rights(azure, properties["id"])
+    outbound_type = outbound(subnet(network, existing.private_subnets[NODES]), routes)
+    yield fact(f"network {network['name']}: the outbound type is {outbound_type}")
 
 
 def looking_up(azure: Azure, settings: Settings) -> LookUp:
-    """A function that looks up the network that the settings name, once."""
 
     @cache
     def look_up() -> tuple[Properties, Sequence[Properties]]:
-        named = settings.network.existing
-        assert named  # noqa: S101 - without one nobody asks
-        network = flat(azure.get(named.vpc, VERSION))
-        table = route_table(network, named)
+        existing = settings.network.existing
+        assert existing  # noqa: S101 - only called if a network is configured
+        network = flat(azure.get(existing.vpc, VERSION))
+        table = route_table(network, existing)
         return network, flat(azure.get(table, VERSION)).get("routes", []) if table else []
 
     return look_up
 
 
 def balanced(settings: Settings, look_up: LookUp) -> bool:
-    """Whether AKS makes a load balancer for what leaves the cluster, as it does unless the network has a way out."""
-    if (named := settings.network.existing) is None:
+    """Return whether AKS creates a load balancer for outbound traffic. It does unless the network provides egress."""
+    if (existing := settings.network.existing) is None:
         return True
     with suppress(HttpResponseError):
         network, routes = look_up()
-        return outbound(subnet(network, named.private_subnets[NODES]), routes) is Outbound.LOAD_BALANCER
+        return outbound(subnet(network, existing.private_subnets[NODES]), routes) is Outbound.LOAD_BALANCER
     return True
 
 
 def rights(azure: Azure, subnet: str) -> Iterator[Finding]:
-    """Roles that whoever deploys lacks there."""
     for action, role in TAKES.items():
         if not azure.may(action, subnet):
             yield problem(
-                f"{azure.who} lacks {action} on a subnet of the network: have its owner run `az role assignment create"
-                f" --role '{role}' --scope {subnet} --assignee …`"
+                f"{azure.who} lacks {action} on a subnet. Ask the network's owner to run `az role assignment"
+                f" create --role '{role}' --scope {subnet} --assignee …`"
             )

@@ -1,4 +1,4 @@
-"""kubectl that Azure runs beside a private API: `az aks command invoke`, which forwards no port."""
+"""Runs kubectl on a private AKS cluster through `az aks command invoke`, which does not forward a port."""
 
 import json
 import shlex
@@ -20,45 +20,38 @@ from kube_ha.toolchain.progress import say, step
 
 HOW_TO_GET: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
 FEW_METRICS: Final = "grep -e process_start_time_seconds -e apiserver_requested_deprecated_apis"
-"""Those that the checks of an upgrade read: all of them are megabytes."""
+"""Keeps only the metrics that the upgrade checks read. The full output is several megabytes."""
 
 
 @dataclass(frozen=True)
 class Cluster:
-    """Its place in Azure."""
-
     subscription: str
     group: str
     name: str
 
     def command(self, kubectl: str) -> list[str]:
-        """Words that have Azure run `kubectl`."""
-        where = {"subscription": self.subscription, "resource-group": self.group, "name": self.name}
-        options = [word for option, value in where.items() for word in (f"--{option}", value)]
+        scope = {"subscription": self.subscription, "resource-group": self.group, "name": self.name}
+        options = [word for option, value in scope.items() for word in (f"--{option}", value)]
         return ["az", "aks", "command", "invoke", *options, "--command", kubectl]
 
     def run(self, kubectl: str, *options: str) -> str:
-        """Its output; `options` are for `az`.
-
-        Raises:
-            RefusedError: Azure did not run it, or it failed.
-        """
+        """Run a kubectl command and return its output. `options` are for `az`. Raise `RefusedError` on failure."""
         if shutil.which("az") is None:
-            raise RefusedError(f"the Azure CLI is not installed: {HOW_TO_GET}")
-        # Only as an object does the answer say whether the command failed.
-        asked = [*self.command(kubectl), *options, "--output", "json"]
-        done = subprocess.run(asked, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise RefusedError(f"az aks command invoke: {done.stderr.strip()}")
-        answer = json.loads(done.stdout)
-        if answer["exitCode"] != 0:
-            raise RefusedError(f"{kubectl}: {answer.get('logs') or answer.get('reason')}".strip())
-        return str(answer["logs"])
+            raise RefusedError(f"the Azure CLI is not installed. See {HOW_TO_GET}")
+        # Only the JSON output includes the command's exit code.
+        command_line = [*self.command(kubectl), *options, "--output", "json"]
+        process = subprocess.run(command_line, capture_output=True, text=True, check=False)
+        if process.returncode != 0:
+            raise RefusedError(f"az aks command invoke: {process.stderr.strip()}")
+        result = json.loads(process.stdout)
+        if result["exitCode"] != 0:
+            raise RefusedError(f"{kubectl}: {result.get('logs') or result.get('reason')}".strip())
+        return str(result["logs"])
 
 
 @dataclass(frozen=True)
 class Invoked(Kubectl):
-    """Azure's own kubectl, which needs no kubeconfig. Its answers have a limit, and its warnings are among them."""
+    """A kubectl that Azure runs, without a kubeconfig. Its output is limited in size and includes warnings."""
 
     cluster: Cluster
 
@@ -72,22 +65,22 @@ class Invoked(Kubectl):
             return self.cluster.run(command.replace("--filename=-", f"--filename={file.name}"), "--file", str(file))
 
     def get(self, *what: str) -> dict[str, Any]:
-        said = self.run("get", *what, "--output=json")
+        output = self.run("get", *what, "--output=json")
         try:
-            found: dict[str, Any] = json.loads(
-                "\n".join(one for one in said.splitlines() if not one.startswith("Warning:"))
+            parsed: dict[str, Any] = json.loads(
+                "\n".join(line for line in output.splitlines() if not line.startswith("Warning:"))
             )
         except ValueError:
             raise RefusedError(
-                f"kubectl get {what[0]}: Azure cut its answer short; run this where the cluster's network is, by VPN or"
-                " a bastion"
+                f"kubectl get {what[0]}: Azure truncated the output. Run this command from the cluster's"
+                " network, through a VPN or a bastion host"
             ) from None
-        return found
+        return parsed
 
 
 @contextmanager
 def administrator(engine: Engine) -> Iterator[Kubectl]:
-    """kubectl from here where the API answers, else Azure's. Raises `RefusedError`."""
+    """Yield a local kubectl if the API is reachable, otherwise one that Azure runs. May raise `RefusedError`."""
     if kubeconfig.answers(kubeconfig.of(engine)):
         with way_in.administrator(engine) as kubectl:
             yield kubectl
@@ -96,24 +89,20 @@ def administrator(engine: Engine) -> Iterator[Kubectl]:
 
 
 def of(engine: Engine) -> Cluster:
-    """A stack's that is up."""
-    identity = next(one["id"] for one in engine.resources() if one["type"] == AKS)
+    identity = next(resource["id"] for resource in engine.resources() if resource["type"] == AKS)
     _, _, subscription, _, group, *_, name = identity.split("/")
     return Cluster(subscription, group, name)
 
 
 def show(engine: Engine) -> None:
-    """Try it, and say what to type.
-
-    Raises:
-        RefusedError: it does not work from here.
-    """
+    """Test `az aks command invoke` and print an example. Raise `RefusedError` if it does not work."""
     cluster = of(engine)
-    with step("kubectl get nodes, run by Azure"):
+    with step("running kubectl get nodes through Azure"):
         nodes = cluster.run("kubectl get nodes")
     say(nodes.rstrip())
-    typed = shlex.join(cluster.command("kubectl get pods --all-namespaces"))
+    example = shlex.join(cluster.command("kubectl get pods --all-namespaces"))
     say(
-        f"\nThe API of {engine.stack} has private addresses: Azure runs kubectl and helm beside it.\n  {typed}\n"
-        "Files go along with --file. The kubeconfig is for machines that reach the stack's network."
+        f"\nThe API of {engine.stack} is private. Run kubectl and helm through Azure, for example:\n "
+        f" {example}\nAttach files with --file. The kubeconfig works only from machines that can reach the"
+        " stack's network."
     )

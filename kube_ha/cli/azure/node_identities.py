@@ -1,6 +1,7 @@
-"""Keeps the pods of a new AKS cluster from the metadata service, which hands out the identities of their nodes.
+"""Blocks the pods of a new AKS cluster from the instance metadata service, which issues tokens for node identities.
 
-AKS' own restriction is a preview. A cluster that is up already gets nothing: its pods may depend on these identities.
+AKS's own restriction is still in preview. Existing clusters are not changed, because their pods may depend on these
+identities.
 """
 
 import json
@@ -16,7 +17,7 @@ from kube_ha.toolchain.progress import say
 
 STACK: Final = "pulumi:pulumi:Stack"
 OF_AZURE: Final = ("kube-system", "dataprotection-microsoft")
-"""Namespaces of AKS' add-ons and of its backup agent, which log in there."""
+"""Namespaces of the AKS add-ons and the backup agent, which need the metadata service to log in."""
 
 POLICY: Final = {
     "apiVersion": "cilium.io/v2",
@@ -33,16 +34,18 @@ POLICY: Final = {
 
 
 def guard(engine: Engine, before: Sequence[Resource]) -> None:
-    """After an `up` that began with the resources `before`, if it is the first of a cluster of AKS that ended."""
-    if any(one["type"] == STACK and one.get("outputs", {}).get("endpoint") for one in before):
+    """Apply the network policy if this was an AKS cluster's first complete update. `before` is the state before the
+    update.
+    """
+    if any(resource["type"] == STACK and resource.get("outputs", {}).get("endpoint") for resource in before):
         return
-    if not any(one["type"] == AKS for one in engine.resources()):
+    if not any(resource["type"] == AKS for resource in engine.resources()):
         return
     try:
         with administrator(engine) as kubectl:
             kubectl.run("apply", "--filename=-", typed=json.dumps(POLICY))
     except RefusedError as error:
         say(
-            f"pods can use their nodes' identities until you apply the policy in docs/managed.md, Identity for pods:"
-            f" {error}"
+            f"could not block pods from using their nodes' identities: {error}. Apply the policy in"
+            " docs/managed.md, section Identity for pods"
         )

@@ -1,4 +1,4 @@
-"""A region's offers to a subscription: sizes of machines, room for them, and versions of Kubernetes."""
+"""Checks what an Azure region offers to a subscription: VM sizes, vCPU quotas and Kubernetes versions."""
 
 import re
 from collections import Counter
@@ -17,51 +17,48 @@ SKUS_VERSION: Final = "2021-07-01"
 AKS_VERSION: Final = "2025-05-01"
 
 MORE: Final = "https://learn.microsoft.com/azure/quotas/quickstart-increase-quota-portal"
-"""How more is asked for."""
 
 ALL: Final = "cores"
 SPOT: Final = "lowprioritycores"
-"""Quotas of a region, whatever the size."""
+"""Names of the regional quotas that cover all VM sizes."""
 
 PLAN: Final = "KubernetesOfficial"
-"""The support that every stack takes; older versions have the long-term one alone."""
+"""The support plan that every stack uses. Older versions are available only with long-term support."""
 ALTERNATIVES: Final = 3
 GENERAL: Final = re.compile(r"Standard_D\d+a?ds_v\d+")
-"""Sizes like our own: as much memory to a vCPU, and a disk of their own."""
+"""Sizes to suggest as alternatives. Like the default size, they have a local disk and general-purpose memory per vCPU.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Size:
-    """A size of machine, as the subscription may have it."""
+    """A VM size and the zones in which the subscription can use it."""
 
     name: str
     cores: int
     family: str
-    """The family by which Azure counts quota."""
     zones: frozenset[str]
 
 
 def sizes(azure: Azure) -> dict[str, Size]:
-    """Of a region."""
-    found = azure.listed(f"{COMPUTE}/skus", SKUS_VERSION, **{"$filter": f"location eq '{azure.region}'"})
-    return {one["name"]: size(one) for one in found if one["resourceType"] == "virtualMachines"}
+    skus = azure.listed(f"{COMPUTE}/skus", SKUS_VERSION, **{"$filter": f"location eq '{azure.region}'"})
+    return {entry["name"]: size(entry) for entry in skus if entry["resourceType"] == "virtualMachines"}
 
 
 def size(sku: Mapping[str, Any]) -> Size:
-    """A size's description, less this subscription's restrictions."""
+    """Parse a SKU, removing the zones that are restricted for this subscription."""
     zones = {zone for place in sku["locationInfo"] for zone in place.get("zones", [])}
     for restriction in sku.get("restrictions", []):
-        whole = restriction["type"] == "Location"
-        zones -= zones if whole else set(restriction["restrictionInfo"]["zones"])
-    capabilities = {one["name"]: one["value"] for one in sku.get("capabilities", [])}
+        whole_region = restriction["type"] == "Location"
+        zones -= zones if whole_region else set(restriction["restrictionInfo"]["zones"])
+    capabilities = {entry["name"]: entry["value"] for entry in sku.get("capabilities", [])}
     cores = int(capabilities.get("vCPUs", 0))
     return Size(name=sku["name"], cores=cores, family=sku.get("family", ""), zones=frozenset(zones))
 
 
 def machines(azure: Azure, stack: str, needs: Needs, grown: Needs) -> Iterator[Finding]:
-    """Zones that lack the nodes' size, and quotas that lack room for them."""
     offered = sizes(azure)
-    # Of pools with the same setting the first has the zones of all.
+    # Among pools that share a setting, the first pool covers all their zones.
     for pool in {pool.setting: pool for pool in reversed(needs.pools)}.values():
         yield from missing(pool, offered, azure.region)
     larger = quotas(azure, stack, grown, offered) if grown != needs else ()
@@ -69,85 +66,83 @@ def machines(azure: Azure, stack: str, needs: Needs, grown: Needs) -> Iterator[F
 
 
 def missing(pool: Pool, offered: Mapping[str, Size], region: str) -> Iterator[Finding]:
-    """Zones of a pool that lack its nodes' size."""
-    wanted = offered.get(pool.type)
-    lacking = [zone for zone in pool.zones if wanted is None or zone not in wanted.zones]
-    if not lacking:
+    requested = offered.get(pool.type)
+    unavailable = [zone for zone in pool.zones if requested is None or zone not in requested.zones]
+    if not unavailable:
         return
     others = sorted(
-        one.name
-        for one in offered.values()
-        if GENERAL.fullmatch(one.name)
-        and one.zones >= set(pool.zones)
-        and (wanted is None or one.cores == wanted.cores)
+        entry.name
+        for entry in offered.values()
+        if GENERAL.fullmatch(entry.name)
+        and entry.zones >= set(pool.zones)
+        and (requested is None or entry.cores == requested.cores)
     )
-    instead = f", such as {', '.join(others[-ALTERNATIVES:])}" if others else ""
+    suggestion = f", such as {', '.join(others[-ALTERNATIVES:])}" if others else ""
     yield problem(
-        f"this subscription has no {pool.type} in zone {', '.join(lacking)} of {region}; set"
-        f" {NAMESPACE}:{pool.setting} to a size that all zones of the stack have{instead}, or choose other"
+        f"{pool.type} is not available to this subscription in zone {', '.join(unavailable)} of {region}. Set"
+        f" {NAMESPACE}:{pool.setting} to a size that all of the stack's zones offer{suggestion}, or change"
         f" {NAMESPACE}:zones"
     )
 
 
 def quotas(azure: Azure, stack: str, needs: Needs, offered: Mapping[str, Size]) -> Iterator[Finding]:
-    """Quotas with too few vCPUs for the nodes, and for one more in each pool while an upgrade rolls."""
+    """Report vCPU quotas that are too low for the nodes, or for one extra node per pool during an upgrade."""
     usages = {
-        one["name"]["value"].lower(): one
-        for one in azure.listed(f"{COMPUTE}/locations/{azure.region}/usages", COMPUTE_VERSION)
+        entry["name"]["value"].lower(): entry
+        for entry in azure.listed(f"{COMPUTE}/locations/{azure.region}/usages", COMPUTE_VERSION)
     }
-    takes: Counter[str] = Counter()
+    demand: Counter[str] = Counter()
     surge: Counter[str] = Counter()
     for pool in needs.pools:
         if size := offered.get(pool.type):
             for name in counted(size, spot=pool.spot):
-                takes[name] += pool.nodes * size.cores
+                demand[name] += pool.nodes * size.cores
                 surge[name] += 0 if pool.spot else size.cores
     own = running(azure, stack, offered)
-    for name, wanted in takes.items():
+    for name, requested in demand.items():
         if (usage := usages.get(name)) is None:
             continue
         others = usage["currentValue"] - own[name]
-        total, more = wanted + others, surge[name]
-        if total + more <= usage["limit"]:
+        total, extra = requested + others, surge[name]
+        if total + extra <= usage["limit"]:
             continue
-        say = problem if total > usage["limit"] else note
-        yield say(
-            f"{usage['name']['localizedValue']} in {azure.region}: the stack takes {wanted} and {more} more while an"
-            f" upgrade rolls, others have {others}, and the quota is {usage['limit']}; ask for {total + more}"
-            f" or more: {MORE}"
+        make_finding = problem if total > usage["limit"] else note
+        yield make_finding(
+            f"{usage['name']['localizedValue']} in {azure.region}: the stack needs {requested}, plus {extra}"
+            f" during an upgrade. Other resources use {others}, and the quota is {usage['limit']}. Request at"
+            f" least {total + extra}: {MORE}"
         )
 
 
 def counted(size: Size, *, spot: bool) -> tuple[str, ...]:
-    """The quotas for which a machine counts; spot machines have one for all sizes."""
+    """Return the quotas that a VM counts against. Spot VMs of all sizes share one quota."""
     return (SPOT,) if spot else (ALL, size.family.lower())
 
 
 def running(azure: Azure, stack: str, offered: Mapping[str, Size]) -> Counter[str]:
-    """Quota → vCPUs that the stack has already: they are not counted twice."""
-    found: Counter[str] = Counter()
-    for one in azure.listed(f"{COMPUTE}/virtualMachineScaleSets", COMPUTE_VERSION):
-        size = offered.get(one["sku"]["name"])
-        if size and one["location"] == azure.region and one.get("tags", {}).get(CLUSTER_TAG) == stack:
-            profile = one.get("properties", {}).get("virtualMachineProfile", {})
+    """Return the vCPUs that the stack already uses, by quota, so that they are not counted twice."""
+    used: Counter[str] = Counter()
+    for entry in azure.listed(f"{COMPUTE}/virtualMachineScaleSets", COMPUTE_VERSION):
+        size = offered.get(entry["sku"]["name"])
+        if size and entry["location"] == azure.region and entry.get("tags", {}).get(CLUSTER_TAG) == stack:
+            profile = entry.get("properties", {}).get("virtualMachineProfile", {})
             for name in counted(size, spot=profile.get("priority") == "Spot"):
-                found[name] += size.cores * one["sku"]["capacity"]
-    return found
+                used[name] += size.cores * entry["sku"]["capacity"]
+    return used
 
 
 def versions(azure: Azure, wanted: str | None) -> Iterator[Finding]:
-    """Whether the region makes a cluster of this version."""
     if wanted is None:
         return
     path = f"/providers/Microsoft.ContainerService/locations/{azure.region}/kubernetesVersions"
-    found = [
-        one["version"]
-        for one in azure.get(path, AKS_VERSION)["values"]
-        if PLAN in one["capabilities"]["supportPlan"] and not one.get("isPreview")
+    available = [
+        entry["version"]
+        for entry in azure.get(path, AKS_VERSION)["values"]
+        if PLAN in entry["capabilities"]["supportPlan"] and not entry.get("isPreview")
     ]
-    if wanted not in found:
-        offered = ", ".join(sorted(found, key=lambda version: int(version.split(".")[1])))
+    if wanted not in available:
+        offered = ", ".join(sorted(available, key=lambda version: int(version.split(".")[1])))
         yield problem(
-            f"{azure.region} makes no cluster of Kubernetes {wanted}: set {NAMESPACE}:kubernetesVersion to one of"
-            f" {offered}, or leave it out"
+            f"AKS does not offer Kubernetes {wanted} in {azure.region}. Set {NAMESPACE}:kubernetesVersion to"
+            f" one of {offered}, or remove the setting"
         )

@@ -1,4 +1,4 @@
-"""Azure's own deletion protections, and the resources that outlive a stack."""
+"""Removes Azure deletion protections, and lists the resources that are kept after a stack is destroyed."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
@@ -13,7 +13,7 @@ from kube_ha.toolchain.progress import say
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
 NODES: Final = "-nodes"
-"""The suffix of AKS' own resource group, after the stack's name."""
+"""Suffix of the node resource group that AKS manages."""
 
 LOCKS: Final = "/providers/Microsoft.Authorization/locks"
 LOCKS_VERSION: Final = "2020-05-01"
@@ -21,8 +21,8 @@ BACKUP_VERSION: Final = "2025-07-01"
 
 
 def lift(azure: Azure, resources: Sequence[Resource]) -> None:
-    """Everything that a stack's own deletion would fail on. Raises `RefusedError`."""
-    groups = {one["id"].lower() + end for one in resources if one["type"] == GROUP for end in ("", NODES)}
+    """Delete the stack's management locks and suspend its backups. Raise `RefusedError` on failure."""
+    groups = {entry["id"].lower() + suffix for entry in resources if entry["type"] == GROUP for suffix in ("", NODES)}
     with explained():
         for lock in azure.listed(LOCKS, LOCKS_VERSION):
             if "/".join(lock["id"].lower().split("/")[:5]) in groups:
@@ -33,40 +33,45 @@ def lift(azure: Azure, resources: Sequence[Resource]) -> None:
 
 
 def unlock(azure: Azure, lock: dict[str, Any]) -> None:
-    """Also on what outlives the stack: its roles go with the stack, and a lock keeps them."""
-    identity, level = lock["id"], lock["properties"]["level"]
+    """Delete a lock. A lock on a retained resource would block the deletion of its role assignments."""
+    lock_id, level = lock["id"], lock["properties"]["level"]
     try:
-        azure.send("DELETE", identity, LOCKS_VERSION)
+        azure.send("DELETE", lock_id, LOCKS_VERSION)
     except HttpResponseError as error:
         raise RefusedError(
-            f"a lock ({level}) keeps the stack, and you may not lift it ({refusal(error)}): have somebody who may run"
-            f" `az lock delete --ids {identity}`"
+            f"a management lock ({level}) blocks the deletion, and you could not remove it"
+            f" ({refusal(error)}). Ask an owner to run `az lock delete --ids {lock_id}`"
         ) from None
-    say(f"lifted lock {identity} ({level})")
+    say(f"removed lock {lock_id} ({level})")
 
 
 def suspend(azure: Azure, instance: str) -> None:
-    """Backups of a cluster that is gone would fail every day. Those that there are stay as long as they were to."""
+    """Suspend backups, which would fail daily without a cluster. Existing backups keep their retention period."""
     try:
         azure.send("POST", f"{instance}/suspendBackups", BACKUP_VERSION)
     except HttpResponseError as error:
-        say(f"backups go on, and will fail: {instance.rsplit('/', 1)[1]} ({refusal(error)})")
+        say(
+            f"could not suspend the backups of {instance.rsplit('/', 1)[1]} ({refusal(error)}). They will keep"
+            " running and failing"
+        )
 
 
 INSTANCE_GONE: Final = (
-    "backups of the cluster: `az dataprotection backup-instance delete --yes --resource-group {group} --vault-name"
-    " {vault} --backup-instance-name {name}`; their vault can go when they are over"
+    "backups of the cluster: `az dataprotection backup-instance delete --yes --resource-group {group}"
+    " --vault-name {vault} --backup-instance-name {name}`. The vault can be deleted after the backups have"
+    " expired"
 )
-GROUP_GONE: Final = "resource group {name} and all that is in it: `az group delete --name {name}`"
+GROUP_GONE: Final = "resource group {name} and its contents: `az group delete --name {name}`"
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """The resources that outlive the stack, each with the command that removes it, in this order: all else
-    that is kept is in these groups. A new stack of the same name collides with none of it, also not with a key vault
-    that is deleted and cannot be purged: their names end differently each time.
+    """Yield a line, with the delete command, for each retained resource, in deletion order.
+
+    All other retained resources are inside these resource groups. Names have a random suffix, so a new stack with the
+    same name does not conflict with them, or with a deleted key vault that cannot be purged.
     """
-    staying = [one for one in resources if one.get("retainOnDelete")]
-    for instance in (one["id"].split("/") for one in staying if one["type"] == INSTANCE):
+    retained = [entry for entry in resources if entry.get("retainOnDelete")]
+    for instance in (entry["id"].split("/") for entry in retained if entry["type"] == INSTANCE):
         yield INSTANCE_GONE.format(group=instance[4], vault=instance[8], name=instance[10])
-    for group in (one["id"].split("/") for one in staying if one["type"] == GROUP):
+    for group in (entry["id"].split("/") for entry in retained if entry["type"] == GROUP):
         yield GROUP_GONE.format(name=group[4])

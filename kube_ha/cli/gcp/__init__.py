@@ -1,1 +1,1 @@
-"""The commands' part on Google Cloud."""
+"""Google Cloud-specific parts of the commands. Each cloud's package uses the same module names."""

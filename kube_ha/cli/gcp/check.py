@@ -1,4 +1,4 @@
-"""Whether a project on Google Cloud has what a stack needs, and what a month of it costs."""
+"""Checks whether a Google Cloud project can run a stack, and estimates the monthly cost."""
 
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,128 +21,129 @@ CONSOLE: Final = "https://console.cloud.google.com"
 
 
 def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
-    """All of them at once; without credentials still what it costs."""
-    wanted, grown = needs.needs(settings), needs.needs(settings, grown=True)
+    """Yield all findings. The cost estimate is included even without credentials."""
+    required, grown = needs.needs(settings), needs.needs(settings, grown=True)
     try:
         google = Google(settings.region, said)
         yield from identity(google)
-        looks = {
+        checks = {
             "billing": billing(google),
             "APIs": apis(google),
             "rights": rights(google, settings),
             "network": existing_network.findings(google, settings),
-            "versions of Kubernetes": versions(google, stack, settings),
-            "types of machines and quotas": machines(google, stack, settings, wanted, grown),
+            "Kubernetes versions": versions(google, stack, settings),
+            "machine types and quotas": machines(google, stack, settings, required, grown),
         }
-        yield from all_of(looks, AnswerError, str)
+        yield from all_of(checks, AnswerError, str)
     except RefusedError as error:
         yield problem(str(error))
     yield reached(settings)
-    yield from costs(needs.month(wanted, settings.region), needs.month(grown, settings.region))
+    yield from costs(needs.month(required, settings.region), needs.month(grown, settings.region))
 
 
 def identity(google: Google) -> Iterator[Finding]:
-    """Which project, and as whom.
-
-    Raises:
-        RefusedError: there is no such project for these credentials, or it cannot be asked.
-    """
+    """Yield the project and the caller. Raise `RefusedError` if the project is inaccessible or being deleted."""
     project = google.project
     try:
-        found = google.ask("cloudresourcemanager", google.home)
+        response = google.ask("cloudresourcemanager", google.home)
     except AnswerError as error:
         if error.off:
-            raise RefusedError(f"{error}; the program cannot do without it: {switch_on(google, BEFORE)}") from None
+            raise RefusedError(
+                f"{error}. The program requires this API. Enable it with {switch_on(google, BEFORE)}"
+            ) from None
         raise RefusedError(
-            f"project {project} is not there, or {google.who} may not see it ({error}): `gcloud projects list` shows"
-            " those there are; `pulumi config set gcp:project <id>` or GOOGLE_PROJECT names another"
+            f"project {project} does not exist, or {google.who} has no access to it ({error}). List your"
+            " projects with `gcloud projects list`, and select one with `pulumi config set gcp:project <id>`"
+            " or GOOGLE_PROJECT"
         ) from None
-    if found.get("lifecycleState") != "ACTIVE":
-        raise RefusedError(f"project {project} is being deleted: `gcloud projects undelete {project}`, or name another")
+    if response.get("lifecycleState") != "ACTIVE":
+        raise RefusedError(
+            f"project {project} is being deleted. Run `gcloud projects undelete {project}`, or choose another project"
+        )
     yield fact(f"project {project} in {google.region}, as {google.who}")
 
 
 def billing(google: Google) -> Iterator[Finding]:
-    """Without it Google switches on no API that costs."""
+    """Report a missing billing account. Paid APIs cannot be enabled without one."""
     if not google.ask("cloudbilling", f"{google.home}/billingInfo").get("billingEnabled"):
         yield problem(
-            f"project {google.project} has no billing account: link one at"
+            f"project {google.project} has no billing account. Link one at"
             f" {CONSOLE}/billing/linkedaccount?project={google.project}"
         )
 
 
 def apis(google: Google) -> Iterator[Finding]:
-    """The program switches on those that it needs, except for what it does that by."""
+    """Report disabled APIs. The program enables the APIs that it needs, except those that it uses to enable them."""
     names = [("names", f"{google.home}/services/{name}.googleapis.com") for name in (*BEFORE, *APIS)]
-    found = google.ask("serviceusage", f"{google.home}/services:batchGet", params=names)["services"]
-    off = [one["name"].rpartition("/")[2].partition(".")[0] for one in found if one["state"] != "ENABLED"]
-    if missing := [name for name in off if name in BEFORE]:
-        yield problem(f"the program switches on other APIs by these, which are off: {switch_on(google, missing)}")
-    if later := [name for name in off if name in APIS]:
-        yield fact(f"`up` switches on these APIs: {', '.join(later)}")
+    response = google.ask("serviceusage", f"{google.home}/services:batchGet", params=names)["services"]
+    disabled = [entry["name"].rpartition("/")[2].partition(".")[0] for entry in response if entry["state"] != "ENABLED"]
+    if missing := [name for name in disabled if name in BEFORE]:
+        yield problem(
+            f"the APIs that the program uses to enable other APIs are disabled. Run {switch_on(google, missing)}"
+        )
+    if later := [name for name in disabled if name in APIS]:
+        yield fact(f"the update will enable these APIs: {', '.join(later)}")
 
 
 def switch_on(google: Google, names: Sequence[str]) -> str:
-    """The command."""
     services = " ".join(f"{name}.googleapis.com" for name in names)
     return f"`gcloud services enable {services} --project {google.project}`"
 
 
 def rights(google: Google, settings: Settings) -> Iterator[Finding]:
-    """Roles that whoever deploys lacks."""
-    wanted = roles(own_network=settings.network.existing is None)
-    needed = sorted(permission for needed in wanted.values() for permission in needed)
+    required = roles(own_network=settings.network.existing is None)
+    needed = sorted(permission for needed in required.values() for permission in needed)
     path = f"{google.home}:testIamPermissions"
     granted = google.ask("cloudresourcemanager", path, "POST", json={"permissions": needed}).get("permissions", [])
-    for role, permissions in wanted.items():
+    for role, permissions in required.items():
         if lacking := [permission for permission in permissions if permission not in granted]:
             yield problem(
-                f"{google.who} lacks {', '.join(lacking)}: somebody who owns the project grants it with `gcloud"
-                f" projects add-iam-policy-binding {google.project} --role {role} --member {google.who}`"
+                f"{google.who} lacks {', '.join(lacking)}. Ask a project owner to run `gcloud projects"
+                f" add-iam-policy-binding {google.project} --role {role} --member {google.who}`"
             )
 
 
 def versions(google: Google, stack: str, settings: Settings) -> Iterator[Finding]:
-    """Whether the region offers the stack's in its release channel; a cluster that is there keeps an older one."""
-    found = google.ask("container", f"{google.home}/locations/{google.region}/serverConfig")
-    wanted, channel = settings.managed_version, LEVERS[settings.scenario].release_channel
-    offer = next(one for one in found["channels"] if one["channel"] == channel)
-    minors = sorted({".".join(one.split(".")[:2]) for one in offer["validVersions"]}, key=lambda one: int(one[2:]))
-    if wanted and wanted not in minors and not google.clusters(stack):
+    """Check that the release channel offers the stack's version. An existing cluster may keep an older version."""
+    response = google.ask("container", f"{google.home}/locations/{google.region}/serverConfig")
+    required, channel = settings.managed_version, LEVERS[settings.scenario].release_channel
+    offer = next(entry for entry in response["channels"] if entry["channel"] == channel)
+    minors = sorted(
+        {".".join(entry.split(".")[:2]) for entry in offer["validVersions"]}, key=lambda entry: int(entry[2:])
+    )
+    if required and required not in minors and not google.clusters(stack):
         yield problem(
-            f"GKE has no Kubernetes {wanted} in its channel {channel} in {google.region}; set"
-            f" {NAMESPACE}:kubernetesVersion to one of {', '.join(minors)}, or leave it out"
+            f"GKE does not offer Kubernetes {required} in the {channel} channel in {google.region}. Set"
+            f" {NAMESPACE}:kubernetesVersion to one of {', '.join(minors)}, or remove the setting"
         )
     else:
-        yield fact(f"Kubernetes {wanted or offer['defaultVersion']}, of GKE's channel {channel}")
+        yield fact(f"Kubernetes {required or offer['defaultVersion']} from GKE's {channel} channel")
 
 
 def machines(google: Google, stack: str, settings: Settings, wanted: Needs, grown: Needs) -> Iterator[Finding]:
-    """Zones that lack the stack's machine types, and quotas that lack room for them."""
     kinds = sorted({machine.kind for machine in wanted.machines})
-    asked = {"filter": " OR ".join(f'(name = "{kind}")' for kind in kinds)}
+    query = {"filter": " OR ".join(f'(name = "{kind}")' for kind in kinds)}
     offers: dict[str, set[str]] = {kind: set() for kind in kinds}
-    processors = {}
-    for place, one in google.everywhere("machineTypes", **asked):
-        offers[one["name"]].add(place.removeprefix("zones/"))
-        processors[one["name"]] = one["guestCpus"]
+    vcpus = {}
+    for place, entry in google.everywhere("machineTypes", **query):
+        offers[entry["name"]].add(place.removeprefix("zones/"))
+        vcpus[entry["name"]] = entry["guestCpus"]
     for pool in pools(settings):
         if lacking := [zone for zone in pool.zones if zone not in offers[pool.machine_type]]:
             yield problem(
-                f"{', '.join(lacking)} has no {pool.machine_type}; set {NAMESPACE}:{pool.setting} to a type that all"
-                f" zones of the stack have, or choose other {NAMESPACE}:zones"
+                f"{', '.join(lacking)} does not offer {pool.machine_type}. Set {NAMESPACE}:{pool.setting} to"
+                f" a type that all of the stack's zones offer, or change {NAMESPACE}:zones"
             )
-    larger = quotas.findings(google, stack, grown, processors) if grown != wanted else ()
-    yield from room(quotas.findings(google, stack, wanted, processors), larger)
+    larger = quotas.findings(google, stack, grown, vcpus) if grown != wanted else ()
+    yield from room(quotas.findings(google, stack, wanted, vcpus), larger)
 
 
 def reached(settings: Settings) -> Finding:
-    """How this desk will get at the API."""
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
-        way = f"the API will answer {ranges} ({NAMESPACE}:loadBalancer.cidrs)"
+        message = f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs)"
     else:
-        way = "the API will answer this desk by GKE's DNS endpoint, which lets in whom IAM allows"
+        message = "the API will be reachable through GKE's DNS endpoint, controlled by IAM"
     if shutil.which(PLUGIN) is None:
-        return note(f"{way}; kubectl gets its token from {PLUGIN}, which is not installed: {HOW_TO_GET}")
-    return fact(f"{way}; kubectl comes as `gcloud auth login` knows you")
+        return note(f"{message}. kubectl needs {PLUGIN}, which is not installed: {HOW_TO_GET}")
+    return fact(f"{message}. kubectl uses your identity from `gcloud auth login`")

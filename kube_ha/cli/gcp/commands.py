@@ -1,4 +1,4 @@
-"""The Google Cloud part of the commands."""
+"""Command behavior that is specific to Google Cloud."""
 
 from collections.abc import Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""A GKE cluster's leftovers in a project, unknown to any stack's state."""
+"""Google Cloud resources that a deleted GKE cluster leaves behind and that no stack's state tracks."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,33 +10,33 @@ from kube_ha.policy.clusters import GKE
 
 
 def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """End the backup plans of a cluster that is gone, and name the disks of its pods. Raises `RefusedError`."""
-    if any(one["type"] == GKE for one in resources):
+    """Deactivate a deleted cluster's backup plans, and yield a line for each pod disk. May raise `RefusedError`."""
+    if any(resource["type"] == GKE for resource in resources):
         return
     try:
-        # Another state's cluster may have the same label.
+        # A cluster from another Pulumi state may have the same label.
         if google.clusters(stack):
             return
         end_plans(google, stack)
         yield from disks(google, stack)
     except AnswerError as error:
-        # A project in which nothing was made yet has nothing left of anything.
+        # If the API is disabled, the project cannot have any leftovers.
         if not error.off:
             raise RefusedError(f"Google Cloud: {error}") from None
 
 
 def end_plans(google: Google, stack: str) -> None:
-    """Plans that outlive the stack for their backups go on trying to make new ones. That they end is for good."""
-    found = google.ask("gkebackup", f"{google.home}/locations/-/backupPlans").get("backupPlans", [])
-    for plan in found:
+    """Deactivate retained backup plans, which would keep trying to back up a deleted cluster. This is permanent."""
+    plans = google.ask("gkebackup", f"{google.home}/locations/-/backupPlans").get("backupPlans", [])
+    for plan in plans:
         if plan.get("labels", {}).get(CLUSTER_LABEL) == stack and not plan.get("deactivated"):
-            asked = {"updateMask": "deactivated"}
-            google.ask("gkebackup", plan["name"], "PATCH", params=asked, json={"deactivated": True})
+            query = {"updateMask": "deactivated"}
+            google.ask("gkebackup", plan["name"], "PATCH", params=query, json={"deactivated": True})
 
 
 def disks(google: Google, stack: str) -> Iterator[str]:
-    """Those of pods' volumes, which GKE does not always remove."""
+    """Yield a line, with the delete command, for each pod disk. GKE does not always delete these disks."""
     for place, disk in google.everywhere("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
-        where = place.replace("zones/", "--zone=").replace("regions/", "--region=")
+        location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]
-        yield f"disk {name}: `gcloud compute disks delete {name} {where} --project={google.project}`"
+        yield f"disk {name}: `gcloud compute disks delete {name} {location_flag} --project={google.project}`"

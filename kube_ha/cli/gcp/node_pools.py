@@ -1,7 +1,7 @@
-"""GKE's node pools after its control plane.
+"""Upgrades GKE node pools after their control plane.
 
-By themselves they follow on some weekend, and never where minor upgrades are excluded. The program cannot name their
-version: it would undo each patch that GKE brings.
+GKE upgrades them automatically only in a later maintenance window, and never if minor upgrades are excluded. The
+program cannot set their version, because that would undo each of GKE's patch upgrades.
 """
 
 import time
@@ -15,29 +15,25 @@ from kube_ha.settings.kubernetes_version import minor
 from kube_ha.toolchain.progress import step
 
 OF_CONTROL_PLANE: Final = "-"
-"""GKE's word for the version that it has."""
+"""GKE's alias for the control plane's version."""
 LOOK_SECONDS: Final = 15.0
 
 
 def follow(engine: Engine, target: str) -> None:
-    """Upgrade those that are older than `target`, one at a time.
-
-    Raises:
-        RefusedError: one fails; says how to go on.
-    """
+    """Upgrade the node pools that are older than `target`, one at a time. Raise `RefusedError` if an upgrade fails."""
     google = session.of(engine)
     try:
         for cluster in google.clusters(engine.cluster):
-            behind = [pool["name"] for pool in cluster.get("nodePools", ()) if minor(pool["version"]) < minor(target)]
-            for number, pool in enumerate(behind, 1):
-                with step(f"node pool {pool} to {target} ({number} of {len(behind)})"):
+            outdated = [pool["name"] for pool in cluster.get("nodePools", ()) if minor(pool["version"]) < minor(target)]
+            for number, pool in enumerate(outdated, 1):
+                with step(f"upgrading node pool {pool} to {target} ({number} of {len(outdated)})"):
                     upgrade(google, cluster, pool)
     except (AnswerError, RefusedError) as error:
-        raise RefusedError(f"{error}. To go on: make upgrade STACK={engine.stack} TO={target}") from None
+        raise RefusedError(f"{error}. To resume, run `kube-ha upgrade --stack {engine.stack} --to {target}`") from None
 
 
 def upgrade(google: Google, cluster: dict[str, Any], pool: str) -> None:
-    """Until GKE has replaced its nodes; it gives each an hour to drain. Raises `AnswerError` and `RefusedError`."""
+    """Upgrade one pool and wait. GKE gives each node an hour to drain. May raise `ApiError` or `RefusedError`."""
     place = f"{google.home}/locations/{cluster['location']}"
     update = {"desiredNodePoolId": pool, "desiredNodeVersion": OF_CONTROL_PLANE}
     operation = google.ask("container", f"{place}/clusters/{cluster['name']}", "PUT", json={"update": update})

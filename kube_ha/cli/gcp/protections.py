@@ -1,4 +1,4 @@
-"""Google Cloud's own deletion protections, and the resources that outlive a stack."""
+"""Removes what blocks a stack's deletion on Google Cloud, and lists the resources that are kept afterwards."""
 
 import time
 from collections.abc import Iterator, Sequence
@@ -18,50 +18,49 @@ LOOK_SECONDS: Final = 5
 GONE: Final = 404
 
 MADE_BY_GKE: Final = ("gke-", "k8s-", "k8s2-")
-"""How the names of its firewall rules begin; the program makes none."""
+"""Name prefixes of the firewall rules that GKE creates. The program itself creates none."""
 
 
 def lift(google: Google, resources: Sequence[Resource]) -> None:
-    """Remove what a stack's own deletion would fail on. Raises `RefusedError`."""
-    cluster = any(one["type"] == GKE for one in resources)
+    """Delete the backups and firewall rules that would block the stack's deletion. Raise `RefusedError` on failure."""
+    has_cluster = any(resource["type"] == GKE for resource in resources)
     try:
-        for one in resources:
-            if one["type"] == PLAN and not one.get("retainOnDelete"):
-                delete_backups(google, one["outputs"]["id"])
-            if one["type"] == NETWORK and not cluster:
-                delete_rules(google, one["outputs"]["selfLink"])
+        for resource in resources:
+            if resource["type"] == PLAN and not resource.get("retainOnDelete"):
+                delete_backups(google, resource["outputs"]["id"])
+            if resource["type"] == NETWORK and not has_cluster:
+                delete_rules(google, resource["outputs"]["selfLink"])
     except AnswerError as error:
-        raise RefusedError(f"Google Cloud: {error}; `make down` again goes on from here") from None
+        raise RefusedError(f"Google Cloud: {error}. To resume, run the same command again") from None
 
 
 def delete_backups(google: Google, plan: str) -> None:
-    """A plan that has some cannot go."""
+    """Delete a plan's backups. A plan that has backups cannot be deleted."""
     if not backups(google, plan):
         return
     with step(f"deleting the backups of {plan.rpartition('/')[2]}"):
-        end = time.monotonic() + LONGEST_SECONDS
-        while found := backups(google, plan):
-            if time.monotonic() > end:
-                raise RefusedError(f"backups of {plan} are still being deleted; run `make down` again later")
-            for one in found:
-                if one.get("state") != "DELETING":
-                    google.ask("gkebackup", one["name"], "DELETE", params={"force": "true"})
+        deadline = time.monotonic() + LONGEST_SECONDS
+        while remaining := backups(google, plan):
+            if time.monotonic() > deadline:
+                raise RefusedError(f"the backups of {plan} are still being deleted. Run the same command again later")
+            for backup in remaining:
+                if backup.get("state") != "DELETING":
+                    google.ask("gkebackup", backup["name"], "DELETE", params={"force": "true"})
             time.sleep(LOOK_SECONDS)
 
 
 def backups(google: Google, plan: str) -> list[dict[str, str]]:
-    """Of a plan; none of one that is gone."""
     try:
-        found: list[dict[str, str]] = google.ask("gkebackup", f"{plan}/backups").get("backups", [])
+        items: list[dict[str, str]] = google.ask("gkebackup", f"{plan}/backups").get("backups", [])
     except AnswerError as error:
         if error.status == GONE:
             return []
         raise
-    return found
+    return items
 
 
 def delete_rules(google: Google, network: str) -> None:
-    """Firewall rules that a cluster left in the stack's network, which cannot go before them."""
+    """Delete the firewall rules that GKE left in the stack's network. They block the deletion of the network."""
     rules = google.ask("compute", f"{google.home}/global/firewalls").get("items", [])
     for rule in rules:
         if rule["network"] == network and rule["name"].startswith(MADE_BY_GKE):
@@ -70,21 +69,23 @@ def delete_rules(google: Google, network: str) -> None:
 
 KEPT: Final = {
     PLAN: (
-        "backup plan {name}: `gcloud beta container backup-restore backup-plans delete {name} --location={location}"
-        " --project={project}`, once its backups are over or deleted"
+        "backup plan {name}: `gcloud beta container backup-restore backup-plans delete {name}"
+        " --location={location} --project={project}`, after its backups have expired or been deleted"
     ),
     "gcp:kms/cryptoKey:CryptoKey": (
-        "key {name}: `gcloud kms keys versions destroy <version> --key={id}`, for each that `gcloud kms keys versions"
-        " list --key={id}` shows; without it nobody reads the backups"
+        "key {name}: `gcloud kms keys versions destroy <version> --key={id}` for each version that `gcloud"
+        " kms keys versions list --key={id}` shows. Without this key, the backups cannot be read"
     ),
 }
-"""Type of what is meant to outlive its stack → what it is, and what removes it."""
 
 
 def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
-    """The resources that outlive the stack, each with the command that removes it."""
-    for one in resources:
-        if one.get("retainOnDelete") and one["type"] in KEPT:
-            yield KEPT[one["type"]].format(**one["outputs"])
-        if one["type"] == "gcp:kms/keyRing:KeyRing":
-            yield f"key ring {one['outputs']['name']}: Google deletes none; it costs nothing, and is in no `up`'s way"
+    """Yield a line, with the delete command, for each retained resource."""
+    for resource in resources:
+        if resource.get("retainOnDelete") and resource["type"] in KEPT:
+            yield KEPT[resource["type"]].format(**resource["outputs"])
+        if resource["type"] == "gcp:kms/keyRing:KeyRing":
+            yield (
+                f"key ring {resource['outputs']['name']}: Google does not delete key rings. It is free and does not"
+                " block a new stack"
+            )

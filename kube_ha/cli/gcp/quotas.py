@@ -1,4 +1,4 @@
-"""A Google Cloud project's quotas in a region, their use, and a stack's demand."""
+"""Compares a stack's demand and the project's other usage with the Compute Engine quotas."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -15,82 +15,82 @@ SPOT: Final = "PREEMPTIBLE_CPUS"
 DISKS: Final = "SSD_TOTAL_GB"
 NETWORKS: Final = "NETWORKS"
 WORDS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
-"""Metric → what it counts; the others count vCPUs. Addresses that Cloud NAT takes by itself count for none."""
+"""Labels of the metrics that do not count vCPUs. Addresses that Cloud NAT allocates automatically use no quota."""
 
 
 @dataclass(frozen=True)
 class Quota:
-    """As Compute Engine tells it."""
-
     limit: int
     usage: int
 
 
 @dataclass(frozen=True)
 class Region:
-    """A project's quotas there, and how they count."""
+    """A project's quotas in one region, and the rules for counting machines against them."""
 
     quotas: Mapping[str, Quota]
-    """Metric → quota."""
     processors: Mapping[str, int]
-    """Type of machine → its vCPUs."""
+    """vCPU count by machine type."""
 
     def metrics(self, machine: Machine) -> tuple[str, str]:
-        """For which a machine counts. Spot machines have one of their own in projects that asked for it."""
+        """Return the metrics that a machine counts against. Spot VMs use their own quota only if one was granted."""
         family = machine.kind.partition("-")[0].upper()
-        asked = machine.spot and SPOT in self.quotas and self.quotas[SPOT].limit > 0
-        return SPOT if asked else "CPUS" if family in ("E2", "N1") else f"{family}_CPUS", EVERYWHERE
+        has_spot_quota = machine.spot and SPOT in self.quotas and self.quotas[SPOT].limit > 0
+        return SPOT if has_spot_quota else "CPUS" if family in ("E2", "N1") else f"{family}_CPUS", EVERYWHERE
 
     def amounts(self, machines: Mapping[Machine, int], disk_gb: int) -> Counter[str]:
-        """Metric → how much of it these machines take."""
-        found = Counter({DISKS: disk_gb})
+        totals = Counter({DISKS: disk_gb})
         for machine, count in machines.items():
             for metric in self.metrics(machine):
-                found[metric] += self.processors.get(machine.kind, 0) * count
-        return found
+                totals[metric] += self.processors.get(machine.kind, 0) * count
+        return totals
 
     def surge(self, needs: Needs) -> Counter[str]:
-        """An upgrade's extra demand: one node more before an old one goes, in one pool after another."""
-        found = Counter({DISKS: needs.largest_disk_gb})
+        """Return the extra demand during an upgrade: one additional node, in one pool at a time."""
+        totals = Counter({DISKS: needs.largest_disk_gb})
         for machine in needs.machines:
             for metric in self.metrics(machine):
-                found[metric] = max(found[metric], self.processors.get(machine.kind, 0))
-        return found
+                totals[metric] = max(totals[metric], self.processors.get(machine.kind, 0))
+        return totals
 
 
 def findings(google: Google, stack: str, needs: Needs, processors: Mapping[str, int]) -> Iterator[Finding]:
-    """Quotas without room for the stack, or for an upgrade of its nodes. Raises `AnswerError`."""
+    """Report quotas that are too low for the stack or for a node upgrade. May raise `ApiError`."""
     region = Region(quotas(google), processors)
-    own, surge = region.amounts(*there(google, stack)), region.surge(needs)
-    new = needs.own_network and not has_network(google, stack)
-    wanted = region.amounts(needs.machines, needs.disk_gb) + Counter({NETWORKS: int(new)})
+    current, surge = region.amounts(*there(google, stack)), region.surge(needs)
+    creates_network = needs.own_network and not has_network(google, stack)
+    demand = region.amounts(needs.machines, needs.disk_gb) + Counter({NETWORKS: int(creates_network)})
     page = f"https://console.cloud.google.com/iam-admin/quotas?project={google.project}"
-    for metric, amount in wanted.items():
+    for metric, amount in demand.items():
         if (quota := region.quotas.get(metric)) is None:
             if metric != EVERYWHERE:
-                yield note(f"vCPUs ({metric}): the stack takes {amount}; this family's quota is only at {page}")
+                yield note(
+                    f"vCPUs ({metric}): the stack needs {amount}. The API does not report this family's quota, so"
+                    f" check it at {page}"
+                )
             continue
-        others = quota.usage - own[metric]
-        total, more = amount + others, surge[metric]
-        said = (
-            f"{WORDS.get(metric, 'vCPUs')} ({metric}): the stack takes {amount}, others have {others}, and the quota is"
-            f" {quota.limit}; ask for {total + more} or more at {page}"
+        others = quota.usage - current[metric]
+        total, extra = amount + others, surge[metric]
+        message = (
+            f"{WORDS.get(metric, 'vCPUs')} ({metric}): the stack needs {amount}, other resources use"
+            f" {others}, and the quota is {quota.limit}. Request at least {total + extra} at {page}"
         )
         if total > quota.limit:
-            yield problem(said)
-        elif total + more > quota.limit:
-            yield note(f"`up` works, but an upgrade of the nodes takes {more} more for some minutes. {said}")
+            yield problem(message)
+        elif total + extra > quota.limit:
+            yield note(
+                f"the quota is enough to deploy, but a node upgrade needs {extra} more for a few minutes. {message}"
+            )
 
 
 def quotas(google: Google) -> Mapping[str, Quota]:
-    """Of the project, and of its region."""
     places = (google.home, f"{google.home}/regions/{google.region}")
-    found = [one for place in places for one in google.ask("compute", place)["quotas"]]
-    return {one["metric"]: Quota(int(one["limit"]), int(one["usage"])) for one in found}
+    entries = [entry for place in places for entry in google.ask("compute", place)["quotas"]]
+    return {entry["metric"]: Quota(int(entry["limit"]), int(entry["usage"])) for entry in entries}
 
 
 def there(google: Google, stack: str) -> tuple[Counter[Machine], int]:
-    """Machines and GB of disk that the stack has already: they are not counted twice."""
+    """Return the machines and disk GB that the stack already uses, so that they are not counted twice."""
     machines: Counter[Machine] = Counter()
     disk = 0
     for pool in (pool for cluster in google.clusters(stack) for pool in cluster.get("nodePools", [])):
@@ -102,6 +102,5 @@ def there(google: Google, stack: str) -> tuple[Counter[Machine], int]:
 
 
 def has_network(google: Google, stack: str) -> bool:
-    """Whether the stack's own is there."""
-    ours = {"filter": f'description = "{description(stack)}"'}
-    return bool(google.ask("compute", f"{google.home}/global/networks", params=ours).get("items"))
+    query = {"filter": f'description = "{description(stack)}"'}
+    return bool(google.ask("compute", f"{google.home}/global/networks", params=query).get("items"))

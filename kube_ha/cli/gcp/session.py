@@ -1,8 +1,7 @@
-"""The one way of this command line to Google Cloud: as whom the stack's file says, as the program's own provider does
-it.
+"""The commands' Google Cloud client, which uses the same credentials as the program's provider.
 
-`gcp:project`, `gcp:credentials`, `gcp:accessToken` and `gcp:impersonateServiceAccount`, or the variables GOOGLE_… that
-stand for them; what they leave out is found as every tool of Google's finds it (application default credentials).
+The client honors `gcp:project`, `gcp:credentials`, `gcp:accessToken` and `gcp:impersonateServiceAccount`, and the
+equivalent GOOGLE_* variables. Otherwise it uses application default credentials.
 """
 
 import json
@@ -36,85 +35,83 @@ VARIABLES: Final[Mapping[str, tuple[str, ...]]] = {
     "impersonateServiceAccount": ("GOOGLE_IMPERSONATE_SERVICE_ACCOUNT",),
     "project": ("GOOGLE_PROJECT", "GOOGLE_CLOUD_PROJECT", "GCLOUD_PROJECT", "CLOUDSDK_CORE_PROJECT"),
 }
-"""Key below `gcp:` → what the official provider reads where a stack's file lacks it."""
+"""Environment variables that the provider reads for each `gcp:` key that the stack file does not set."""
 
 PATIENCE: Final = 30
-"""Seconds for an answer."""
 
 LOGIN: Final = "`gcloud auth application-default login`"
 OFF: Final = frozenset({"SERVICE_DISABLED", "accessNotConfigured"})
 
 
 class AnswerError(Exception):
-    """Google Cloud did not do what it was asked; the message is one line."""
+    """A Google Cloud API returned an error. The message is a single line."""
 
     def __init__(self, asked: str, status: int, answer: Mapping[str, Any]) -> None:
         error = answer.get("error", {})
         details = [*error.get("details", []), *error.get("errors", [])]
-        reasons = {one["reason"] for one in details if "reason" in one}
+        reasons = {entry["reason"] for entry in details if "reason" in entry}
         self.status, self.off = status, bool(reasons & OFF)
-        why = "this API is not switched on" if self.off else error.get("message") or f"HTTP {status}"
-        super().__init__(f"{asked}: {' '.join(str(why).split())}")
+        message = "this API is not enabled" if self.off else error.get("message") or f"HTTP {status}"
+        super().__init__(f"{asked}: {' '.join(str(message).split())}")
 
 
 class Google:
-    """A stack's project, asked with the stack's own credentials."""
-
     def __init__(self, region: str, said: Mapping[str, str]) -> None:
-        """Raises `RefusedError` where nobody says which project, or as whom."""
+        """Raise `RefusedError` if no project is selected or there are no credentials."""
         self.region = region
         self.project = setting(said, "project")
         if not self.project:
             raise RefusedError(
-                "no project of Google Cloud is named: `pulumi config set gcp:project <id>`, or set GOOGLE_PROJECT"
+                "no Google Cloud project is selected. Run `pulumi config set gcp:project <id>`, or set GOOGLE_PROJECT"
             )
         self.home = f"projects/{self.project}"
         with explained():
             self.session = AuthorizedSession(credentials(said, self.project))
 
     def ask(self, service: str, path: str, method: str = "GET", **asked: Any) -> dict[str, Any]:
-        """An API's answer: `ask("compute", "projects/p/regions/r")`.
+        """Call an API and return its JSON response, as in `request("compute", "projects/p/regions/r")`.
 
         Raises:
-            AnswerError: it refuses.
-            RefusedError: it does not know who asks, or is out of reach.
+            ApiError: The API returned an error.
+            RefusedError: The credentials are invalid, or the API is unreachable.
         """
         url = f"https://{service}.googleapis.com/{'compute/' if service == 'compute' else ''}v1/{path}"
         with explained():
-            answer = self.session.request(method, url, timeout=PATIENCE, **asked)
-        if answer.status_code == 401:
-            raise RefusedError(f"Google Cloud does not know these credentials, or they have expired: {LOGIN}")
-        found: dict[str, Any] = json.loads(answer.text or "{}") if "json" in answer.headers["Content-Type"] else {}
-        if not answer.ok:
-            raise AnswerError(f"{method} {service} {path}", answer.status_code, found)
-        return found
+            response = self.session.request(method, url, timeout=PATIENCE, **asked)
+        if response.status_code == 401:
+            raise RefusedError(f"the Google Cloud credentials are invalid or have expired. Run {LOGIN}")
+        body: dict[str, Any] = json.loads(response.text or "{}") if "json" in response.headers["Content-Type"] else {}
+        if not response.ok:
+            raise AnswerError(f"{method} {service} {path}", response.status_code, body)
+        return body
 
     def pages(self, service: str, path: str, **parameters: str) -> Iterator[dict[str, Any]]:
-        """All of a list. Raises as `ask`."""
         while True:
             yield (page := self.ask(service, path, params=parameters))
-            if not (following := page.get("nextPageToken")):
+            if not (next_token := page.get("nextPageToken")):
                 return
-            parameters["pageToken"] = following
+            parameters["pageToken"] = next_token
 
     def everywhere(self, kind: str, **parameters: str) -> Iterator[tuple[str, dict[str, Any]]]:
-        """Compute Engine's resources of a kind, such as `disks`, each with its place. Raises as `ask`."""
+        """Yield (location, resource) for all Compute Engine resources of a kind, such as `disks`."""
         for page in self.pages("compute", f"{self.home}/aggregated/{kind}", **parameters):
-            yield from ((place, one) for place, there in page.get("items", {}).items() for one in there.get(kind, []))
+            yield from (
+                (place, entry) for place, scoped in page.get("items", {}).items() for entry in scoped.get(kind, [])
+            )
 
     def clusters(self, stack: str) -> list[dict[str, Any]]:
-        """Those of GKE for a stack, whichever state knows of them. Raises as `ask`."""
+        """Return the GKE clusters that have the stack's label, whichever Pulumi state they belong to."""
         try:
-            found = self.ask("container", f"{self.home}/locations/-/clusters").get("clusters", [])
+            all_clusters = self.ask("container", f"{self.home}/locations/-/clusters").get("clusters", [])
         except AnswerError as error:
             if error.off:
                 return []
             raise
-        return [one for one in found if one.get("resourceLabels", {}).get(CLUSTER_LABEL) == stack]
+        return [entry for entry in all_clusters if entry.get("resourceLabels", {}).get(CLUSTER_LABEL) == stack]
 
     @cached_property
     def who(self) -> str:
-        """As whom Google knows this desk: a member of its IAM. Not every token tells it."""
+        """The caller as an IAM member, or a placeholder if the token does not reveal the email address."""
         try:
             address = str(self.ask("openidconnect", "userinfo")["email"])
         except (AnswerError, RefusedError, KeyError):
@@ -123,33 +120,32 @@ class Google:
 
 
 def of(engine: Engine) -> Google:
-    """A stack's. Raises `RefusedError`, and `EngineError` where its settings cannot be."""
+    """Return a stack's client. Raise `RefusedError` without credentials, or `EngineError` for invalid settings."""
     return Google(configuration.settings(engine).region, configuration.of(engine, "gcp"))
 
 
 def setting(said: Mapping[str, str], key: str) -> str | None:
-    """As the provider finds it."""
-    return said.get(key) or next((found for name in VARIABLES[key] if (found := os.environ.get(name))), None)
+    """Return a provider setting from the stack file, or else from the environment."""
+    return said.get(key) or next((value for name in VARIABLES[key] if (value := os.environ.get(name))), None)
 
 
 def credentials(said: Mapping[str, str], project: str) -> Any:
-    """Those that the official provider would take."""
+    """Return the credentials that the provider would use."""
     if token := setting(said, "accessToken"):
-        found: Any = Token(contents(token))
-    elif given := setting(said, "credentials"):
-        found, _ = google.auth.load_credentials_from_dict(json.loads(contents(given)), scopes=SCOPES)
+        result: Any = Token(contents(token))
+    elif key := setting(said, "credentials"):
+        result, _ = google.auth.load_credentials_from_dict(json.loads(contents(key)), scopes=SCOPES)
     else:
-        found, _ = google.auth.default(scopes=SCOPES)
+        result, _ = google.auth.default(scopes=SCOPES)
     if account := setting(said, "impersonateServiceAccount"):
         delegates = json.loads(said.get("impersonateServiceAccountDelegates", "[]"))
-        found = impersonated_credentials.Credentials(found, account, SCOPES, delegates)
+        result = impersonated_credentials.Credentials(result, account, SCOPES, delegates)
     if said.get("userProjectOverride") == "true":
-        found = found.with_quota_project(said.get("billingProject") or project)
-    return found
+        result = result.with_quota_project(said.get("billingProject") or project)
+    return result
 
 
 def contents(text: str) -> str:
-    """Of a file, where the text names one."""
     if text.lstrip().startswith("{"):
         return text
     path = Path(text).expanduser()
@@ -158,22 +154,25 @@ def contents(text: str) -> str:
 
 @contextmanager
 def explained() -> Iterator[None]:
-    """Within this, Google not knowing who asks is a refusal that says what to do."""
+    """Convert authentication and network errors into a `RefusedError` that tells the user what to do."""
     try:
         yield
     except DefaultCredentialsError:
         raise RefusedError(
-            f"no credentials for Google Cloud: log in ({LOGIN}), or name a key file with GOOGLE_CREDENTIALS or"
-            " gcp:credentials in the stack's file"
+            f"no Google Cloud credentials found. Log in with {LOGIN}, or set a key file with"
+            " GOOGLE_CREDENTIALS or with gcp:credentials in the stack file"
         ) from None
     except RefreshError as error:
-        raise RefusedError(f"the login for Google Cloud has expired or is refused ({first(error)}): {LOGIN}") from None
+        raise RefusedError(
+            f"the Google Cloud login has expired or was rejected ({first(error)}). Run {LOGIN}"
+        ) from None
     except json.JSONDecodeError:
-        raise RefusedError("gcp:credentials or GOOGLE_CREDENTIALS: neither a key file's path nor its JSON") from None
+        raise RefusedError(
+            "gcp:credentials or GOOGLE_CREDENTIALS is invalid: expected the path of a key file, or its JSON content"
+        ) from None
     except (GoogleAuthError, RequestException) as error:
         raise RefusedError(f"Google Cloud: {first(error)}") from None
 
 
 def first(error: Exception) -> str:
-    """An error's message, on one line."""
     return " ".join(str(error.args[0] if error.args else error).split())
