@@ -21,7 +21,6 @@ IMAGE = "machine image"
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run one command and return its exit status."""
     # Raise an exception on SIGTERM, so that child processes are stopped and partial directories are removed.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:

@@ -14,7 +14,6 @@ FORMAT: Final = 1
 """
 
 AGENT_LIBRARIES: Final = "agent-libraries"
-"""Name of the archive of the agent's Python dependencies."""
 
 
 NOT_DOWNLOADED: Final = Path("not downloaded")
@@ -46,7 +45,6 @@ class Artifact:
     """Absolute path on the machine. For an archive, the directory into which it is unpacked."""
     executable: bool
     roles: tuple[str, ...]
-    """Roles of the machines that need the file."""
 
     @property
     def key(self) -> str:
@@ -56,8 +54,6 @@ class Artifact:
 
 @dataclass(frozen=True, kw_only=True)
 class Artifacts:
-    """The machine image and all artifacts of a build."""
-
     image: Path
     """Directory of the local machine image. `root/` is the lower directory of each overlay. `containerd/` is copied to
     each machine's /var/lib/containerd with hard links, except for the `*.db` files.
@@ -91,7 +87,6 @@ def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = 
 
 
 def file() -> Path:
-    """Return the manifest's path for the selected Kubernetes and etcd versions."""
     chosen = versions.chosen.get()
     return cache.root() / ("artifacts.json" if chosen == NEWEST else f"artifacts-{chosen.label}.json")
 
@@ -126,7 +121,6 @@ def save(artifacts: Artifacts) -> None:
 
 
 def write(path: Path, found: Iterable[Artifact], **beside: object) -> None:
-    """Write an artifact manifest atomically."""
     listed = [{**asdict(artifact), "source": str(artifact.source)} for artifact in found]
     with cache.writing(path) as temp_file:
         temp_file.write_text(json.dumps({**beside, "artifacts": listed}, indent=2) + "\n")
@@ -141,7 +135,6 @@ def forget() -> None:
 
 
 def missing(artifacts: Artifacts) -> list[Path]:
-    """Return the files in the manifest that do not exist on disk."""
     paths: Iterable[Path] = (artifacts.image / "root", artifacts.image / "containerd")
     return [path for path in (*paths, *(artifact.source for artifact in artifacts.artifacts)) if not path.exists()]
 

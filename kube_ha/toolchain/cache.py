@@ -36,7 +36,6 @@ def bin_dir() -> Path:
 
 
 def folder(tool: Tool) -> Path:
-    """Return a tool's directory, which may not exist yet."""
     revision = f"-r{tool.revision}" if tool.revision > 1 else ""
     # Machines with the workstation's platform share the workstation's binaries.
     platform_suffix = "" if tool.target == here() else f"-{tool.target}"
@@ -45,7 +44,6 @@ def folder(tool: Tool) -> Path:
 
 @contextmanager
 def writing(path: Path) -> Iterator[Path]:
-    """Yield a temporary path, then atomically move the written file to `path`."""
     path.parent.mkdir(parents=True, exist_ok=True)
     temp_file = path.with_suffix(".new")
     yield temp_file

@@ -150,7 +150,6 @@ def place(cloud: str, architecture: str) -> Path:
 
 
 def inputs(cloud: str, architecture: str) -> str:
-    """Return a hash of all versions that determine the files."""
     tools = [versions.tool(name) for name in (*catalogue.ROLES, "cni-plugins", cloud_controller.TOOLS[cloud])]
     hashed_inputs = (
         FORMAT,
@@ -166,7 +165,6 @@ def inputs(cloud: str, architecture: str) -> str:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Fetch the artifacts, print their location and return the exit status."""
     parser = argparse.ArgumentParser(prog="python -m kube_ha.toolchain.cloud_artifacts", description=__doc__)
     parser.add_argument("cloud", choices=sorted(cloud_controller.TOOLS))
     parser.add_argument(

@@ -83,7 +83,6 @@ def build(architecture: str, installer: Installer) -> list[Artifact]:
 
 
 def of_release(release: Release) -> list[str]:
-    """Return the image references for a Kubernetes release."""
     release_versions = {
         **dict.fromkeys(container_images.CONTROL_PLANE, release.kubernetes),
         "kube-proxy": release.kubernetes,

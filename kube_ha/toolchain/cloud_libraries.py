@@ -49,7 +49,6 @@ def build(cloud: str, architecture: str = "") -> Artifact:
 
 
 def place(cloud: str, architecture: str) -> Path:
-    """Return the archive's path, which contains a hash of its inputs."""
     inputs = hashlib.sha256(f"{requirements(cloud)}{wheels_for(architecture)}".encode()).hexdigest()
     return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar"
 

@@ -39,7 +39,6 @@ def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
 
 
 def description(package: Path) -> str:
-    """Return a package's control fields, which also start its entry in a package index."""
     with part(package, "control") as tar:
         opened = tar.extractfile("./control")
         return opened.read().decode().strip() if opened else ""

@@ -63,8 +63,6 @@ SOURCES: Final = "".join(
 
 @dataclass(frozen=True)
 class Package:
-    """An entry of a package index."""
-
     fields: Mapping[str, str]
 
     @property
@@ -77,7 +75,6 @@ class Package:
 
 
 def locked(architecture: str, purpose: str) -> list[Package]:
-    """Return the locked packages for a purpose and an architecture."""
     all_packages = packages((FOLDER / architecture).read_text())
     return [package for package in all_packages if purpose in package.fields[PURPOSE].split()]
 
@@ -150,7 +147,6 @@ def resolved(architecture: str) -> list[Package]:
 
 
 def main() -> int:
-    """Write the lock files and return the exit status."""
     now = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
     try:
         for architecture in ("amd64", "arm64"):

@@ -49,5 +49,4 @@ def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
 
 
 def version(locked: list[debian_lock.Package]) -> str:
-    """Return the Debian version of the nginx package."""
     return next(package.fields["Version"] for package in locked if package.fields["Package"] == "nginx")

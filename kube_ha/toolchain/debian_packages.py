@@ -69,7 +69,6 @@ def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: S
 
 
 def place(architecture: str) -> Path:
-    """Return the path of the archive with the locked packages."""
     locked_index = "".join(map(str, debian_lock.locked(architecture, "machines")))
     return (
         cache.root()
@@ -171,7 +170,6 @@ def write(packages: Iterable[Path], archive: Path) -> None:
 
 
 def described(name: str, content: bytes) -> str:
-    """Return the index fields that describe a package file."""
     return f"Filename: ./{name}\nSize: {len(content)}\nSHA256: {hashlib.sha256(content).hexdigest()}\n"
 
 

@@ -30,7 +30,6 @@ def setting(stack: str, name: str) -> Any:
 
 
 def is_local(stack: str) -> bool:
-    """Return whether a stack's machines run on this host."""
     return str(setting(stack, "cloud")).strip() == LOCAL
 
 
@@ -42,7 +41,6 @@ def allows_substitutes(stack: str) -> bool:
 
 
 def tools(stack: str) -> list[Tool]:
-    """Return the tools that a stack's commands need."""
     if is_local(stack):
         return [candidate for candidate in everything() if candidate.name not in FOR_TESTS]
     return [tool(name) for name in OF_CLOUDS]

@@ -14,7 +14,7 @@ REPOSITORY = project()
 LOCAL_PASSPHRASE = "local"  # noqa: S105 - see variables()
 NO_DOWNLOADS = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"
 DEFAULT_CIDR = "10.77.0.0/16"
-"""Copy of the default of `network.cidr`. The settings are too slow to import here. A test compares the two values."""
+"""Copy of the `network.cidr` default. The settings are too slow to import here. A test compares the two values."""
 
 
 def state(repository: Path = REPOSITORY) -> Path:
@@ -84,5 +84,4 @@ def own_backend(url: str) -> bool:
 
 
 def exports(values: Mapping[str, str]) -> str:
-    """Return `export` lines for `eval` in a POSIX shell."""
     return "\n".join(f"export {name}={shlex.quote(value)}" for name, value in values.items())

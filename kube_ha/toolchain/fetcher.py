@@ -79,7 +79,6 @@ class Fetcher:
         self._glanced: dict[str, bool] = {}
 
     def read(self, url: str) -> bytes:
-        """Return the content of a small file."""
 
         def attempt() -> bytes:
             with self.open(url) as response:

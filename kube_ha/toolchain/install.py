@@ -18,8 +18,6 @@ from kube_ha.toolchain.way_error import WayError
 
 @dataclass(frozen=True, kw_only=True)
 class Installed:
-    """A tool that is ready to use."""
-
     tool: Tool
     version: str
     source: str
@@ -99,7 +97,6 @@ class Installer:
         return Installed(tool=tool, version=found.version, source=f"PATH: {first}", binaries=found.binaries, new=False)
 
     def by(self, way: Way, tool: Tool, position: str = "") -> Installed:
-        """Install a tool with the given method."""
         # Install Go first, because its installation has its own progress line.
         go = self.go() if isinstance(way, GoModules) else None
         started = time.monotonic()
@@ -154,7 +151,6 @@ def is_mirror(way: Way) -> bool:
 
 
 def is_substitute(tool: Tool, receipt: store.Receipt) -> bool:
-    """Return whether the cached copy of a tool is a substitute for an official download."""
     fallback = receipt.source.startswith((go_build.SOURCE, packages.SOURCE))
     return fallback and bool(tool.official_url) and not is_mirror(tool.ways[-1])
 

@@ -63,7 +63,6 @@ def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -
 
 
 def wanted(tool: Tool) -> str:
-    """Describe the acceptable versions for an error message."""
     return f"{tool.match} {tool.version}" if tool.match is not Match.ANY else Match.ANY.value
 
 

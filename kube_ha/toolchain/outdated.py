@@ -37,8 +37,6 @@ Then run `kube-ha up`, which updates the machines one at a time."""
 
 @dataclass(frozen=True)
 class Newer:
-    """A pinned dependency that has a newer version."""
-
     name: str
     pinned: str
     fix: str
@@ -98,7 +96,6 @@ def tools(go: Path) -> Iterator[Newer | None]:
 
 
 def documents(text: str) -> Iterator[dict[str, Any]]:
-    """Parse concatenated JSON objects."""
     decoder, offset = json.JSONDecoder(), 0
     while offset < len(text.rstrip()):
         document, offset = decoder.raw_decode(text, offset)

@@ -21,7 +21,6 @@ from kube_ha.toolchain.way_error import WayError
 
 NAMES = ("random", "tls")
 SOURCES = PACKAGE / "offline" / "plugins"
-"""Source folder of the mock providers."""
 PLUGIN_HOST = "https://get.pulumi.com/"
 """A host that `pulumi plugin install` downloads from."""
 INSTALL_SECONDS = 900
@@ -30,8 +29,6 @@ SHEBANG = "#!/bin/sh\n"
 
 @dataclass(frozen=True)
 class Plugin:
-    """An installed provider plugin."""
-
     name: str
     version: str
     source: str
@@ -56,7 +53,6 @@ def standing_in(repository: Path) -> bool:
 
 
 def is_mock(pulumi_home: Path, name: str) -> bool:
-    """Return whether the plugin `name` in a `PULUMI_HOME` is a kube-ha mock provider."""
     for path in pulumi_home.glob(f"plugins/resource-{name}-v*/pulumi-resource-{name}"):
         with path.open("rb") as executable:
             start = executable.read(4096)
@@ -132,7 +128,6 @@ def install(name: str, version: str) -> None:
 
 
 def folder(pulumi_home: Path, name: str, version: str) -> Path:
-    """Return the folder in which the CLI looks for one version of a plugin."""
     return pulumi_home / "plugins" / f"resource-{name}-v{version}"
 
 
@@ -149,10 +144,8 @@ def stand_in(repository: Path, name: str, version: str) -> None:
 
 
 def launcher(repository: Path, name: str, version: str) -> Path:
-    """Return the executable that starts a mock provider."""
     return folder(own_home(repository), name, version) / f"pulumi-resource-{name}"
 
 
 def script(name: str, sources: Path = SOURCES) -> str:
-    """Return the content of a mock provider's executable."""
     return f'{SHEBANG}exec "{sys.executable}" -u "{sources}" {name} "$@"\n'

@@ -55,7 +55,6 @@ def complain(message: object, head: str = "error:") -> None:
 
 
 def say(message: str) -> None:
-    """Show a message in the program's display, or on the console if there is no display."""
     if running.display:
         running.display(message)
     else:
@@ -79,7 +78,6 @@ def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], 
 
 
 def far(how: str) -> None:
-    """Update the progress text of the current step."""
     running.far = f" {how}"
     running.show(running.far)
 
@@ -129,13 +127,11 @@ def step(what: str, position: str = "") -> Iterator[None]:
 
 
 def still(what: str, started: float) -> str:
-    """Return a progress line for a step that is still running."""
     return f"{what} …{running.far} {time.monotonic() - started:.0f} s so far"
 
 
 @contextmanager
 def heartbeat(seconds: float, beat: Callable[[], None]) -> Iterator[None]:
-    """Call `beat` every `seconds` while the block runs."""
     finished = threading.Event()
 
     def beats() -> None:

@@ -64,7 +64,6 @@ def waiting(holder: str) -> None:
 
 
 def check_room_for_builds() -> None:
-    """Raise `WayError` if a first source build would fill the disk."""
     cache.root().mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(cache.root()).free / GIB
     if free < BUILD_GIB and not go_build.caches().exists():

@@ -45,12 +45,10 @@ class Facts:
     missing_packages: tuple[str, ...] = ()
     """Debian names of the required packages that are not installed."""
     memory_mb: int = 1 << 20
-    """Memory available to new processes."""
     disk_mb: int = 1 << 20
     """Free space on the file system of `cache`."""
     cache: Path = Path()
     has_image: bool = False
-    """Whether an earlier run has built the machine image."""
     is_running: bool = False
     """Whether the stack already has machines. Their memory is not included in `memory_mb`."""
 

@@ -25,7 +25,7 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
     "arch": ("pacman -S", {"systemd-container": "systemd", "procps": "procps-ng"}),
     "suse": ("zypper install", {}),
 }
-"""For each distribution family: the install command, and the package names that differ from Debian's."""
+"""Install command of each distribution family, and its package names that differ from Debian's."""
 
 
 @dataclass(frozen=True)

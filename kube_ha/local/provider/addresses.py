@@ -34,8 +34,6 @@ class Segment:
 
 
 class Addresses:
-    """All names and addresses of one network."""
-
     def __init__(self, network: Network) -> None:
         self.name = network.name
         self.cidr = IPv4Network(network.cidr)

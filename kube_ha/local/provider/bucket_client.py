@@ -36,12 +36,10 @@ class BucketClient:
         self._call("DELETE", f"{self._path}/{quote(key)}")
 
     def download(self, key: str, path: Path) -> None:
-        """Stream an object to a file."""
         with self._client.exchange("GET", f"{self._path}/{quote(key)}") as response, path.open("wb") as file:
             shutil.copyfileobj(response, file, CHUNK)
 
     def upload(self, key: str, path: Path) -> None:
-        """Stream a file to an object."""
         size = {"Content-Length": str(path.stat().st_size)}
         with (
             path.open("rb") as file,

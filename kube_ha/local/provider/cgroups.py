@@ -38,7 +38,6 @@ class ControllerError(OSError):
 
 
 def _mounts() -> Iterator[tuple[Path, str, list[str]]]:
-    """Yield the mount point, type and options of each cgroup hierarchy."""
     for _, mount_point, kind, options, *_ in map(str.split, MOUNTS.read_text().splitlines()):
         if kind in ("cgroup", "cgroup2"):
             yield Path(mount_point), kind, options.split(",")
@@ -170,7 +169,6 @@ def remove(name: str) -> None:
 
 
 def names(prefix: str = "") -> set[str]:
-    """Return the names of the machine cgroups that start with `prefix`."""
     groups = (group for hierarchy in hierarchies() for group in (hierarchy / PARENT).glob(f"{prefix}*"))
     return {group.name for group in groups if group.is_dir()}
 

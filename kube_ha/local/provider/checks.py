@@ -51,7 +51,6 @@ def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
 
 
 def users(resource: Resource, others: Iterable[Resource]) -> list[Resource]:
-    """Return the resources that depend on `resource`."""
     spec = resource.spec
     if isinstance(spec, specs.Network):
         return [o for o in others if o.id != resource.id and o.network == spec.name]
@@ -85,7 +84,6 @@ def new_disk_mb(volumes: Iterable[Resource], existing: Iterable[Resource]) -> in
 
 
 def slots_of(resource: Resource) -> tuple[Slot, ...]:
-    """Return a machine group's slots, or an empty tuple for any other resource."""
     return resource.spec.slots if isinstance(resource.spec, MachineGroup) else ()
 
 

@@ -63,13 +63,11 @@ class Client:
 
     @property
     def has_anything(self) -> bool:
-        """Whether the local cloud has a state file or a supervisor socket."""
         return (self.root / "state.json").exists() or self.socket.exists()
 
     # -- resources -----------------------------------------------------------------------------------------------
 
     def put(self, resource_id: str, body: dict[str, Any]) -> dict[str, Any]:
-        """Create or update a resource, and return its properties."""
         return dict(self._ask("PUT", f"/v1/resources/{resource_id}", body))
 
     def confirm(self, resource_id: str) -> None:
@@ -81,7 +79,6 @@ class Client:
         self._ask("POST", f"/v1/resources/{resource_id}/settle")
 
     def read(self, resource_id: str) -> dict[str, Any] | None:
-        """Return a resource's properties, or None if the resource does not exist."""
         try:
             return dict(self._ask("GET", f"/v1/resources/{resource_id}"))
         except CloudRefusalError as error:
@@ -100,7 +97,6 @@ class Client:
     # -- machines ------------------------------------------------------------------------------------------------
 
     def machines(self, *, stack: str = "", network: str = "") -> list[MachineView]:
-        """Return the machines, optionally filtered by stack or network."""
         query = urlencode({"stack": stack, "network": network})
         return [MachineView.model_validate(view) for view in self._ask("GET", f"/v1/machines?{query}")]
 
@@ -115,7 +111,6 @@ class Client:
         self._ask("POST", f"/v1/stacks/{stack}/machines/{machine}/{order}")
 
     def cut(self, stack: str, target: str, kind: str) -> None:
-        """Disconnect a zone or a machine from the network."""
         self._ask("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
 
     def heal(self, stack: str) -> list[str]:

@@ -30,8 +30,6 @@ class CutKind(StrEnum):
 
 
 class Cut(BaseModel):
-    """An active network cut of a zone or a machine."""
-
     model_config = ConfigDict(frozen=True)
 
     network: str
@@ -39,7 +37,6 @@ class Cut(BaseModel):
     kind: CutKind
 
     def hits(self, network: str, slot: Slot) -> bool:
-        """Return whether this cut targets the slot's machine or zone."""
         return self.network == network and self.target in (slot.machine, slot.zone)
 
 
@@ -77,7 +74,6 @@ def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cab
 
 
 def check(found: Sequence[Cable], target: str, kind: CutKind) -> None:
-    """Raise `UnknownTargetError` if the target does not support this kind of cut."""
     if kind is CutKind.PEERS and not any(cable.peers for cable in found):
         raise UnknownTargetError(f"{target!r} has no peers to disconnect from. Choose a machine that has a volume")
 
@@ -100,7 +96,6 @@ def make(cable: Cable, kind: CutKind) -> list[list[str]]:
 
 
 def undo(cable: Cable) -> list[list[str]]:
-    """Return the commands that undo any kind of cut on a link."""
     return [
         _nft(cable, "add", "table", "netdev", TABLE),
         # Add each chain first, so that deleting it cannot fail. nft in Debian 12 has no `delete if exists`.
@@ -143,5 +138,4 @@ def _from_peers(cable: Cable) -> list[list[str]]:
 
 
 def _incoming(cable: Cable) -> str:
-    """Return the name of the chain for packets that the machine sends."""
     return f"{cable.interface}-in"

@@ -14,7 +14,6 @@ REPLACING: Final[Mapping[Kind, frozenset[str]]] = {
     Kind.BUCKET_OBJECT: frozenset({"bucket", "key"}),
     Kind.READINESS: frozenset({"network"}),
 }
-"""Properties that cannot change without replacing the resource."""
 
 
 def changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
@@ -23,7 +22,6 @@ def changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
 
 
 def replacing(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
-    """Return the names of the changed properties that require a replacement."""
     names = [name for name in changed(old, new) if name in REPLACING[kind]]
     if kind is Kind.NETWORK and _zones_added(old.get("zones"), new.get("zones")):
         names.remove("zones")
@@ -36,7 +34,6 @@ def _zones_added(old: Any, new: Any) -> bool:
 
 
 def shrinks(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> str | None:
-    """Return an error message if a volume would shrink, otherwise None."""
     before, after = old.get("sizeMb"), new.get("sizeMb")
     if kind is Kind.VOLUME and isinstance(before, int) and isinstance(after, int) and after < before:
         return f"{after} is less than the current size ({before}). A volume cannot shrink"

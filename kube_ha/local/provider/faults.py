@@ -28,7 +28,6 @@ class Faults:
         self._client.order(self.stack, machine, "power-off")
 
     def cut(self, target: str, kind: CutKind = CutKind.LINK) -> None:
-        """Disconnect a zone or a machine from the network."""
         self._client.cut(self.stack, target, kind)
 
     def heal(self) -> list[str]:

@@ -22,7 +22,6 @@ from kube_ha.local.provider.state import State
 from kube_ha.local.provider.wrapping import Wrapping
 
 LEAVING_POLL = 0.2
-"""Seconds between checks of a machine that is shutting down."""
 
 
 class MissingError(Exception):
@@ -65,7 +64,6 @@ class Hardware:
         raise MissingError(f"network {name!r} has no machine {machine!r}")
 
     def write_secret(self, name: str, secret: str, value: str) -> None:
-        """Overwrite the value of a secret in the network `name`."""
         with self.lock:
             self.state.written[f"{name}/{secret}"] = value
             self._save()
@@ -103,7 +101,6 @@ class Hardware:
                 pass
 
     def exists(self, spec: AnySpec) -> bool:
-        """Return whether the resource exists on the host."""
         match spec:
             case specs.Network():
                 return netns.path(Addresses(spec).router_namespace).exists()
@@ -258,7 +255,6 @@ class Hardware:
             keeper.heal()
 
     def _hit(self, cut: Cut) -> list[Keeper]:
-        """Return the keepers of the machines that a cut affects."""
         keepers = ((slot, self.keepers.get((cut.network, slot.machine))) for slot in self.slots(cut.network))
         return [keeper for slot, keeper in keepers if keeper and cut.hits(cut.network, slot)]
 

@@ -18,11 +18,8 @@ COMMANDS = ("ip", "nft", "losetup", "mount", "slirp4netns", "sysctl", "systemd-n
 
 @dataclass(frozen=True)
 class Host:
-    """Snapshot of this host's capacity."""
-
     is_root: bool
     memory_mb: int
-    """MiB available to new processes."""
     disk_mb: int
     """MiB free on the file system of the local cloud's directory."""
     routes: tuple[IPv4Network, ...]

@@ -46,8 +46,6 @@ WATCH_CONSOLE = 300.0
 
 
 class Status(BaseModel):
-    """A machine's last reported status."""
-
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     ready: bool
@@ -69,12 +67,8 @@ class Order(Enum):
 
 @dataclass(frozen=True)
 class Hooks:
-    """A keeper's callbacks into the cloud."""
-
     group: Callable[[], MachineGroup]
-    """Return the current spec of the machine group."""
     booted: Callable[[Incarnation], None]
-    """Called after each boot."""
     reported: Callable[[Incarnation, Status], None]
     """Called when a machine reports a changed status."""
     plugged: Callable[[], None]
@@ -125,17 +119,14 @@ class Keeper(threading.Thread):
 
     @property
     def running(self) -> Incarnation | None:
-        """The running machine, or None."""
         incarnation = self.incarnation
         return incarnation if incarnation and incarnation.init.alive() else None
 
     def order(self, order: Order) -> None:
-        """Request an action for the running machine."""
         self._order = order
         os.eventfd_write(self._wake, 1)
 
     def report(self, status: Status) -> None:
-        """Record a status that the machine reported."""
         if status != self.status and self.incarnation:
             self.status = status
             if status.ready:
@@ -143,7 +134,6 @@ class Keeper(threading.Thread):
             self._hooks.reported(self.incarnation, status)
 
     def weigh(self) -> None:
-        """Set the machine's CPU priority according to its current state."""
         # The lock prevents an outdated priority from overwriting a newer one.
         with self._weighing:
             age = time.time() - self.incarnation.booted if self.incarnation else 0.0

@@ -76,8 +76,6 @@ class Surroundings(Protocol):
 
 
 class MachineApi:
-    """Machine API server for one network."""
-
     def __init__(self, surroundings: Surroundings, name: str) -> None:
         self._cloud = surroundings
         self._name = name
@@ -110,7 +108,6 @@ class MachineApi:
     # -- the caller ----------------------------------------------------------------------------------------------
 
     def _there(self) -> Iterator[tuple[MachineGroup, Slot, Keeper]]:
-        """Yield the network's machines that have booted at least once."""
         for group in self._cloud.groups(self._name):
             for slot in group.slots:
                 keeper = self._cloud.keepers.get((self._name, slot.machine))

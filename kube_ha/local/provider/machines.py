@@ -54,8 +54,6 @@ class Incarnation(BaseModel):
 
 @dataclass(frozen=True)
 class Place:
-    """The paths and names of a slot's machine on this host."""
-
     addresses: Addresses
     slot: Slot
     disk: Disk
@@ -143,7 +141,6 @@ def _is_pid_one(pid: int) -> bool:
 
 
 def power_off(incarnation: Incarnation, seconds: float) -> None:
-    """Shut down a machine gracefully, and kill it if it still runs after `seconds`."""
     incarnation.init.send(POWER_OFF_SIGNAL)
     if not incarnation.container.wait(seconds):
         kill(incarnation)

@@ -36,7 +36,6 @@ def add(name: str) -> None:
 
 
 def remove(name: str) -> None:
-    """Remove a namespace and all its interfaces, if the namespace exists."""
     if path(name).exists():
         run("ip", "netns", "delete", name)
 

@@ -36,7 +36,6 @@ def ensure(addresses: Addresses) -> None:
 
 
 def remove(addresses: Addresses) -> None:
-    """Remove a network, including its machines' namespaces."""
     sweep(addresses.name)
 
 
@@ -146,7 +145,6 @@ def rewire(cable: Cable, commands: Sequence[Sequence[str]]) -> None:
 
 
 def route(addresses: Addresses, cidr: IPv4Network, slot: Slot) -> None:
-    """Route `cidr` to a slot's machine."""
     interface = addresses.segment(slot).router_interface
     ip(addresses.router_namespace, [f"route replace {cidr} via {slot.address} dev {interface}"])
 
@@ -174,5 +172,4 @@ def end_route(addresses: Addresses, cidr: IPv4Network, via: IPv4Address) -> None
 
 
 def unroute(addresses: Addresses, slot: Slot) -> None:
-    """Remove all routes to a slot's machine."""
     ip(addresses.router_namespace, [f"route flush via {slot.address}"])

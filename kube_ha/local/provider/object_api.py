@@ -16,8 +16,6 @@ Permit = Callable[[Request, Action, str], None]
 
 
 class ObjectApi:
-    """HTTP handlers under `path` for the buckets that `find` returns."""
-
     def __init__(self, path: str, find: FindBucket, permit: Permit = lambda *_: None) -> None:
         self._path = f"{path}/objects"
         self._find = find

@@ -57,7 +57,6 @@ class Condition:
     etag: str | None = None
 
     def check(self, entry: Entry | None) -> None:
-        """Raise PreconditionError if the current entry does not meet the condition."""
         if self.absent and entry is not None:
             raise PreconditionError(f"{entry.key} already exists with etag {entry.etag}")
         if self.etag is not None and (entry is None or entry.etag != self.etag):
@@ -78,7 +77,6 @@ class Bucket:
         self._remove_unnamed()
 
     def list(self, prefix: str = "") -> list[Entry]:
-        """Return the entries whose key starts with `prefix`, sorted by key."""
         with self._lock:
             return sorted((e for key, e in self._entries.items() if key.startswith(prefix)), key=lambda e: e.key)
 

@@ -79,7 +79,6 @@ def open_for(addresses: Addresses) -> None:
 
 
 def close_for(router: str) -> None:
-    """Disable outbound access for the network of the given router namespace."""
     for slirp in _processes(router):
         slirp.send(signal.SIGTERM)
         if not slirp.wait(END_SECONDS):

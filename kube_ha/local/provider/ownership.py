@@ -18,7 +18,6 @@ class StrangerError(Exception):
 
 
 def own(environ: Mapping[str, str] = os.environ) -> str:
-    """Return the backend URL that Pulumi uses in this clone."""
     return environment.variables(environ).get("PULUMI_BACKEND_URL") or environ.get("PULUMI_BACKEND_URL", "")
 
 
@@ -54,7 +53,6 @@ def refuse(root: Path, stack: str, own: str, *, known: bool = True) -> None:
 
 
 def others(resources: Iterable[Resource], own: str) -> list[str]:
-    """Return the directories or backend URLs of the other owners that still exist."""
     backends = {resource.backend for resource in resources if resource.backend and resource.backend != own}
     return sorted(place(backend) for backend in backends if is_there(backend))
 
@@ -72,6 +70,5 @@ def place(backend: str) -> str:
 
 
 def folder(backend: str) -> Path | None:
-    """Return the directory of a file backend, or None for any other backend."""
     url = urlsplit(backend)
     return Path(unquote(url.path)) if url.scheme == "file" else None

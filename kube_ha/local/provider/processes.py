@@ -28,7 +28,6 @@ class Process(BaseModel):
         return fields is not None and fields[0] not in "ZX" and int(fields[19]) == self.started
 
     def send(self, number: int) -> None:
-        """Send a signal if the process is still running."""
         with self._pidfd() as pidfd:
             if pidfd is not None:
                 with contextlib.suppress(ProcessLookupError):

@@ -22,7 +22,6 @@ def extended(seconds: float) -> float:
 
 
 def crowded(machines: int) -> bool:
-    """Return whether this number of machines leaves almost no idle CPU time."""
     return machines > CROWD * len(os.sched_getaffinity(0))
 
 

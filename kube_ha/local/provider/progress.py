@@ -19,7 +19,6 @@ def lacking(view: MachineView, templates: Mapping[str, str]) -> str | None:
 
 
 def say(view: MachineView) -> str:
-    """Return a machine's phase and status message."""
     return f"{view.phase}: {view.message}" if view.message else view.phase
 
 

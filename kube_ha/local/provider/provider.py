@@ -36,8 +36,6 @@ Context = grpc.ServicerContext
 
 
 class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
-    """The provider for one operation of the Pulumi engine."""
-
     def __init__(self, engine_address: str, client: Client) -> None:
         self._client = client
         self._preflight = Preflight(client)

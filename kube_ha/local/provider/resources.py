@@ -12,13 +12,11 @@ import pulumi
 
 
 def camel(name: str) -> str:
-    """Convert `size_mb` to `sizeMb`, the spelling that the engine and the provider use."""
     head, *tail = name.split("_")
     return head + "".join(word.capitalize() for word in tail)
 
 
 def snake(name: str) -> str:
-    """Convert `sizeMb` to `size_mb`."""
     return re.sub(r"(?<=[a-z0-9])([A-Z])", r"_\1", name).lower()
 
 
@@ -107,7 +105,6 @@ class BucketObjectArgs:
     """A file in a bucket."""
 
     bucket: pulumi.Input[str]
-    """Name of the bucket."""
     key: pulumi.Input[str]
     source: pulumi.Input[str]
     """Path of a file on this host."""

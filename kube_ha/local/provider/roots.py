@@ -18,7 +18,6 @@ from kube_ha.local.provider.specs import Slot
 CONSOLE_LIMIT = 8 * 1024**2
 """Size in bytes above which the console log is truncated."""
 ESCAPES = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
-"""ANSI colour and cursor codes in systemd's status lines."""
 
 
 class Disk:

@@ -49,8 +49,6 @@ Sha256 = Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
 
 
 class Kind(StrEnum):
-    """Resource types of the local cloud."""
-
     NETWORK = "Network"
     VOLUME = "Volume"
     MACHINE_GROUP = "MachineGroup"
@@ -85,8 +83,6 @@ class Network(Spec):
 
 
 class Volume(Spec):
-    """A disk of `size_mb` MiB in a zone."""
-
     name: Name
     network: Name
     zone: Name
@@ -125,8 +121,6 @@ class MachineGroup(Spec):
 
 
 class Secret(Spec):
-    """A secret value that machines with a role in `readers` may read."""
-
     name: Name
     network: Name
     value: str
@@ -141,8 +135,6 @@ class Bucket(Spec):
 
 
 class BucketObject(Spec):
-    """A host file stored in a bucket."""
-
     bucket: Name
     key: Key
     source: str
@@ -150,8 +142,6 @@ class BucketObject(Spec):
 
 
 class Readiness(Spec):
-    """A wait until machines are ready."""
-
     network: Name
     machines: tuple[Name, ...]
     templates: dict[Name, Sha256]

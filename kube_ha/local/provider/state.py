@@ -26,8 +26,6 @@ REMOVAL_ORDER: Final = (
 
 
 class Owner(BaseModel):
-    """The Pulumi stack and URN that own a resource."""
-
     model_config = ConfigDict(frozen=True)
 
     stack: str
@@ -100,8 +98,6 @@ def identity(kind: Kind, spec: AnySpec) -> tuple[str, ...]:
 
 
 class State(BaseModel):
-    """Content of the state file."""
-
     resources: dict[str, Resource] = Field(default_factory=dict)
     incarnations: dict[str, Incarnation] = Field(default_factory=dict)
     """Latest incarnation of each slot, running or not, by `<network>/<machine>`."""
@@ -132,10 +128,8 @@ def is_rolling(spec: AnySpec) -> bool:
 
 
 def load(file: Path) -> State:
-    """Read the state file, or return an empty state if the file does not exist."""
     return State.model_validate_json(file.read_text()) if file.exists() else State()
 
 
 def save(state: State, file: Path) -> None:
-    """Replace the state file atomically."""
     write_atomically(file, state.model_dump_json(indent=1), scratch=file.parent)

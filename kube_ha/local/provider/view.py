@@ -4,8 +4,6 @@ from pydantic import BaseModel, ConfigDict
 
 
 class MachineView(BaseModel):
-    """Status of a slot and its machine, as used by `machines` and `Readiness`."""
-
     model_config = ConfigDict(frozen=True)
 
     network: str

@@ -70,7 +70,6 @@ def detach(file: Path) -> None:
 
 
 def devices(file: Path) -> list[str]:
-    """Return the loop devices backed by a file."""
     if not file.exists():
         return []
     listed = run("losetup", "--json", "--list", "--output", "NAME", "--associated", str(file))

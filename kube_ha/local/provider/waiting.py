@@ -32,21 +32,16 @@ class WaitError(Exception):
 
 @dataclass(frozen=True)
 class Goal:
-    """The state that a set of machines must reach."""
-
     verb: str
     network: str
     machines: frozenset[str]
     seconds: float
     lacks: Callable[[MachineView], str | None]
-    """Return why a machine has not reached the goal, or None."""
     hopeless: Callable[[MachineView], bool]
     """Return whether the wait should fail before the timeout."""
 
 
 class Waiting:
-    """Waiter that blocks until a goal is reached, the timeout expires or the user cancels."""
-
     def __init__(self, engine_address: str, client: Client, cancelled: threading.Event) -> None:
         self._engine = engine_pb2_grpc.EngineStub(grpc.insecure_channel(engine_address))
         self._client = client

@@ -15,7 +15,6 @@ from pydantic import ValidationError
 
 CHUNK = 1024**2
 IDLE_TIMEOUT = 60.0
-"""Seconds after which an idle connection is closed."""
 
 
 class RefusalError(Exception):
@@ -68,8 +67,6 @@ class Response:
 
 @dataclass(frozen=True)
 class Download:
-    """An HTTP response that streams a file."""
-
     file: IO[bytes]
     size: int
     headers: Mapping[str, str]
@@ -89,15 +86,12 @@ class Route:
     handler: Handler
 
     def match(self, method: str, path: str) -> tuple[str, ...] | None:
-        """Return the path parameters, or None if the route does not match."""
         pattern = re.sub(r"\\\{\w+\\\}", "([^/]+)", re.sub(r"\\\{\w+\\\+\\\}", "(.+)", re.escape(self.path)))
         matched = re.fullmatch(pattern, path) if method == self.method else None
         return tuple(map(unquote, matched.groups())) if matched else None
 
 
 class Server(ThreadingHTTPServer):
-    """HTTP server for a socket that is already listening."""
-
     daemon_threads = True
 
     def __init__(self, listening: socket.socket, routes: list[Route], statuses: Mapping[type[Exception], int]) -> None:

@@ -70,7 +70,6 @@ def refusal(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str
 
 
 def addresses(node: Object) -> list[str]:
-    """Return the host names and IP addresses of a Node."""
     return [entry["address"] for entry in node.get("status", {}).get("addresses", ())]
 
 

@@ -26,6 +26,5 @@ def ours(found: Mapping[str, Any]) -> bool:
 
 
 def defaults(classes: Iterable[Mapping[str, Any]]) -> set[str]:
-    """Return the names of the StorageClasses that are marked as default."""
     all_metadata = (resource["metadata"] for resource in classes)
     return {metadata["name"] for metadata in all_metadata if (metadata.get("annotations") or {}).get(DEFAULT) == "true"}

@@ -31,8 +31,6 @@ MANAGER, TIME = 1, 4
 
 @dataclass(frozen=True)
 class Name:
-    """Identity of a Kubernetes object."""
-
     resource: str
     """Plural resource name, such as `deployments`."""
     namespace: str

@@ -45,7 +45,6 @@ def bound(metadata: Document, kind: str, role: str, account: str, *others: Docum
 
 
 def allowed(name: str, rules: list[Document]) -> list[Document]:
-    """Return a ServiceAccount, a ClusterRole with `rules`, and the binding between them."""
     return [
         account(name),
         rbac("ClusterRole", {"name": name}, rules=rules),
@@ -54,13 +53,11 @@ def allowed(name: str, rules: list[Document]) -> list[Document]:
 
 
 def leading(*leases: str) -> list[Document]:
-    """Return the RBAC rules for leader election with the given Leases."""
     lease = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"]}
     return [{**lease, "verbs": ["create"]}, {**lease, "resourceNames": list(leases), "verbs": ["get", "update"]}]
 
 
 def workload(kind: str, name: str, pod: Document, **spec: Any) -> Document:
-    """Return a Deployment or DaemonSet with the given pod spec."""
     labels = {"k8s-app": name}
     template = {"metadata": {"labels": labels}, "spec": pod}
     return {
@@ -82,7 +79,6 @@ def replicated(name: str, pod: Document, kubernetes: Kubernetes) -> Document:
 
 
 def budget(name: str) -> Document:
-    """Return a PodDisruptionBudget that allows one eviction at a time."""
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
