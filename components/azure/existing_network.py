@@ -32,8 +32,8 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
     if lines := [f"{line}." for line in lacking(settings, named, network, routes)]:
         raise SettingsError("\n".join(lines))
     ids = {use: f"{network['id']}/subnets/{name}" for use, name in named.private_subnets.items()}
-    outbound_type = outbound(subnet(network, named.private_subnets[NODES]), routes)
-    return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=outbound_type)
+    egress = outbound(subnet(network, named.private_subnets[NODES]), routes)
+    return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=egress)
 
 
 def assumed(named: ExistingNetworkSettings) -> ExistingNetwork:

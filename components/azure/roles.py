@@ -70,7 +70,7 @@ def settled(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignm
     async def wait(values: Sequence[str]) -> str:
         result, *creation_times = values
         newest = max(map(datetime.fromisoformat, creation_times))
-        await old_enough(newest, SPREADS_IN_SECONDS, "role assignments hold everywhere in Azure")
+        await old_enough(newest, SPREADS_IN_SECONDS, "the Azure role assignments have propagated")
         return result
 
     return pulumi.Output.all(value, *[grant.created_on for grant in grants]).apply(wait)

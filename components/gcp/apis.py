@@ -1,9 +1,9 @@
-"""Which of Google's APIs a control plane needs in its project. Pure."""
+"""Google Cloud APIs that a control plane needs in its project."""
 
 from typing import Final
 
 BEFORE: Final = ("cloudresourcemanager", "serviceusage")
-"""The official provider asks for the project and switches on other APIs by these: they are on before."""
+"""APIs that must already be enabled. The provider uses them to read the project and to enable other APIs."""
 
 APIS: Final = ("cloudkms", "compute", "container", "gkebackup", "iam", "logging", "monitoring", "pubsub")
-"""The program switches them on."""
+"""APIs that the program enables."""

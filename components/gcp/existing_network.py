@@ -1,6 +1,4 @@
-"""A network that is there already, of this project or a shared one: looked at before anything is made, and used instead
-of our own.
-"""
+"""Look up and validate an existing VPC network, which may be a Shared VPC, before any resource is created."""
 
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Network
@@ -17,33 +15,33 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 @dataclass(frozen=True, kw_only=True)
 class ExistingNetwork:
-    """The outputs of `Network` for an existing network: nothing is made there."""
+    """An existing network, with the same attributes as the `Network` component."""
 
     network: str
     subnetwork: str
     endpoint_subnetwork: str | None
-    """None puts the endpoint among the nodes."""
+    """Subnetwork of the API endpoint. None puts the endpoint in the nodes' subnetwork."""
     pod_range: str
     service_range: str
     cidr: IPv4Network
-    """Of the nodes."""
+    """Primary range of the nodes' subnetwork."""
 
 
 def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> ExistingNetwork:
-    """Ask Google Cloud about the network that the settings name.
+    """Look up and validate the existing network.
 
     Raises:
-        SettingsError: a line for each reason why the stack cannot live there.
+        SettingsError: The network is unsuitable. The message has one line per problem.
     """
     names = subnetworks(settings, named)
-    found = {use: ask(use, name, opts) for use, name in names.items()}
-    if lines := [f"{line}." for line in lacking(settings, named, found)]:
+    descriptions = {use: ask(use, name, opts) for use, name in names.items()}
+    if lines := [f"{line}." for line in lacking(settings, named, descriptions)]:
         raise SettingsError("\n".join(lines))
-    return replace(assumed(settings, named), cidr=IPv4Network(found[NODES]["ipCidrRange"]))
+    return replace(assumed(settings, named), cidr=IPv4Network(descriptions[NODES]["ipCidrRange"]))
 
 
 def assumed(settings: Settings, named: ExistingNetworkSettings) -> ExistingNetwork:
-    """Return the network as far as its settings describe it, for a preview that cannot look at it."""
+    """Return the network as the settings describe it, for a preview that cannot look up the real network."""
     names = subnetworks(settings, named)
     return ExistingNetwork(
         network=named.vpc,
@@ -56,16 +54,18 @@ def assumed(settings: Settings, named: ExistingNetworkSettings) -> ExistingNetwo
 
 
 def ask(use: str, name: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
-    """A subnetwork, in the words of Google's own API: `make check` reads the same from there.
+    """Return a subnetwork with the property names of the Google API, as `kube-ha check` also reads it.
 
     Raises:
-        SettingsError: there is none, or it may not be seen.
+        SettingsError: The subnetwork does not exist or is not readable.
     """
     _, project, _, region, _, subnetwork = name.split("/")
     arguments = {"project": project, "region": region, "name": subnetwork}
     try:
-        found: dict[str, Any] = pulumi.runtime.invoke("gcp:compute/getSubnetwork:getSubnetwork", arguments, opts).value
-    except Exception as error:  # the SDK has no narrower one
-        said = " ".join(str(error).split())
-        raise SettingsError(f"{KEY}.privateSubnets.{use}: got {name}, which cannot be read: {said}") from None
-    return found
+        description: dict[str, Any] = pulumi.runtime.invoke(
+            "gcp:compute/getSubnetwork:getSubnetwork", arguments, opts
+        ).value
+    except Exception as error:  # The SDK raises no more specific type.
+        reason = " ".join(str(error).split())
+        raise SettingsError(f"{KEY}.privateSubnets.{use}: cannot read {name}: {reason}") from None
+    return description

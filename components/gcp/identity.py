@@ -1,4 +1,4 @@
-"""The identities of the nodes and of the administrators of a control plane on Google Cloud."""
+"""Service account of the GKE nodes, and IAM bindings of the cluster's administrators."""
 
 import re
 from collections.abc import Sequence
@@ -14,10 +14,10 @@ NODE_ROLES: Final = {
     "nodes": "roles/container.defaultNodeServiceAccount",
     "images": "roles/artifactregistry.reader",
 }
-"""A node's roles: logs, metrics and its own registration; and its images."""
+"""Roles that let a node register, write logs and metrics, and pull images."""
 
 ADMINISTRATOR: Final = "roles/container.admin"
-"""RBAC's cluster-admin in every cluster of the project: IAM has no such role for one cluster."""
+"""Role that grants cluster-admin in every cluster of the project. IAM has no such role for a single cluster."""
 
 
 MEMBER: Final = re.compile(r"(user|group|serviceAccount|principal|principalSet):\S+")
@@ -25,18 +25,16 @@ MEMBER: Final = re.compile(r"(user|group|serviceAccount|principal|principalSet):
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    """The inputs of identities."""
-
     project: str
     administrators: Sequence[str]
-    """Members of IAM: user:…, group:…, serviceAccount:…."""
+    """IAM members, such as `user:ann@example.com`, `group:…` or `serviceAccount:…`."""
 
 
 class Identity(pulumi.ComponentResource):
-    """A service account with what nodes need and nothing else, where the default one may edit the project."""
+    """Least-privilege service account for the nodes. The default account would be allowed to edit the project."""
 
     email: pulumi.Output[str]
-    """Known only when the account may do what it must."""
+    """Email address of the service account. It resolves after the account has its roles."""
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Identity", name, None, opts)
@@ -66,22 +64,18 @@ class Identity(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self),
             )
         self.email = pulumi.Output.all(account.email, *[grant.etag for grant in grants]).apply(
-            lambda known: str(known[0])
+            lambda values: str(values[0])
         )
         self.register_outputs({"email": self.email})
 
 
 def check_administrators(administrators: Sequence[str]) -> None:
-    """That IAM can know who administers.
-
-    Raises:
-        SettingsError: one line for each that it cannot.
-    """
-    wrong = [
-        f"kube-ha:administrators: got {member!r}; a member of Google's IAM says what it is, such as "
-        "user:ann@example.com or group:oncall@example.com."
+    """Raise `SettingsError`, with one line per invalid value, unless each administrator is an IAM member."""
+    errors = [
+        f"kube-ha:administrators: invalid value {member!r}. Expected an IAM member with a type prefix, such"
+        " as user:ann@example.com or group:oncall@example.com."
         for member in administrators
         if not MEMBER.fullmatch(member)
     ]
-    if wrong:
-        raise SettingsError("\n".join(wrong))
+    if errors:
+        raise SettingsError("\n".join(errors))

@@ -1,4 +1,4 @@
-"""The key under which everything of a control plane in a region of Google Cloud is encrypted."""
+"""Cloud KMS key that encrypts a control plane's data in one region."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -9,34 +9,33 @@ from pulumi_gcp import kms
 
 ROTATION_DAYS: Final = 90
 DELETION_DAYS: Final = 30
-"""How long a deleted version can be brought back: Google's own default, since with it everything is lost."""
+"""Time for which a deleted key version can be restored. Google's default is kept, because a lost key means lost data.
+"""
 DAY: Final = 86_400
 
 
 @dataclass(frozen=True, kw_only=True)
 class KeyArgs:
-    """The inputs of a key."""
-
     region: str
     users: Mapping[str, pulumi.Input[str]]
-    """Name → member of IAM who encrypts and decrypts."""
+    """Name → IAM member that may encrypt and decrypt with the key."""
     outlives_the_stack: bool
-    """As the backups do that it opens."""
+    """Whether to keep the key when the stack is destroyed, because retained backups need it."""
 
 
 class Key(pulumi.ComponentResource):
-    """One key, rotated by Google; a ring can never be deleted, nor its name used again."""
+    """Key ring with one automatically rotated key. A key ring cannot be deleted, and its name cannot be reused."""
 
     id: pulumi.Output[str]
-    """Known only when its users may use it."""
+    """ID of the key. It resolves after the key's users have access."""
 
     def __init__(self, name: str, args: KeyArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Key", name, None, opts)
-        kept = pulumi.ResourceOptions(protect=True, retain_on_delete=args.outlives_the_stack)
+        protected = pulumi.ResourceOptions(protect=True, retain_on_delete=args.outlives_the_stack)
         ring = kms.KeyRing(
             name,
             location=args.region,
-            opts=pulumi.ResourceOptions.merge(kept, pulumi.ResourceOptions(parent=self)),
+            opts=pulumi.ResourceOptions.merge(protected, pulumi.ResourceOptions(parent=self)),
         )
         key = kms.CryptoKey(
             name,
@@ -44,7 +43,7 @@ class Key(pulumi.ComponentResource):
             purpose="ENCRYPT_DECRYPT",
             rotation_period=f"{ROTATION_DAYS * DAY}s",
             destroy_scheduled_duration=f"{DELETION_DAYS * DAY}s",
-            opts=pulumi.ResourceOptions.merge(kept, pulumi.ResourceOptions(parent=ring)),
+            opts=pulumi.ResourceOptions.merge(protected, pulumi.ResourceOptions(parent=ring)),
         )
         grants = [
             kms.CryptoKeyIAMMember(
@@ -52,10 +51,10 @@ class Key(pulumi.ComponentResource):
                 crypto_key_id=key.id,
                 role="roles/cloudkms.cryptoKeyEncrypterDecrypter",
                 member=member,
-                # Without its grant a key that outlives the stack opens nothing.
+                # Retain the grant with the key. Without the grant, the retained key could not decrypt the backups.
                 opts=pulumi.ResourceOptions(parent=key, protect=False, retain_on_delete=args.outlives_the_stack),
             )
             for user, member in args.users.items()
         ]
-        self.id = pulumi.Output.all(key.id, *[grant.etag for grant in grants]).apply(lambda known: str(known[0]))
+        self.id = pulumi.Output.all(key.id, *[grant.etag for grant in grants]).apply(lambda values: str(values[0]))
         self.register_outputs({"id": self.id})

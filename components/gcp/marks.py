@@ -1,4 +1,4 @@
-"""By what a stack's own things are known in a project. Pure."""
+"""Label and description that identify a stack's resources in a Google Cloud project."""
 
 from typing import Final
 
@@ -6,5 +6,5 @@ CLUSTER_LABEL: Final = "kube-ha-cluster"
 
 
 def description(stack: str) -> str:
-    """Of its network, which takes no labels."""
+    """Return the description that identifies a stack's network. Networks do not support labels."""
     return f"kube-ha: {stack}"

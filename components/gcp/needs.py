@@ -1,6 +1,6 @@
-"""A stack's demand on a project on Google Cloud, as far as quotas and prices know it. Pure.
+"""Compute the Google Cloud resources that a stack requires, for quota checks and cost estimates. Makes no API calls.
 
-tests/integration/gcp/test_published.py compares the list with what the stacks register.
+tests/integration/gcp/test_published.py compares the result with the resources that the stacks register.
 """
 
 from collections import Counter
@@ -17,7 +17,7 @@ from kube_ha.settings.stack import Settings
 
 @dataclass(frozen=True)
 class Machine:
-    """As quotas and prices tell them apart."""
+    """Machine type and provisioning model, which together determine the quota and the price."""
 
     kind: str
     spot: bool
@@ -25,19 +25,19 @@ class Machine:
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """How much of what."""
+    """Google Cloud resources that a stack requires."""
 
     machines: Mapping[Machine, int]
     disk_gb: int
     largest_disk_gb: int
-    """Of a node. An upgrade makes one node more before it removes an old one."""
+    """Size of the largest node disk. An upgrade creates one extra node before it deletes an old node."""
     tier: str
     own_network: bool
-    """Whether it makes one, with a way out."""
+    """Whether the stack creates its own network and Cloud NAT."""
 
 
 def needs(settings: Settings, *, grown: bool = False) -> Needs:
-    """Of a stack with these settings; `grown` when each pool is as large as its autoscaler may make it."""
+    """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
     machines: Counter[Machine] = Counter()
     disk, largest = 0, 0
     for pool in pools(settings):
@@ -55,20 +55,23 @@ def needs(settings: Settings, *, grown: bool = False) -> Needs:
 
 
 def month(needs: Needs, region: str) -> Bill:
-    """Its cost, dearest first."""
+    """Return the monthly cost, most expensive item first."""
     count = sum(needs.machines.values())
     items = [
         Item.of_machines(
-            one.kind, many, price * many if (price := prices.machine(one.kind, region)) else None, spot=one.spot
+            machine.kind,
+            quantity,
+            price * quantity if (price := prices.machine(machine.kind, region)) else None,
+            spot=machine.spot,
         )
-        for one, many in needs.machines.items()
-        if many
+        for machine, quantity in needs.machines.items()
+        if quantity
     ]
     items += [
         Item(f"GKE, {needs.tier}", prices.GKE_HOUR * prices.HOURS),
         Item(f"GB of disk: {needs.disk_gb}", needs.disk_gb * prices.REGIONS[region].disk),
     ]
     if needs.own_network:
-        way_out = (prices.GATEWAY_HOUR * count + prices.ADDRESS_HOUR) * prices.HOURS
-        items.append(Item(f"Cloud NAT with its address, nodes behind it: {count}", way_out))
+        nat_cost = (prices.GATEWAY_HOUR * count + prices.ADDRESS_HOUR) * prices.HOURS
+        items.append(Item(f"Cloud NAT and its public address, for nodes: {count}", nat_cost))
     return Bill.of(items, f"Google's price list of {prices.AS_OF} for {region}")

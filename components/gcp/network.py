@@ -1,7 +1,7 @@
-"""The network of a control plane on Google Cloud: one subnetwork for nodes of all zones, one for the API's endpoint.
+"""VPC network of a GKE cluster, with one subnetwork for the nodes and one for the API endpoint.
 
-x.y.0.0/20     nodes: subnetworks are a region's, so one holds the nodes of all zones
-x.y.16.0/28    the private endpoint of the API
+x.y.0.0/20     nodes of all zones (subnetworks are regional)
+x.y.16.0/28    private API endpoint
 """
 
 from dataclasses import dataclass
@@ -25,8 +25,6 @@ FLOW_SAMPLING: Final = 0.5
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """The inputs of a network."""
-
     region: str
     cidr: IPv4Network
     pod_cidr: str
@@ -35,25 +33,25 @@ class NetworkArgs:
 
 
 class Network(pulumi.ComponentResource):
-    """A VPC whose machines have no public address."""
+    """VPC network in which machines have no public address."""
 
     network: pulumi.Output[str]
     subnetwork: pulumi.Output[str]
-    """Of the nodes."""
+    """ID of the nodes' subnetwork."""
     endpoint_subnetwork: pulumi.Output[str]
     pod_range, service_range = PODS, SERVICES
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Network", name, None, opts)
         self.name, self.args, self.cidr = name, args, args.cidr
-        self.nodes_range, rest = islice(args.cidr.subnets(new_prefix=NODES_PREFIX), 2)
-        self.endpoint_range = next(rest.subnets(new_prefix=ENDPOINT_PREFIX))
+        self.nodes_range, second_range = islice(args.cidr.subnets(new_prefix=NODES_PREFIX), 2)
+        self.endpoint_range = next(second_range.subnets(new_prefix=ENDPOINT_PREFIX))
         self.child = pulumi.ResourceOptions(parent=self)
         network = compute.Network(
             name,
             description=description(name),
             auto_create_subnetworks=False,
-            # Routes that a router learns reach the other regions' clients too.
+            # Global routing makes dynamic routes available to clients in other regions.
             routing_mode="GLOBAL",
             opts=self.child,
         )
@@ -67,10 +65,10 @@ class Network(pulumi.ComponentResource):
             private_ip_google_access=True,
             opts=self.child,
         )
-        way_out = self.way_out(network)
+        nat = self.way_out(network)
         self.network, self.endpoint_subnetwork = network.id, endpoint.id
-        # Nodes pull images at their first boot: whoever uses their subnetwork waits for the way out.
-        self.subnetwork = pulumi.Output.all(nodes.id, way_out.id).apply(lambda ids: str(ids[0]))
+        # Nodes pull images when they first boot, so resolve the subnetwork's ID only after Cloud NAT exists.
+        self.subnetwork = pulumi.Output.all(nodes.id, nat.id).apply(lambda ids: str(ids[0]))
         self.register_outputs({"network": self.network, "subnetwork": self.subnetwork})
 
     def nodes(self, network: compute.Network) -> compute.Subnetwork:
@@ -83,7 +81,7 @@ class Network(pulumi.ComponentResource):
             region=self.args.region,
             network=network.id,
             ip_cidr_range=str(self.nodes_range),
-            # Google's own services are reached without the way out.
+            # Nodes reach Google APIs without Cloud NAT.
             private_ip_google_access=True,
             secondary_ip_ranges=[
                 compute.SubnetworkSecondaryIpRangeArgs(range_name=PODS, ip_cidr_range=self.args.pod_cidr),
@@ -94,7 +92,7 @@ class Network(pulumi.ComponentResource):
         )
 
     def way_out(self, network: compute.Network) -> compute.RouterNat:
-        """Cloud NAT: a service of the region, in no zone."""
+        """Create a Cloud NAT gateway. It is regional, so it does not depend on any zone."""
         router = compute.Router(self.name, region=self.args.region, network=network.id, opts=self.child)
         return compute.RouterNat(
             self.name,

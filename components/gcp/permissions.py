@@ -1,6 +1,6 @@
-"""The permissions needed to deploy a stack on Google Cloud. Pure.
+"""IAM permissions needed to deploy a stack on Google Cloud.
 
-tests/integration/gcp/test_published.py compares the list with what the stacks register.
+tests/integration/gcp/test_published.py compares the list with the resources that the stacks register.
 """
 
 from collections.abc import Mapping
@@ -20,20 +20,20 @@ ROLES: Final[Mapping[str, tuple[str, ...]]] = {
         "compute.routers.update",
         "compute.subnetworks.create",
     ),
-    # An administrator of the project's clusters also comes in by their DNS endpoint.
+    # `container.clusters.connect` is needed to reach a cluster through its DNS endpoint.
     "roles/container.admin": ("container.clusters.connect", "container.clusters.create", "container.clusters.update"),
     "roles/gkebackup.admin": ("gkebackup.backupPlans.create",),
     "roles/iam.serviceAccountAdmin": ("iam.serviceAccounts.create",),
-    # Nodes run as an account of the stack's own.
+    # The nodes run as a service account that the stack creates.
     "roles/iam.serviceAccountUser": ("iam.serviceAccounts.actAs",),
     "roles/monitoring.editor": ("monitoring.alertPolicies.create", "monitoring.notificationChannels.create"),
     "roles/pubsub.admin": ("pubsub.topics.create", "pubsub.topics.setIamPolicy"),
     "roles/resourcemanager.projectIamAdmin": ("resourcemanager.projects.setIamPolicy",),
     "roles/serviceusage.serviceUsageAdmin": ("serviceusage.services.enable",),
 }
-"""The narrowest of Google's own roles → what the program needs of it."""
+"""Narrowest predefined role → its permissions that the program needs."""
 
 
 def roles(*, own_network: bool) -> Mapping[str, tuple[str, ...]]:
-    """Those of a stack that makes its network, or of one that does not."""
+    """Return the required roles. The network role is required only if the stack creates its own network."""
     return {role: needed for role, needed in ROLES.items() if own_network or role != NETWORK}

@@ -1,4 +1,4 @@
-"""The registry's entry for Google Cloud."""
+"""Platform registry entry for Google Cloud."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ GCP: Final = CloudSpec(
         re.compile(r"projects/[a-z0-9.:-]+/global/networks/[a-z0-9-]+"),
         "projects/<project of the network>/global/networks/<name>",
     ),
-    # Google Cloud, "Requirements for labels".
+    # Source: Google Cloud, "Requirements for labels".
     tagging=Tagging(
         re.compile(r"[a-z][-_a-z0-9]{0,62}"),
         re.compile(r"[-_a-z0-9]{0,63}"),
-        "a label of Google Cloud has lower-case letters, digits, hyphens and underscores, at most 63, with a letter "
-        "first in its key",
+        "a Google Cloud label may contain lower-case letters, digits, hyphens and underscores. The key and"
+        " the value have at most 63 characters each, and the key must start with a letter",
     ),
     account=AccountSource("Google Cloud project", "gcp:serviceaccount/account:Account", "{}", "project", r"(.+)"),
     placeholders={

@@ -1,7 +1,7 @@
-"""Google Cloud's prices for things that cost by the hour whether they are used or not. Pure.
+"""Google Cloud prices of the resources that are billed by time, whether or not they are used.
 
-On-demand prices in US dollars without tax, of Google's Cloud Billing catalogue as
-https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator publishes it.
+Prices are on-demand, in US dollars, without tax. They come from the Cloud Billing catalog, as published by
+https://github.com/Cyclenerd/google-cloud-pricing-cost-calculator.
 """
 
 from collections.abc import Mapping
@@ -9,14 +9,14 @@ from dataclasses import dataclass
 from typing import Final
 
 HOURS: Final = 730
-"""In a month, as Google counts."""
+"""Hours per month, as Google counts them."""
 
 AS_OF: Final = "30 July 2026"
 
 GKE_HOUR: Final = 0.10
-"""A cluster, zonal or regional, whatever its size (https://cloud.google.com/kubernetes-engine/pricing)."""
+"""Hourly price of a zonal or regional cluster of any size (https://cloud.google.com/kubernetes-engine/pricing)."""
 GATEWAY_HOUR: Final = 0.0014
-"""Cloud NAT, for each machine behind it."""
+"""Hourly price of Cloud NAT for each machine that uses it."""
 ADDRESS_HOUR: Final = 0.005
 
 PROCESSOR: Final[Mapping[str, float]] = {
@@ -27,21 +27,23 @@ PROCESSOR: Final[Mapping[str, float]] = {
     "c3-standard": 36.79, "c3-highmem": 48.29, "c3-highcpu": 31.04,
     "c4-standard": 36.07, "c4-highmem": 47.57, "c4-highcpu": 31.04,
 }  # fmt: skip
-"""Type of machine without its size → a month of each of its vCPUs in us-central1, with the discount that n2 and n2d
-have for running all of it."""
+"""Machine type without its size → monthly price per vCPU in us-central1.
+
+The prices of n2 and n2d include the sustained use discount for a full month.
+"""
 OLDER: Final = ("e2", "n2", "n2d")
-"""Families whose price follows the region in another way than that of the others. In asia-south1 n2d costs less."""
+"""Machine families whose regional price factor is `Region.older`. In asia-south1, n2d costs less than this estimate."""
 
 
 @dataclass(frozen=True)
 class Region:
-    """Its own prices."""
+    """Price factors and disk price of one region."""
 
     older: float
-    """How many times what machines of the older families cost in us-central1."""
+    """Price of the older machine families, relative to us-central1."""
     newer: float
     disk: float
-    """A month of a GB of balanced disk."""
+    """Monthly price of one GB of balanced persistent disk."""
 
 
 REGIONS: Final[Mapping[str, Region]] = {
@@ -67,10 +69,10 @@ REGIONS: Final[Mapping[str, Region]] = {
 
 
 def machine(kind: str, region: str) -> float | None:
-    """A month of a machine: `e2-standard-4`; None where no price is known."""
+    """Return the monthly price of a machine type, such as `e2-standard-4`, or None if the price is unknown."""
     shape, _, size = kind.rpartition("-")
     if shape not in PROCESSOR or not size.isdigit():
         return None
     prices = REGIONS[region]
-    times = prices.older if shape.split("-")[0] in OLDER else prices.newer
-    return PROCESSOR[shape] * int(size) * times
+    factor = prices.older if shape.split("-")[0] in OLDER else prices.newer
+    return PROCESSOR[shape] * int(size) * factor

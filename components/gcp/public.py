@@ -1,4 +1,4 @@
-"""The public component for Google Cloud."""
+"""Public Pulumi component for Google Cloud."""
 
 from typing import Unpack
 
@@ -21,7 +21,7 @@ class GkeControlPlane(TypedComponent):
     cluster_id: pulumi.Output[str]
     """Full resource name of the GKE cluster."""
     location: pulumi.Output[str]
-    """Region of the cluster; its zone in the development scenario."""
+    """Region of the cluster, or its zone in the development scenario."""
     network_id: pulumi.Output[str]
     """ID of the cluster's VPC network."""
     node_subnetwork_id: pulumi.Output[str]

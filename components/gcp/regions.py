@@ -1,7 +1,6 @@
-"""Regions of Google Cloud and their zones. Pure: no SDK.
+"""Google Cloud regions and their zones. Does not import the Google Cloud SDK.
 
-From the table "Available regions and zones" of Google's Compute Engine documentation; a region that is not here may
-have been added since.
+Source: "Available regions and zones" in the Compute Engine documentation. Newer regions may be missing.
 """
 
 from collections.abc import Mapping

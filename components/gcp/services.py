@@ -1,4 +1,4 @@
-"""Switches on the APIs of Google that a control plane needs in its project, and knows the accounts that they act by."""
+"""Enable the Google Cloud APIs that a control plane needs, and look up their service agents."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -20,28 +20,26 @@ AGENTS: Final = {
 """API → domain of its service agent (Google's IAM documentation, "Service agents")."""
 
 MADE_WITH_THE_API: Final = ("compute",)
-"""The agents of the others are made when they are first asked for."""
+"""APIs whose service agent is created when the API is enabled. The other agents must be requested explicitly."""
 
 
 SPREADS_IN_SECONDS: Final = 60
-"""From an API's being switched on to its answering (the official provider's guide on google_project_service)."""
+"""Time to wait until a newly enabled API responds (the provider's guide on google_project_service)."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ServicesArgs:
-    """The project in which APIs are switched on."""
-
     project: str
 
 
 class Services(pulumi.ComponentResource):
-    """APIs that stay on when the stack goes: others may use them."""
+    """Enabled APIs. They stay enabled when the stack is destroyed, because other resources may use them."""
 
     def __init__(self, name: str, args: ServicesArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Services", name, None, opts)
-        asking = pulumi.InvokeOptions(parent=self)
-        switched_on = []
-        self.number = organizations.get_project(project_id=args.project, opts=asking).number
+        invoke_options = pulumi.InvokeOptions(parent=self)
+        enabled = []
+        self.number = organizations.get_project(project_id=args.project, opts=invoke_options).number
         for api in APIS:
             service = projects.Service(
                 f"{name}-{api}",
@@ -50,7 +48,7 @@ class Services(pulumi.ComponentResource):
                 disable_on_destroy=False,
                 opts=pulumi.ResourceOptions(parent=self),
             )
-            switched_on.append(service)
+            enabled.append(service)
             if api in AGENTS and api not in MADE_WITH_THE_API:
                 projects.ServiceIdentity(
                     f"{name}-{api}",
@@ -58,24 +56,24 @@ class Services(pulumi.ComponentResource):
                     service=service.service,
                     opts=pulumi.ResourceOptions(parent=service),
                 )
-        since = random.RandomUuid7(name, opts=pulumi.ResourceOptions(parent=self, depends_on=switched_on))
-        answering: pulumi.Output[str] = since.result.apply(answers)
-        # A dependency on this component covers all its children, and so this one's late property.
+        since = random.RandomUuid7(name, opts=pulumi.ResourceOptions(parent=self, depends_on=enabled))
+        propagated: pulumi.Output[str] = since.result.apply(answers)
+        # This child resolves only after the delay, so resources that depend on the component wait for the APIs.
         random.RandomId(
             f"{name}-answers",
             byte_length=1,
-            keepers={"since": answering},
+            keepers={"since": propagated},
             opts=pulumi.ResourceOptions(parent=self),
         )
         self.register_outputs({})
 
     def agent(self, api: str) -> str:
-        """The member that an API acts as."""
+        """Return the IAM member of an API's service agent."""
         return f"serviceAccount:service-{self.number}@{AGENTS[api]}.iam.gserviceaccount.com"
 
 
 async def answers(since: str) -> str:
-    """The same UUIDv7, which begins with the time at which it was made, when the APIs answer."""
-    made = datetime.fromtimestamp(int(since.replace("-", "")[:12], 16) / 1000, UTC)
-    await old_enough(made, SPREADS_IN_SECONDS, "Google's APIs answer in this project")
+    """Wait until the APIs have propagated, then return `since`, a UUIDv7 that encodes when they were enabled."""
+    enabled_at = datetime.fromtimestamp(int(since.replace("-", "")[:12], 16) / 1000, UTC)
+    await old_enough(enabled_at, SPREADS_IN_SECONDS, "the Google Cloud APIs are available in this project")
     return since

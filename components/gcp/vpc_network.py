@@ -1,6 +1,7 @@
-"""A subnetwork of somebody else, as Google Cloud describes it, and what a stack lacks there. Pure.
+"""Validate the description of existing subnetworks for a GKE cluster. Makes no API calls.
 
-The official provider and Google's API say the same of it. Ranges of a network never overlap: Google makes none that do.
+The Pulumi provider and the Google API return the same data. Overlaps are not checked, because Google Cloud does not
+allow overlapping ranges in a network.
 """
 
 from collections.abc import Iterator, Mapping
@@ -13,9 +14,9 @@ from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 RESERVED: Final = 4
-"""Addresses of each primary range that Google keeps ("Subnets", unusable addresses)."""
+"""Number of addresses that Google reserves in each primary range ("Subnets", unusable addresses)."""
 NODE_PREFIX: Final = 24
-"""Each node's share of the pods' range: room for the 110 pods that GKE has on one unless told otherwise."""
+"""Prefix length of each node's pod range, which fits the GKE default of 110 pods per node."""
 
 KEY: Final = f"{NAMESPACE}:network.existing"
 
@@ -23,65 +24,64 @@ Properties = Mapping[str, Any]
 
 
 def host(network: str) -> str:
-    """The project that has a network, which another one may use (Shared VPC)."""
+    """Return the project that owns a network. With Shared VPC, it differs from the stack's project."""
     return network.split("/")[1]
 
 
 def subnetworks(settings: Settings, named: ExistingNetworkSettings) -> dict[str, str]:
-    """Use → subnetwork, by its name all over Google Cloud."""
-    place = f"projects/{host(named.vpc)}/regions/{settings.region}/subnetworks"
-    return {use: f"{place}/{name}" for use, name in named.private_subnets.items()}
+    """Return purpose → full resource name of the subnetwork."""
+    prefix = f"projects/{host(named.vpc)}/regions/{settings.region}/subnetworks"
+    return {use: f"{prefix}/{name}" for use, name in named.private_subnets.items()}
 
 
 def secondary(nodes: Properties) -> dict[str, IPv4Network]:
-    """Name → range, of those beside the nodes' own."""
-    return {one["rangeName"]: IPv4Network(one["ipCidrRange"]) for one in nodes.get("secondaryIpRanges") or []}
+    """Return name → CIDR range for a subnetwork's secondary ranges."""
+    return {item["rangeName"]: IPv4Network(item["ipCidrRange"]) for item in nodes.get("secondaryIpRanges") or []}
 
 
 def lacking(settings: Settings, named: ExistingNetworkSettings, found: Mapping[str, Properties]) -> Iterator[str]:
-    """The problems that a stack would have there, a line each.
+    """Yield one message for each problem that prevents the stack from using the network.
 
     Args:
-        named: what the stack says of it.
-        found: use → subnetwork.
+        descriptions: Purpose → properties of the subnetwork.
     """
     for use, subnetwork in found.items():
         if not subnetwork["network"].endswith(f"/{named.vpc}") and subnetwork["network"] != named.vpc:
             network = subnetwork["network"].partition("/v1/")[2] or subnetwork["network"]
-            yield f"{KEY}.privateSubnets.{use}: {subnetwork['name']} is in {network}; name one of {named.vpc}"
+            yield f"{KEY}.privateSubnets.{use}: {subnetwork['name']} is in {network}. Use a subnetwork of {named.vpc}"
     yield from of_nodes(settings, found[NODES])
     yield from of_pods(settings, named, found[NODES])
 
 
 def of_nodes(settings: Settings, nodes: Properties) -> Iterator[str]:
-    """The problems of the nodes' subnetwork itself."""
     key, name = f"{KEY}.privateSubnets.{NODES}", nodes["name"]
     if not nodes.get("privateIpGoogleAccess"):
         yield (
-            f"{key}: {name} has no Private Google Access, by which nodes without public addresses reach Google's APIs;"
-            f" switch it on"
+            f"{key}: Private Google Access is disabled on {name}. Enable it, so that nodes without public"
+            " addresses can reach Google APIs"
         )
-    wanted = sum(pool.most + 1 for pool in pools(settings))
-    room = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED
-    if room < wanted:
+    required = sum(pool.most + 1 for pool in pools(settings))
+    capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED
+    if capacity < required:
         yield (
-            f"{key}: {name} has {room} addresses; the stack takes up to {wanted}, one for each node and more while an"
-            " upgrade rolls"
+            f"{key}: {name} has {capacity} addresses, but the stack needs up to {required} for its nodes and the"
+            " extra nodes of an upgrade. Use a larger subnetwork"
         )
 
 
 def of_pods(settings: Settings, named: ExistingNetworkSettings, nodes: Properties) -> Iterator[str]:
-    """The problems of its secondary ranges."""
-    there = secondary(nodes)
+    ranges = secondary(nodes)
     for key, name in {"podRange": named.pod_range, "serviceRange": named.service_range}.items():
-        if name not in there:
-            known = ", ".join(there) or "none"
-            yield f"{KEY}.{key}: {nodes['name']} has no secondary range {name}; there are: {known}"
+        if name not in ranges:
+            available = ", ".join(ranges) or "none"
+            yield f"{KEY}.{key}: {nodes['name']} has no secondary range {name}. Available ranges: {available}"
     if named.pod_range == named.service_range:
-        yield f"{KEY}.serviceRange: got {named.service_range}, which is podRange too; GKE takes a range for each"
-    wanted = sum(pool.most for pool in pools(settings))
-    if (pods := there.get(named.pod_range)) and (room := 2**NODE_PREFIX // 2**pods.prefixlen) < wanted:
         yield (
-            f"{KEY}.podRange: {named.pod_range} is {pods}, which has room for the pods of {room} nodes; the stack has"
-            f" up to {wanted}"
+            f"{KEY}.serviceRange: {named.service_range} is also the podRange. Use separate ranges for pods and Services"
+        )
+    required = sum(pool.most for pool in pools(settings))
+    if (pods := ranges.get(named.pod_range)) and (capacity := 2**NODE_PREFIX // 2**pods.prefixlen) < required:
+        yield (
+            f"{KEY}.podRange: {named.pod_range} ({pods}) has room for the pods of {capacity} nodes, but the stack"
+            f" has up to {required}. Use a larger range"
         )

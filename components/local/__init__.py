@@ -1,4 +1,4 @@
-"""Control planes on this machine."""
+"""Control planes in the local cloud, which runs on this host."""
 
 from typing import TYPE_CHECKING
 

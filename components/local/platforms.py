@@ -1,4 +1,4 @@
-"""The registry's entry for the local cloud."""
+"""Platform registry entry for the local cloud."""
 
 from __future__ import annotations
 

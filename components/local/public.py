@@ -1,4 +1,4 @@
-"""The public component for the local cloud."""
+"""Public Pulumi component for the local cloud."""
 
 from typing import Unpack
 
@@ -21,7 +21,7 @@ class LocalControlPlane(TypedComponent):
     network_id: pulumi.Output[str]
     """Name of the cluster's network in the local cloud."""
     bucket_name: pulumi.Output[str]
-    """Name of the bucket with the snapshots."""
+    """Name of the bucket that stores etcd snapshots."""
 
     def __init__(
         self, name: str, *, opts: pulumi.ResourceOptions | None = None, **args: Unpack[LocalControlPlaneArgs]

@@ -115,7 +115,7 @@ class AddOns(pulumi.ComponentResource):
 
 
 def coredns(zones: int) -> dict[str, Any]:
-    """Return a CoreDNS configuration with one replica per zone and at least two, because all workloads depend on DNS."""
+    """Return a CoreDNS configuration with one replica per zone, and at least two. All workloads depend on DNS."""
     return {
         "replicaCount": max(zones, 2),
         "affinity": spreading.anti_affinity(COREDNS_LABELS),

@@ -84,7 +84,7 @@ class ControlPlane(ControlPlaneOnAws):
             return nodes, [machine_types.of_pool(pool, self.levers.node_types, self.asking) for pool in self.pools]
 
     def make_network(self) -> None:
-        """Create the KMS key and, unless the stack uses an existing network, the VPC. The key encrypts the flow logs."""
+        """Create the KMS key, which also encrypts flow logs, and the VPC unless the stack uses an existing one."""
         self.key = self.make_key()
         self.way_out: Sequence[pulumi.Resource] = ()
         """Resources that nodes need to reach the registry and the API. Empty for an existing network."""

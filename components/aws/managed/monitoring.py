@@ -158,7 +158,7 @@ def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
 
 def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
     """Return an alarm that fires when no backup completes within two backup intervals."""
-    period_seconds = 2 * int(tier.every.total_seconds())
+    period = 2 * int(tier.every.total_seconds())
     return Alarm(
         namespace="AWS/Backup",
         metric="NumberOfBackupJobsCompleted",
@@ -166,7 +166,7 @@ def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
         statistic="Sum",
         comparison="LessThanThreshold",
         threshold=1,
-        minutes=period_seconds // MINUTE,
-        period=period_seconds,
-        says=f"no backup of the cluster for {period_seconds // MINUTE} minutes: a restore would lose more than it should",
+        minutes=period // MINUTE,
+        period=period,
+        says=f"no backup of the cluster for {period // MINUTE} minutes: a restore would lose more than it should",
     )

@@ -81,7 +81,7 @@ class Monitoring(pulumi.ComponentResource):
             filter=s3.BucketMetricFilterArgs(prefix=self.args.snapshots_prefix),
             opts=self.child,
         )
-        period_seconds = 2 * int(self.args.topology.snapshots.interval.total_seconds())
+        period = 2 * int(self.args.topology.snapshots.interval.total_seconds())
         return Alarm(
             namespace="AWS/S3",
             metric="PutRequests",
@@ -89,9 +89,9 @@ class Monitoring(pulumi.ComponentResource):
             statistic="Sum",
             comparison="LessThanThreshold",
             threshold=1,
-            minutes=period_seconds // MINUTE,
-            period=period_seconds,
-            says=f"no snapshot of etcd for {period_seconds // MINUTE} minutes: a restore would lose more than it should",
+            minutes=period // MINUTE,
+            period=period,
+            says=f"no snapshot of etcd for {period // MINUTE} minutes: a restore would lose more than it should",
         )
 
     def alarm(self, name: str, alarm: Alarm) -> None:

@@ -88,7 +88,7 @@ class SecurityGroupsArgs:
 class SecurityGroups(pulumi.ComponentResource):
     """Security groups for each machine role, the load balancers and the workers.
 
-    `kube-ha worker` prints the ID of the workers' group.
+    The launch command that `kube-ha worker` prints uses the workers' group.
     """
 
     masters: pulumi.Output[str]

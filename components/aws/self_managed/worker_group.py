@@ -142,7 +142,7 @@ class WorkerGroup(pulumi.ComponentResource):
 
     @property
     def tags(self) -> Mapping[str, str]:
-        """Tags of all the group's resources. The control plane finds the interfaces for pod routes by the cluster tag."""
+        """Tags of the group's resources. The control plane uses the cluster tag to find interfaces for pod routes."""
         return {**self.args.tags, CLUSTER_TAG: self.args.cluster, "Name": self.name}
 
     def launched_tags(self, kind: str) -> Mapping[str, str]:

@@ -1,4 +1,4 @@
-"""The queries of a GKE control plane's alarms. Pure."""
+"""PromQL queries of the alerts for a GKE control plane."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -18,28 +18,28 @@ SEVERITIES: Final = {"critical": "CRITICAL", "warning": "WARNING"}
 
 @dataclass(frozen=True, kw_only=True)
 class Alarm:
-    """When a query of Cloud Monitoring's Prometheus has an answer for long enough, somebody should look."""
+    """Alert that fires when a PromQL query in Cloud Monitoring returns a result for `seconds`."""
 
     name: str
     query: str
-    """With `CLUSTER` where the cluster's name belongs, which nobody knows before it is made."""
+    """PromQL query, with `CLUSTER` as a placeholder for the cluster's name, which is unknown before creation."""
     seconds: int
     severity: str
     says: str
 
 
 def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scenario) -> Iterator[Alarm]:
-    """The alarms on a cluster.
+    """Yield the alerts of a cluster.
 
     Args:
-        location: a region or a zone.
-        nodes: how many it should have.
-        metrics: components of the control plane whose metrics are collected.
-        scenario: whose SLO holds.
+        location: Region or zone of the cluster.
+        nodes: Expected number of nodes.
+        metrics: Control plane components whose metrics are collected.
+        scenario: Scenario that determines the SLO.
     """
-    ours = f'cluster="{CLUSTER}",location="{location}"'
-    buckets = f"{objectives.GKE_LATENCY}_bucket{{{ours},{objectives.ENDING}}}"
-    yield from burning(ours, objectives.of_managed(Cloud.GCP, scenario))
+    selector = f'cluster="{CLUSTER}",location="{location}"'
+    buckets = f"{objectives.GKE_LATENCY}_bucket{{{selector},{objectives.ENDING}}}"
+    yield from burning(selector, objectives.of_managed(Cloud.GCP, scenario))
     yield Alarm(
         name="latency",
         query=f"histogram_quantile(0.99, sum by (le) (rate({buckets}[5m]))) > 1",
@@ -49,7 +49,7 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
     )
     yield Alarm(
         name="silence",
-        query=f"absent(apiserver_request_total{{{ours}}})",
+        query=f"absent(apiserver_request_total{{{selector}}})",
         seconds=5 * MINUTE,
         severity="CRITICAL",
         says="the API tells nothing about itself: it is down, or nobody would notice if it were",
@@ -65,7 +65,7 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
     if "SCHEDULER" in metrics:
         yield Alarm(
             name="pending",
-            query=f'sum(scheduler_pending_pods{{{ours},queue="unschedulable"}}) > 0',
+            query=f'sum(scheduler_pending_pods{{{selector},queue="unschedulable"}}) > 0',
             seconds=15 * MINUTE,
             severity="WARNING",
             says="pods wait for a node that is not there: the other zones have no room for those of a lost one",
@@ -73,7 +73,7 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
 
 
 def burning(ours: str, objective: float) -> Iterator[Alarm]:
-    """The SLO's, as a Prometheus of the team's own has them."""
+    """Yield the SLO burn rate alerts, which match the rules for a user's own Prometheus."""
     share = partial(objectives.share, ours=ours, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:
         yield Alarm(

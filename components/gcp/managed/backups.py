@@ -1,4 +1,4 @@
-"""Backups of a GKE cluster: its objects, Secrets among them, and its volumes."""
+"""Backup for GKE plans that cover a cluster's objects, Secrets and volumes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -30,16 +30,16 @@ FAR_REGIONS: Final[Mapping[str, str]] = {
     "us-west1": "us-central1",
     "us-west2": "us-central1",
 }
-"""Region → another one, of the same continent where there is one: where backups go that outlive the region."""
+"""Region → region for cross-region backups, on the same continent where possible."""
 
 HOUR: Final = timedelta(hours=1)
 NIGHT: Final = 3
-"""UTC; hour of a daily backup."""
+"""Hour of the daily backup, in UTC."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Store:
-    """The location and key of a tier's backups."""
+    """Region and encryption key of a tier's backups."""
 
     region: str
     key_id: pulumi.Input[str]
@@ -47,21 +47,19 @@ class Store:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """The backups' source and destination."""
-
     project: str
     cluster_id: pulumi.Input[str]
     tiers: Sequence[BackupTier]
     stores: Mapping[str, Store]
-    """Tier → store."""
+    """Tier name → store."""
     outlives_the_stack: bool
 
 
 class Backups(pulumi.ComponentResource):
-    """A plan of Backup for GKE per tier."""
+    """One Backup for GKE plan per tier."""
 
     plans: Mapping[str, pulumi.Output[str]]
-    """Tier → the plan's name all over Google Cloud."""
+    """Tier name → full resource name of the plan."""
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Backups", name, None, opts)
@@ -83,7 +81,7 @@ class Backups(pulumi.ComponentResource):
                 include_secrets=True,
                 include_volume_data=True,
                 encryption_key=key,
-                # An object that cannot be restored unchanged is reported at the backup, not at the restore.
+                # Fail the backup if an object cannot be restored unchanged, instead of failing the restore later.
                 permissive_mode=False,
             ),
             backup_schedule=gkebackup.BackupPlanBackupScheduleArgs(cron_schedule=cron(tier.every)),
@@ -99,7 +97,7 @@ class Backups(pulumi.ComponentResource):
 
 
 def cron(every: timedelta) -> str:
-    """A schedule of whole hours that divide the day, or of one day."""
+    """Return a cron expression. The interval must be one day, or a whole number of hours that divides a day."""
     hours = every // HOUR
     if hours == 1:
         return "0 * * * *"

@@ -1,4 +1,4 @@
-"""GKE's control plane, with the availability settings of its scenario."""
+"""GKE control plane, configured with the availability settings of its scenario."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -16,24 +16,22 @@ from kube_ha.components.gcp.network import Network
 WEEKEND: Final = container.ClusterMaintenancePolicyRecurringWindowArgs(
     start_time="2026-01-03T00:00:00Z", end_time="2026-01-03T06:00:00Z", recurrence="FREQ=WEEKLY;BYDAY=SA,SU"
 )
-"""UTC. GKE asks for 48 hours in any 32 days, in parts of four hours or more (its documentation on maintenance)."""
+"""Maintenance window in UTC. GKE requires 48 hours in any 32 days, in blocks of at least four hours."""
 
 BEGINNING: Final = "2026-01-01T00:00:00Z"
-"""Of an exclusion that ends with the version's support."""
+"""Start of the maintenance exclusion that lasts until the version's end of support."""
 
 PATCHES: Final = 4
-"""How many patches may come in the time between two minor upgrades."""
+"""Number of patch upgrades allowed within the interval between two minor upgrades."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    """The inputs of a cluster."""
-
     project: str
     location: str
-    """A region, or a zone where the scenario is content with one."""
+    """Region of a regional cluster, or zone of a zonal cluster."""
     node_locations: Sequence[str]
-    """Beside the location where that is a zone."""
+    """Zones of the nodes. For a zonal cluster, only the zones other than `location`."""
     version: str | None
     levers: Levers
     network: Network | ExistingNetwork
@@ -41,24 +39,24 @@ class ClusterArgs:
     node_account: pulumi.Input[str]
     public: bool
     clients: Mapping[str, str]
-    """Name → range that may connect."""
+    """Name → CIDR range that may reach the API."""
     labels: Mapping[str, str]
 
 
 class Cluster(pulumi.ComponentResource):
-    """One cluster without nodes: those are pools of their own."""
+    """GKE cluster without nodes. Node pools are separate resources."""
 
     name: pulumi.Output[str]
     id: pulumi.Output[str]
     host: pulumi.Output[str]
-    """Of the API: its public address, or else the name of its DNS endpoint."""
+    """Public IP address of the API, or the name of its DNS endpoint if the cluster is private."""
     authority: pulumi.Output[str | None]
-    """Certificate of the address's authority, in base64. Google's own, which everybody trusts, is the name's."""
+    """Base64-encoded CA certificate. None for the DNS endpoint, which has a publicly trusted certificate."""
     issuer: pulumi.Output[dict[str, str]]
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Cluster", name, None, opts)
-        levers, pool = args.levers, f"{args.project}.svc.id.goog"
+        availability, pool = args.levers, f"{args.project}.svc.id.goog"
         self.cluster = container.Cluster(
             name,
             project=args.project,
@@ -74,7 +72,7 @@ class Cluster(pulumi.ComponentResource):
                 stack_type="IPV4",
             ),
             datapath_provider="ADVANCED_DATAPATH",
-            dns_config=cloud_dns() if levers.cluster_dns else None,
+            dns_config=cloud_dns() if availability.cluster_dns else None,
             private_cluster_config=private(args),
             control_plane_endpoints_config=by_name(allowed=not args.public),
             master_authorized_networks_config=clients(args.clients),
@@ -85,25 +83,27 @@ class Cluster(pulumi.ComponentResource):
             database_encryption=container.ClusterDatabaseEncryptionArgs(state="ENCRYPTED", key_name=args.key_id),
             enable_shielded_nodes=True,
             security_posture_config=container.ClusterSecurityPostureConfigArgs(mode="BASIC"),
-            release_channel=container.ClusterReleaseChannelArgs(channel=levers.release_channel),
-            maintenance_policy=maintenance(levers),
-            logging_config=container.ClusterLoggingConfigArgs(enable_components=list(levers.control_plane_logs)),
+            release_channel=container.ClusterReleaseChannelArgs(channel=availability.release_channel),
+            maintenance_policy=maintenance(availability),
+            logging_config=container.ClusterLoggingConfigArgs(enable_components=list(availability.control_plane_logs)),
             monitoring_config=container.ClusterMonitoringConfigArgs(
-                enable_components=list(levers.control_plane_metrics),
+                enable_components=list(availability.control_plane_metrics),
                 managed_prometheus=container.ClusterMonitoringConfigManagedPrometheusArgs(enabled=True),
             ),
-            addons_config=addons(levers),
+            addons_config=addons(availability),
             node_pool_defaults=quiet_kubelets(),
-            # GKE makes no cluster without a pool: this one is removed as soon as it is there.
+            # GKE requires a node pool at creation. The provider deletes this default pool immediately afterwards.
             remove_default_node_pool=True,
             initial_node_count=1,
             node_config=container.ClusterNodeConfigArgs(disk_size_gb=SYSTEM_DISK_GB, service_account=args.node_account),
             resource_labels=args.labels,
-            deletion_protection=levers.deletion_protection,
-            opts=pulumi.ResourceOptions(parent=self, protect=levers.deletion_protection, ignore_changes=["nodeConfig"]),
+            deletion_protection=availability.deletion_protection,
+            opts=pulumi.ResourceOptions(
+                parent=self, protect=availability.deletion_protection, ignore_changes=["nodeConfig"]
+            ),
         )
         self.name, self.id = self.cluster.name, self.cluster.id
-        # Not its selfLink, which says "zones" of a zonal cluster where tokens say "locations".
+        # Do not use selfLink. For a zonal cluster it contains "zones", but the issuer in tokens has "locations".
         url = pulumi.Output.concat("https://container.googleapis.com/v1/", self.id)
         self.issuer = pulumi.Output.all(url=url, workloadPool=pool)
         if args.public:
@@ -116,7 +116,7 @@ class Cluster(pulumi.ComponentResource):
 
 
 def private(args: ClusterArgs) -> container.ClusterPrivateClusterConfigArgs:
-    """Nodes without public addresses, and an endpoint in the stack's own network."""
+    """Return a configuration with private nodes and an API endpoint in the cluster's network."""
     return container.ClusterPrivateClusterConfigArgs(
         enable_private_nodes=True,
         enable_private_endpoint=not args.public,
@@ -128,9 +128,10 @@ def private(args: ClusterArgs) -> container.ClusterPrivateClusterConfigArgs:
 
 
 def by_name(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArgs:
-    """GKE also gives the API a name that resolves everywhere, to a front of Google's own: it lets through whom IAM
-    allows `container.clusters.connect`, with a token of Google's and nothing else. It is the way in where there is no
-    public address.
+    """Return the configuration of the DNS endpoint, which gives access to a cluster without a public address.
+
+    The name resolves publicly to a Google front end. It accepts only Google tokens of principals that have the
+    `container.clusters.connect` permission.
     """
     return container.ClusterControlPlaneEndpointsConfigArgs(
         dns_endpoint_config=container.ClusterControlPlaneEndpointsConfigDnsEndpointConfigArgs(
@@ -140,7 +141,7 @@ def by_name(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArg
 
 
 def clients(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetworksConfigArgs:
-    """The allowed ranges; Google's own public addresses, where anybody can have a machine, are not among them."""
+    """Return the authorized networks. Google Cloud's public ranges are excluded, because any customer can use them."""
     return container.ClusterMasterAuthorizedNetworksConfigArgs(
         cidr_blocks=[
             container.ClusterMasterAuthorizedNetworksConfigCidrBlockArgs(display_name=name, cidr_block=cidr)
@@ -152,7 +153,7 @@ def clients(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetwo
 
 
 def no_certificates() -> container.ClusterMasterAuthArgs:
-    """People are known to IAM; a certificate cannot be taken back."""
+    """Disable client certificates, which cannot be revoked. Users authenticate with IAM."""
     return container.ClusterMasterAuthArgs(
         client_certificate_config=container.ClusterMasterAuthClientCertificateConfigArgs(issue_client_certificate=False)
     )
@@ -172,7 +173,7 @@ def addons(levers: Levers) -> container.ClusterAddonsConfigArgs:
 
 
 def quiet_kubelets() -> container.ClusterNodePoolDefaultsArgs:
-    """The kubelets' read-only port tells anybody on the network what runs on a node."""
+    """Disable the kubelet's read-only port, which exposes a node's pods without authentication."""
     return container.ClusterNodePoolDefaultsArgs(
         node_config_defaults=container.ClusterNodePoolDefaultsNodeConfigDefaultsArgs(
             insecure_kubelet_readonly_port_enabled="FALSE"
@@ -181,30 +182,30 @@ def quiet_kubelets() -> container.ClusterNodePoolDefaultsArgs:
 
 
 def maintenance(levers: Levers) -> container.ClusterMaintenancePolicyArgs:
-    """When upgrades come by themselves, and which do not."""
-    by_hand = container.ClusterMaintenancePolicyMaintenanceExclusionArgs(
+    """Return the maintenance window, exclusions and disruption budget for automatic upgrades."""
+    no_minor_upgrades = container.ClusterMaintenancePolicyMaintenanceExclusionArgs(
         exclusion_name="minor-upgrades-by-hand",
         start_time=BEGINNING,
         exclusion_options=container.ClusterMaintenancePolicyMaintenanceExclusionExclusionOptionsArgs(
             scope="NO_MINOR_UPGRADES", end_time_behavior="UNTIL_END_OF_SUPPORT"
         ),
     )
-    apart = levers.upgrade_interval
+    interval = levers.upgrade_interval
     budget = (
         container.ClusterMaintenancePolicyDisruptionBudgetArgs(
-            minor_version_disruption_interval=duration(apart),
-            patch_version_disruption_interval=duration(apart / PATCHES),
+            minor_version_disruption_interval=duration(interval),
+            patch_version_disruption_interval=duration(interval / PATCHES),
         )
-        if apart
+        if interval
         else None
     )
     return container.ClusterMaintenancePolicyArgs(
         recurring_window=WEEKEND,
-        maintenance_exclusions=[by_hand] if levers.minor_upgrades_by_hand else None,
+        maintenance_exclusions=[no_minor_upgrades] if levers.minor_upgrades_by_hand else None,
         disruption_budget=budget,
     )
 
 
 def duration(time: timedelta) -> str:
-    """As Google writes it."""
+    """Format a duration for Google APIs, such as `3600s`."""
     return f"{int(time.total_seconds())}s"

@@ -1,4 +1,4 @@
-"""A managed control plane on Google Cloud: GKE with the settings that the scenario asks for."""
+"""Managed control plane on Google Cloud: a GKE cluster with the settings of its scenario."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -33,14 +33,14 @@ from kube_ha.settings.stack import Settings, SettingsError
 
 BACKUP: Final = "gkebackup"
 ENCRYPTERS: Final = ("container", "compute", BACKUP)
-"""APIs that encrypt under the stack's key: the cluster's secrets, disks, backups."""
+"""APIs that use the stack's key to encrypt Secrets, disks and backups."""
 
 OURS: Final = frozenset({"project", "region", "default_labels"})
-"""The provider's arguments that a stack's file sets elsewhere than below `gcp:`."""
+"""Provider arguments that the program sets itself, instead of copying them from the `gcp:` configuration."""
 
 
 class ControlPlane(control_plane.ControlPlane):
-    """Everything of a stack."""
+    """All resources of a GKE stack."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         provider = providers.callers_provider(opts, "gcp")
@@ -58,10 +58,12 @@ class ControlPlane(control_plane.ControlPlane):
                 **provider_settings.chosen("gcp", gcp.ProviderArgs, OURS),
                 opts=provider_options(args),
             )
-            ours = pulumi.ResourceOptions(providers={"gcp": provider})
+            extra_options = pulumi.ResourceOptions(providers={"gcp": provider})
         else:
-            ours = pulumi.ResourceOptions(transformations=[providers.default_tags(self.labels, "labels", takes_labels)])
-        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, ours))
+            extra_options = pulumi.ResourceOptions(
+                transformations=[providers.default_tags(self.labels, "labels", takes_labels)]
+            )
+        super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
         self.levers = LEVERS[self.settings.scenario]
         self.frugal = self.settings.scenario is Scenario.DEVELOPMENT
         regional = PLANES[Cloud.GCP][self.settings.scenario].tier == "regional"
@@ -85,7 +87,7 @@ class ControlPlane(control_plane.ControlPlane):
 
         self.endpoint = pulumi.Output.concat("https://", self.cluster.host)
         rendered = pulumi.Output.all(self.endpoint, self.cluster.authority).apply(
-            lambda known: kubeconfig.render(name, *known)
+            lambda values: kubeconfig.render(name, *values)
         )
         self.kubeconfig = pulumi.Output.secret(rendered)
         self.backups = pulumi.Output.all(*plans.plans.values()).apply(", ".join)
@@ -105,13 +107,13 @@ class ControlPlane(control_plane.ControlPlane):
         }
 
     def look_at_existing(self) -> ExistingNetwork | None:
-        """The network that the stack names, looked at before anything is made; None where it makes its own."""
-        named = self.settings.network.existing
-        if named is None:
+        """Look up the existing network, or return None if the stack creates its own."""
+        network_settings = self.settings.network.existing
+        if network_settings is None:
             return None
         return self.look_up_network(
-            partial(existing_network.look, self.settings, named, pulumi.InvokeOptions(parent=self)),
-            partial(existing_network.assumed, self.settings, named),
+            partial(existing_network.look, self.settings, network_settings, pulumi.InvokeOptions(parent=self)),
+            partial(existing_network.assumed, self.settings, network_settings),
         )
 
     def make_network(self) -> Network:
@@ -169,13 +171,13 @@ class ControlPlane(control_plane.ControlPlane):
             )
 
     def make_backups(self) -> Backups:
-        """Plans in the cluster's region, and in another where the scenario outlives a region."""
-        near = Store(region=self.settings.region, key_id=self.key.id)
-        stores = {tier.name: near for tier in self.levers.backups}
+        """Create backup plans in the cluster's region, and in a second region for cross-region backups."""
+        local_store = Store(region=self.settings.region, key_id=self.key.id)
+        stores = {tier.name: local_store for tier in self.levers.backups}
         if any(tier.far for tier in self.levers.backups):
             region = FAR_REGIONS[self.settings.region]
-            far = Store(region=region, key_id=self.make_key(f"{self.name}-far", region, (BACKUP,)).id)
-            stores.update({tier.name: far for tier in self.levers.backups if tier.far})
+            remote_store = Store(region=region, key_id=self.make_key(f"{self.name}-far", region, (BACKUP,)).id)
+            stores.update({tier.name: remote_store for tier in self.levers.backups if tier.far})
         return Backups(
             self.name,
             BackupsArgs(
@@ -207,27 +209,24 @@ class ControlPlane(control_plane.ControlPlane):
 
 
 def project() -> str:
-    """The project of a stack: its own setting, or the environment's, as every program for Google Cloud has it.
-
-    Raises:
-        SettingsError: nobody said.
-    """
-    said = gcp.config.project
-    if not said:
+    """Return the project from the stack's configuration or the environment. Raises `SettingsError` if it is not set."""
+    project_id = gcp.config.project
+    if not project_id:
         raise SettingsError(
-            "gcp:project: missing; it has no default. Set it with `pulumi config set gcp:project <id>`, or "
-            "GOOGLE_PROJECT in the environment."
+            "gcp:project: missing. Run `pulumi config set gcp:project <id>`, or set the environment variable"
+            " GOOGLE_PROJECT."
         )
-    return str(said)
+    return str(project_id)
 
 
 def project_of(provider: pulumi.ProviderResource) -> str:
     """Return the project of the caller's provider. Raises `SettingsError` if it has none."""
-    if found := providers.config_of(provider).values.get("project"):
-        return str(found)
+    if project_id := providers.config_of(provider).values.get("project"):
+        return str(project_id)
     raise SettingsError(
-        "the provider in the component's options has no project, or not a known one. Pass `project` to gcp.Provider;"
-        " if this program creates the project, create it first with `pulumi up --target`."
+        "the provider in the component's options has no project, or the project is not known yet. Pass"
+        " `project` to gcp.Provider. If this program creates the project, create it first with `pulumi up"
+        " --target`."
     )
 
 
@@ -237,7 +236,7 @@ def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
 
 
 def clients(settings: Settings, network: IPv4Network) -> dict[str, str]:
-    """The ranges that may reach the API, by a name that says why: the nodes', and those that the stack names."""
-    named = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
-    ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(named, 1)}}
+    """Return name → CIDR range that may reach the API: the cluster's network and the configured client ranges."""
+    configured = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
+    ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(configured, 1)}}
     return {name: str(cidr) for name, cidr in ranges.items()}

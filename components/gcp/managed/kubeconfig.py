@@ -1,4 +1,4 @@
-"""How kubectl reaches a GKE cluster: by whoever runs it, as Google's IAM knows them. Pure."""
+"""Render a kubeconfig for a GKE cluster that authenticates with the user's Google credentials."""
 
 from typing import Any, Final
 
@@ -11,12 +11,12 @@ HOW_TO_GET: Final = (
 
 
 def render(name: str, endpoint: str, authority: str | None) -> str:
-    """A kubeconfig without a credential in it: Google's plugin for kubectl gets one each time.
+    """Return a kubeconfig without credentials. Google's kubectl plugin fetches a token for each use.
 
     Args:
-        name: of the cluster in the kubeconfig.
+        name: Name of the cluster in the kubeconfig.
         endpoint: URL of the API.
-        authority: its certificate in base64; none of the DNS endpoint, whose own one everybody trusts.
+        ca_certificate: Base64-encoded CA certificate, or None for the publicly trusted DNS endpoint.
     """
     user: dict[str, Any] = {
         "apiVersion": "client.authentication.k8s.io/v1beta1",

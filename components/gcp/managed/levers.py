@@ -1,7 +1,6 @@
-"""GKE's availability settings, and their values in each scenario. Pure: no SDK.
+"""GKE availability settings and their values in each scenario. Does not import the Google Cloud SDK.
 
-docs/levers.md has `LEVERS` with `WORTH` beside it, and `ALWAYS`; the tier itself (zonal or regional) and
-Google's agreement are in `kube_ha/control_plane/managed.py`.
+The tier (zonal or regional) and Google's SLA are defined in `kube_ha.control_plane.managed`.
 """
 
 from collections.abc import Mapping
@@ -15,26 +14,26 @@ from kube_ha.control_plane.scenarios import Scenario
 
 @dataclass(frozen=True, kw_only=True)
 class BackupTier:
-    """A plan of Backup for GKE: how often, and for how long."""
+    """Schedule and retention of one Backup for GKE plan."""
 
     name: str
     every: timedelta
     keep: timedelta
-    """At most 360 times `every`: Google refuses more (gkebackup v1, RetentionPolicy.backupRetainDays)."""
+    """Retention period. Google allows at most 360 times `every` (gkebackup v1, RetentionPolicy.backupRetainDays)."""
     locked: bool = False
-    """Whether a backup can be deleted before `keep` has passed, by anybody."""
+    """Whether backups are protected from deletion until `keep` has passed."""
     far: bool = False
-    """Whether backups are kept in another region."""
+    """Whether backups are stored in another region."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Levers:
-    """A scenario's availability settings. Each field is a key of `WORTH`."""
+    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
 
     release_channel: str
     minor_upgrades_by_hand: bool
     upgrade_interval: timedelta | None
-    """Least time between two minor upgrades of the control plane; patches wait a quarter of it."""
+    """Minimum time between two minor upgrades of the control plane. For patches it is a quarter of this time."""
     control_plane_logs: tuple[str, ...]
     control_plane_metrics: tuple[str, ...]
     global_access: bool
@@ -108,88 +107,106 @@ LEVERS: Final[Mapping[Scenario, Levers]] = {
 
 WORTH: Final[Mapping[str, Lever]] = {
     "release_channel": Lever(
-        worth="upgrades that others ran for weeks first: STABLE is two to three months behind REGULAR",
-        cost="none; fixes come later too",
+        worth="You get versions that other users have already run for weeks. STABLE is two to three months behind"
+        " REGULAR.",
+        cost="No charge. Fixes also arrive later.",
     ),
     "minor_upgrades_by_hand": Lever(
-        worth="no API is removed on a night that nobody chose; patches still come by themselves",
-        cost="somebody must upgrade before the version's support ends",
+        worth="You choose when a minor upgrade, which can remove APIs, takes place. Patches are still automatic.",
+        cost="You must upgrade before support for the version ends.",
     ),
     "upgrade_interval": Lever(
-        worth="two changes of the control plane are apart enough to see which one broke something", cost="none"
+        worth="Control plane upgrades are far enough apart that you can see which one caused a problem.",
+        cost="No charge.",
     ),
     "control_plane_logs": Lever(
-        worth="what the API server, scheduler and controllers did is known afterwards",
-        cost="Cloud Logging by volume; the API server's are the largest",
+        worth="You can investigate past activity of the API server, the scheduler and the controllers.",
+        cost="Cloud Logging, billed by volume. The API server's logs are the largest.",
     ),
     "control_plane_metrics": Lever(
-        worth="the alarms on errors, latency, and pods that find no node; without them only silence is noticed",
-        cost="Cloud Monitoring by samples",
+        worth="These metrics drive the alerts on errors, latency and unschedulable pods. Without them, only"
+        " missing data raises an alert.",
+        cost="Cloud Monitoring, billed per sample.",
     ),
     "global_access": Lever(
-        worth="clients of another region still reach the API when they are moved there",
-        cost="traffic between regions",
+        worth="Clients can still reach the private API endpoint after they move to another region.",
+        cost="Traffic between regions.",
     ),
     "cluster_dns": Lever(
-        worth="names resolve by Cloud DNS and a cache on each node, not by pods that die with a zone",
-        cost="Cloud DNS by queries",
+        worth="Cloud DNS and a cache on each node resolve names, so DNS does not depend on pods that a zone outage"
+        " can stop.",
+        cost="Cloud DNS, billed per query.",
     ),
     "disks_under_own_key": Lever(
-        worth="a copy of a node's disk is worth nothing without a key that you can revoke",
-        cost="a key of Cloud KMS, and its use",
+        worth="A copy of a node's disk is unreadable without a key that you can revoke.",
+        cost="A Cloud KMS key and its requests.",
     ),
     "system_nodes": Lever(
-        worth="workloads cannot starve DNS, metrics and the agents of the network",
-        cost="one node more per zone",
+        worth="Workloads cannot take resources from DNS, metrics or the network agents.",
+        cost="One more node per zone.",
     ),
     "machine_type": Lever(
-        worth="n2d keeps its processors for itself; e2 shares them, which adds latency under load",
-        cost="n2d a quarter more by the hour than e2 of the same size, and hardly more for all of a month",
+        worth="n2d machines have dedicated CPUs. e2 machines share CPUs, which adds latency under load.",
+        cost="n2d costs about 25% more per hour than e2 of the same size, but almost the same for a full month.",
     ),
     "spot": Lever(
-        worth="no availability: it is what development saves by", cost="60 to 91 % less; a node may go any time"
+        worth="Spot VMs lower the cost of development clusters. They do not improve availability.",
+        cost="60 to 91% less than on-demand VMs. Google can stop a node at any time.",
     ),
     "flow_logs": Lever(
-        worth="who talked to whom, after an incident", cost="Cloud Logging by volume, sampled at one half"
+        worth="You can investigate network connections after an incident.",
+        cost="Cloud Logging, billed by volume. The sampling rate is 50%.",
     ),
     "deletion_protection": Lever(
-        worth="neither a destroy nor a replacement takes the cluster along by mistake",
-        cost="none; `make down` lifts it once it has asked",
+        worth="A destroy or a replacement cannot delete the cluster by mistake.",
+        cost="No charge. `kube-ha down` removes the protection after you confirm.",
     ),
     "backups": Lever(
-        worth="objects and volumes come back after a mistake, an attack or, from another region, the region's loss",
-        cost="Backup for GKE by pods and by volume stored; locked backups cannot be deleted to save",
+        worth="You can restore objects and volumes after a mistake or an attack. Cross-region backups also survive"
+        " the loss of the region.",
+        cost="Backup for GKE, billed per pod and by stored volume. You cannot delete locked backups early to save"
+        " money.",
     ),
 }
 
 ALWAYS: Final[Mapping[str, Lever]] = {
-    "private nodes": Lever(worth="no node is one firewall rule away from the internet", cost="Cloud NAT"),
+    "private nodes": Lever(
+        worth="Nodes have no public address, so a wrong firewall rule cannot expose them to the internet.",
+        cost="Cloud NAT.",
+    ),
     "private endpoint": Lever(
-        worth="the API has an address in the stack's own network (Private Service Connect) and none in the internet, "
-        "unless kube-ha:loadBalancer.public says so",
-        cost="none; people come in by the DNS endpoint",
+        worth="The API has an address in the stack's network (Private Service Connect). It has no public address,"
+        " unless `kube-ha:loadBalancer.public` enables one.",
+        cost="No charge. Users connect through the DNS endpoint.",
     ),
     "DNS endpoint": Lever(
-        worth="where there is no public address, Google's own front lets in whom IAM allows "
-        "container.clusters.connect, from anywhere, without a VPN or a bastion",
-        cost="none; VPC Service Controls can narrow it to places",
+        worth="If the API has no public address, principals with the `container.clusters.connect` permission can"
+        " connect from anywhere, without a VPN or a bastion host.",
+        cost="No charge. VPC Service Controls can restrict where clients connect from.",
     ),
-    "authorised networks": Lever(worth="who may even connect is named, on the private endpoint too", cost="none"),
-    "secrets under a key of your own": Lever(
-        worth="a copy of the cluster's database is worth nothing without a key that you can revoke",
-        cost="a key of Cloud KMS; without the key the API stops",
+    "authorized networks": Lever(
+        worth="Only the listed CIDR ranges can connect, even to the private endpoint.", cost="No charge."
     ),
-    "shielded nodes": Lever(worth="a node that booted something else does not join", cost="none"),
-    "auto-repair": Lever(worth="a node that is not ready for ten minutes is made anew", cost="none"),
+    "Secrets encrypted with your own key": Lever(
+        worth="Secrets in a copy of the cluster's database are unreadable without a key that you can revoke.",
+        cost="A Cloud KMS key. The API stops working without the key.",
+    ),
+    "shielded nodes": Lever(
+        worth="A node whose boot image was tampered with cannot join the cluster.", cost="No charge."
+    ),
+    "auto-repair": Lever(worth="GKE recreates a node that is not ready for ten minutes.", cost="No charge."),
     "surge upgrades": Lever(
-        worth="a new node is ready before an old one is drained: capacity never falls", cost="one node for some minutes"
+        worth="A new node is ready before an old node is drained, so capacity never drops.",
+        cost="One extra node for a few minutes.",
     ),
-    "maintenance window": Lever(worth="automatic upgrades run at the week-end, 00:00 to 06:00 UTC", cost="none"),
-    "workload identity": Lever(worth="pods have permissions of their own, not their node's", cost="none"),
-    "Dataplane V2": Lever(worth="network policies are enforced, without another add-on", cost="none"),
+    "maintenance window": Lever(
+        worth="Automatic upgrades run on Saturday and Sunday, from 00:00 to 06:00 UTC.", cost="No charge."
+    ),
+    "workload identity": Lever(worth="Pods have their own permissions instead of their node's.", cost="No charge."),
+    "Dataplane V2": Lever(worth="Network policies are enforced without another add-on.", cost="No charge."),
     "alarms": Lever(
-        worth="errors, latency, silence, missing nodes and failed backups are told",
-        cost="Cloud Monitoring by the condition",
+        worth="Alerts report errors, latency, missing API metrics, missing nodes and failed backups.",
+        cost="Cloud Monitoring, billed per alert condition.",
     ),
 }
-"""Pulled in every scenario."""
+"""Availability features that every scenario enables."""

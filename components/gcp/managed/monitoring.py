@@ -1,4 +1,4 @@
-"""Monitoring of a GKE control plane: alarms, and a topic to hear them."""
+"""Alert policies and notification channels for a GKE control plane."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -21,24 +21,22 @@ FAILED_BACKUPS: Final = (
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    """The monitored resources."""
-
     project: str
     cluster: pulumi.Output[str]
-    """Name in Google Cloud."""
+    """Name of the cluster in Google Cloud."""
     location: str
     nodes: int
     metrics: Sequence[str]
     scenario: Scenario
     notifier: str
-    """The member that Cloud Monitoring publishes as."""
+    """IAM member that Cloud Monitoring uses to publish to the topic."""
     labels: Mapping[str, str]
     emails: Sequence[str] = ()
-    """The recipients of mail beside the topic's subscribers."""
+    """Email addresses to notify in addition to the topic's subscribers."""
 
 
 class Monitoring(pulumi.ComponentResource):
-    """Every alarm publishes to one topic; people and pagers subscribe to it."""
+    """Alert policies that notify one Pub/Sub topic and the configured email addresses."""
 
     topic: pulumi.Output[str]
 
@@ -55,7 +53,7 @@ class Monitoring(pulumi.ComponentResource):
     def to_topic(self) -> monitoring.NotificationChannel:
         topic = pubsub.Topic(self.name, project=self.args.project, opts=self.child)
         self.topic = topic.id
-        publishes = pubsub.TopicIAMMember(
+        publisher_grant = pubsub.TopicIAMMember(
             self.name,
             project=self.args.project,
             topic=topic.name,
@@ -70,7 +68,7 @@ class Monitoring(pulumi.ComponentResource):
             type="pubsub",
             labels={"topic": topic.id},
             user_labels=self.args.labels,
-            opts=pulumi.ResourceOptions(parent=topic, depends_on=[publishes]),
+            opts=pulumi.ResourceOptions(parent=topic, depends_on=[publisher_grant]),
         )
 
     def to_person(self, email: str) -> monitoring.NotificationChannel:
@@ -91,7 +89,7 @@ class Monitoring(pulumi.ComponentResource):
                 query=self.args.cluster.apply(lambda cluster: alarm.query.replace(CLUSTER, cluster)),
                 duration=f"{alarm.seconds}s",
                 evaluation_interval=f"{EVALUATION_SECONDS}s",
-                # A new project has seen none of them yet.
+                # The metrics do not exist yet in a new project.
                 disable_metric_validation=True,
             ),
         )
@@ -112,10 +110,12 @@ class Monitoring(pulumi.ComponentResource):
 
 
 def failed_backups() -> monitoring.AlertPolicyConditionArgs:
-    """One failure is one too many. Its metric is a distribution of durations, which no aligner counts: whatever a
-    failed backup took is more than nothing.
+    """Return a condition that fires on any failed backup.
+
+    The metric is a distribution of durations, which no aligner can count. A duration above zero therefore signals a
+    failure.
     """
-    longest = monitoring.AlertPolicyConditionConditionThresholdAggregationArgs(
+    aggregation = monitoring.AlertPolicyConditionConditionThresholdAggregationArgs(
         alignment_period=f"{10 * MINUTE}s", per_series_aligner="ALIGN_PERCENTILE_99"
     )
     return monitoring.AlertPolicyConditionArgs(
@@ -125,6 +125,6 @@ def failed_backups() -> monitoring.AlertPolicyConditionArgs:
             comparison="COMPARISON_GT",
             threshold_value=0,
             duration="0s",
-            aggregations=[longest],
+            aggregations=[aggregation],
         ),
     )

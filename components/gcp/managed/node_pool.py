@@ -1,4 +1,4 @@
-"""Nodes of a GKE cluster that are alike."""
+"""GKE node pool component."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -10,26 +10,24 @@ from pulumi_gcp import container
 from kube_ha.components.gcp.managed.pools import Pool
 
 SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
-"""Only its account's permissions limit a node."""
+"""Broadest OAuth scope, so that only the service account's IAM roles limit a node."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NodePoolArgs:
-    """The inputs of a pool."""
-
     project: str
     cluster: pulumi.Input[str]
     location: str
-    """The cluster's."""
+    """Region or zone of the cluster."""
     pool: Pool
     key_id: pulumi.Input[str] | None
-    """Of the disks; Google's own where there is none."""
+    """KMS key of the boot disks. None selects Google-managed encryption."""
     node_account: pulumi.Input[str]
     labels: Mapping[str, str]
 
 
 class NodePool(pulumi.ComponentResource):
-    """A pool whose nodes are repaired and upgraded by GKE, a new one before an old one."""
+    """Node pool with auto-repair and auto-upgrade. An upgrade creates a new node before it deletes an old node."""
 
     def __init__(self, name: str, args: NodePoolArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:NodePool", name, None, opts)
@@ -48,7 +46,7 @@ class NodePool(pulumi.ComponentResource):
             node_config=node(args),
             opts=pulumi.ResourceOptions(
                 parent=self,
-                # With a name of our own the provider would else delete the old pool first.
+                # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
                 delete_before_replace=False if args.pool.name else None,
                 ignore_changes=["initialNodeCount"] if args.pool.scaled else None,
             ),
@@ -57,20 +55,19 @@ class NodePool(pulumi.ComponentResource):
 
 
 def size(pool: Pool) -> dict[str, Any]:
-    """How many nodes; once there is a pool that GKE scales, that is GKE's to say."""
+    """Return the size arguments of a pool. For an autoscaled pool, set only the limits and the initial size."""
     if not pool.scaled:
         return {"node_count": pool.per_zone}
     scaling = container.NodePoolAutoscalingArgs(
         total_min_node_count=pool.fewest,
         total_max_node_count=pool.most,
-        # Spot machines are taken where there are some.
+        # Create Spot VMs in any zone that has capacity.
         location_policy="ANY" if pool.spot else "BALANCED",
     )
     return {"autoscaling": scaling, "initial_node_count": pool.first_per_zone}
 
 
 def node(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
-    """The configuration of each node of a pool."""
     pool = args.pool
     taints = [
         container.NodePoolNodeConfigTaintArgs(key=taint.key, value=taint.value, effect=taint.shouted)

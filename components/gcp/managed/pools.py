@@ -1,4 +1,4 @@
-"""Which nodes a GKE cluster has. Pure."""
+"""Compute the node pools of a GKE cluster from its settings. Makes no API calls."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -10,31 +10,34 @@ from kube_ha.settings.stack import Settings
 
 DISK_GB: Final = 50
 SYSTEM_DISK_GB: Final = 30
-"""Of a node for GKE's own add-ons. Three of each fit into the 250 GB of SSDs that new projects may have in a region
-("Allocation quotas", SSD_TOTAL_GB, of which balanced disks are a part)."""
+"""Disk size of a system node.
+
+Three system nodes and three ordinary nodes fit a new project's regional SSD quota of 250 GB ("Allocation quotas",
+SSD_TOTAL_GB, which includes balanced disks).
+"""
 
 SYSTEM_MACHINES: Final = "e2-standard-2"
 SYSTEM_LABEL: Final = "components.gke.io/gke-managed-components"
-"""By this label and taint GKE's own add-ons move to a pool of theirs (its documentation on isolating system pods)."""
+"""Label and taint that move GKE's system pods to a dedicated pool (GKE documentation on isolating system pods)."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Pool:
-    """Nodes of one kind."""
+    """Specification of a node pool."""
 
     use: str
     name: str | None = None
-    """In Google Cloud; None leaves it to Pulumi."""
+    """Name in Google Cloud. None lets Pulumi generate the name."""
     setting: str = "nodes.type"
-    """The setting that names the machine type."""
+    """Name of the setting that selects the machine type."""
     machine_type: str
     zones: Sequence[str]
     fewest: int
     most: int
     scaled: bool = False
-    """Whether GKE's autoscaler chooses between them; else there are equally many in each zone."""
+    """Whether the GKE autoscaler sets the size. If not, each zone has the same number of nodes."""
     expected: int
-    """How many there are when all is well."""
+    """Number of nodes in a healthy pool."""
     disk_gb: int
     spot: bool
     labels: Mapping[str, str] = field(default_factory=dict)
@@ -42,30 +45,30 @@ class Pool:
 
     @property
     def per_zone(self) -> int:
-        """Their number without an autoscaler."""
+        """Number of nodes per zone without an autoscaler."""
         return self.fewest // len(self.zones)
 
     @property
     def first_per_zone(self) -> int:
-        """An autoscaler's initial number: the fewest, if that can be had in all zones alike."""
+        """Initial nodes per zone of an autoscaled pool: the minimum rounded up, without exceeding the maximum."""
         return min(-(-self.fewest // len(self.zones)), self.most // len(self.zones))
 
 
 def pools(settings: Settings) -> Iterator[Pool]:
-    """For ordinary workloads; where the scenario asks for it, for GKE's own add-ons; and the groups of workers."""
-    levers, nodes, zones = LEVERS[settings.scenario], settings.nodes, settings.topology.zones
+    """Yield the default pool, the system pool if the scenario has one, and one pool per worker group."""
+    availability, nodes, zones = LEVERS[settings.scenario], settings.nodes, settings.topology.zones
     count = nodes.per_zone * len(zones)
     yield Pool(
         use="nodes",
-        machine_type=nodes.type or levers.machine_type,
+        machine_type=nodes.type or availability.machine_type,
         zones=zones,
         fewest=count,
         most=count,
         expected=count,
         disk_gb=DISK_GB,
-        spot=levers.spot,
+        spot=availability.spot,
     )
-    if levers.system_nodes:
+    if availability.system_nodes:
         yield Pool(
             use="system",
             machine_type=SYSTEM_MACHINES,
@@ -74,11 +77,11 @@ def pools(settings: Settings) -> Iterator[Pool]:
             most=len(zones),
             expected=len(zones),
             disk_gb=SYSTEM_DISK_GB,
-            spot=levers.spot,
+            spot=availability.spot,
             labels={SYSTEM_LABEL: "true"},
             taints=[Taint(SYSTEM_LABEL, "true", "NoExecute")],
         )
-    for group in node_pools(settings, levers.machine_type):
+    for group in node_pools(settings, availability.machine_type):
         yield Pool(
             use=f"workers-{group.group}",
             name=group.name,

@@ -1,6 +1,6 @@
-"""The addresses in the network of a local control plane. Pure arithmetic.
+"""Compute the IP addresses of a local control plane.
 
-The /16 is cut into /24 networks: number 0 is the edge segment with the balancers, number i the i-th zone.
+The /16 is divided into /24 networks. Network 0 is the edge segment with the load balancers, and network i is zone i.
 """
 
 from collections.abc import Iterable, Mapping
@@ -19,14 +19,16 @@ FIRST_BALANCER: Final = 11
 FIRST_MEMBER: Final = 11
 FIRST_MASTER: Final = 21
 FIRST_WORKER: Final = 101
-"""From here on `LOCAL_WORKERS` addresses of each zone are for groups of workers; those below also for machines that
-users add themselves."""
+"""First of the `LOCAL_WORKERS` addresses that each zone reserves for worker groups.
+
+Machines that users add themselves can use lower addresses.
+"""
 BALANCERS: Final = 2
 
 
 @dataclass(frozen=True)
 class Balancer:
-    """A machine with HAProxy and Keepalived; it stands on the edge segment and belongs to a zone."""
+    """Load balancer machine. It belongs to a zone, but its address is on the edge segment."""
 
     name: str
     zone: str
@@ -35,8 +37,6 @@ class Balancer:
 
 @dataclass(frozen=True)
 class Worker:
-    """A machine of a group of workers."""
-
     name: str
     zone: str
     address: str
@@ -44,22 +44,20 @@ class Worker:
 
 @dataclass(frozen=True)
 class Addresses:
-    """Every address of a control plane, by name of its machine."""
-
     machines: Mapping[str, str]
-    """Masters and external members."""
+    """Machine name → address, for control plane nodes and external etcd members."""
     balancers: tuple[Balancer, ...]
     virtual: str | None
-    """The balancers' shared address with prefix length; None without balancers."""
+    """Virtual IP address of the load balancers, with its prefix length. None if there are no load balancers."""
 
     @property
     def endpoint_address(self) -> str:
-        """The address for clients."""
+        """Address at which clients reach the API."""
         return self.virtual.split("/")[0] if self.virtual else self.machines["master-1"]
 
 
 def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
-    """Addresses of a topology's machines within a /16."""
+    """Assign addresses within a /16 to the machines of a topology."""
     edge, *zone_networks = islice(cidr.subnets(new_prefix=24), len(topology.zones) + 1)
     networks = dict(zip(topology.zones, zone_networks, strict=True))
     balancers = tuple(
@@ -75,23 +73,30 @@ def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
 
 
 def workers(cidr: IPv4Network, zones: tuple[str, ...], groups: Iterable[WorkerGroup]) -> Mapping[str, list[Worker]]:
-    """Machines of each group, over its zones in turn.
+    """Return the machines of each worker group, assigned to the group's zones round-robin.
 
-    An address follows from the machine's name, so that a group that comes or goes moves no machine of another; only
-    where two names meet on one does the later take the next.
+    An address is derived from a hash of the machine's name, so adding or removing a group does not move other machines.
+    On a collision, the later machine takes the next free address.
     """
     networks = dict(zip(zones, islice(cidr.subnets(new_prefix=24), 1, None), strict=False))
     taken: set[str] = set()
 
-    def free(name: str, network: IPv4Network) -> str:
+    def allocate(name: str, network: IPv4Network) -> str:
         numbers = ((crc32(name.encode()) + step) % LOCAL_WORKERS for step in range(LOCAL_WORKERS))
-        address = next(one for one in (str(network[FIRST_WORKER + number]) for number in numbers) if one not in taken)
+        address = next(
+            candidate
+            for candidate in (str(network[FIRST_WORKER + number]) for number in numbers)
+            if candidate not in taken
+        )
         taken.add(address)
         return address
 
-    found: dict[str, list[Worker]] = {}
+    workers_by_group: dict[str, list[Worker]] = {}
     for group in groups:
-        own = group.zones or zones
-        places = [(f"worker-{group.name}-{n + 1}", own[n % len(own)]) for n in range(group.sizes(len(own))[0])]
-        found[group.name] = [Worker(name, zone, free(name, networks[zone])) for name, zone in places]
-    return found
+        group_zones = group.zones or zones
+        placements = [
+            (f"worker-{group.name}-{n + 1}", group_zones[n % len(group_zones)])
+            for n in range(group.sizes(len(group_zones))[0])
+        ]
+        workers_by_group[group.name] = [Worker(name, zone, allocate(name, networks[zone])) for name, zone in placements]
+    return workers_by_group

@@ -1,4 +1,4 @@
-"""The bucket of a local control plane: its artifacts, its membership record, its snapshots."""
+"""Bucket that stores a local control plane's artifacts, membership record and snapshots."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 @dataclass(frozen=True)
 class Upload:
-    """A file that machines fetch."""
+    """File that machines download from the bucket."""
 
     source: Path
     sha256: str
@@ -21,20 +21,18 @@ class Upload:
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    """The bucket's inputs."""
-
     network: pulumi.Input[str]
     uploads: Mapping[str, Upload]
-    """Key → file."""
+    """Object key → file."""
 
 
 class Backups(pulumi.ComponentResource):
-    """One protected bucket."""
+    """Protected bucket with the files that machines download."""
 
     bucket: pulumi.Output[str]
     url: pulumi.Output[str]
     uploads: Sequence[local.BucketObject]
-    """The objects that machines boot from; they depend on these by name, since they are children of the bucket."""
+    """Objects that machines need to boot. Depend on them directly, because they are grandchildren of this component."""
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Backups", name, None, opts)
@@ -52,7 +50,8 @@ class Backups(pulumi.ComponentResource):
                     source=unknown() if upload.source == NOT_DOWNLOADED else str(upload.source),
                     sha256=upload.sha256,
                 ),
-                # Not what protection is for: a new agent has a new key, and the old one's object must go.
+                # Do not inherit the bucket's protection. A new agent version has a new key, and the old object must be
+                # deleted.
                 opts=pulumi.ResourceOptions(parent=bucket, protect=False),
             )
             for key, upload in args.uploads.items()

@@ -1,4 +1,4 @@
-"""A self-managed control plane on this machine, with everything that one in a cloud has."""
+"""Self-managed control plane on this host, with the same parts as a control plane in a cloud."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -27,13 +27,13 @@ from kube_ha.toolchain import artifacts, cache, debian_nginx, envoy, versions
 from kube_ha.toolchain.image import build, catalogue
 
 READY_SECONDS = 600
-"""How long `up` waits for the machines; a cold start takes well under a minute, a roll of all machines several."""
+"""Time that `up` waits for the machines. A cold start takes under a minute, and a rolling update several minutes."""
 WORKER_SECONDS = 180
-"""And for each worker: they roll one after the other, and the pods of each may take 90 s to leave."""
+"""Additional time per worker. Workers are replaced one at a time, and each drain can take 90 s."""
 
 
 class ControlPlane(SelfManaged):
-    """Network, keys, bucket, machines, balancers; done when the API answers."""
+    """Network, keys, bucket, machines and load balancers. Creation completes when the API responds."""
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
@@ -43,9 +43,9 @@ class ControlPlane(SelfManaged):
         version, etcd = self.settings.kubernetes_version, self.settings.etcd.version
         node = built(version, etcd)
         self.image = node.image
-        # No worker runs etcd: another version of it leaves them alone.
-        of_workers = args.workers_version or version, NEWEST_ETCD
-        self.workers_image = node.image if of_workers == (version, etcd) else built(*of_workers).image
+        # Workers do not run etcd, so a change of the etcd version must not change their image.
+        worker_versions = args.workers_version or version, NEWEST_ETCD
+        self.workers_image = node.image if worker_versions == (version, etcd) else built(*worker_versions).image
         self.libraries = node.named("agent-libraries")
         self.agent = bundle.build(cache.root() / "agent")
         self.of_balancers = of_balancers(self.settings.load_balancer.kind)
@@ -63,9 +63,9 @@ class ControlPlane(SelfManaged):
         self.store = Backups(name, BackupsArgs(network=self.network.id, uploads=self.uploads()), opts=self.child)
         self.needs = [secrets, *self.store.uploads]
 
-        plane = [self.group(group) for group in machine_groups.groups(self.topology)]
-        workers = self.workers(plane).groups
-        groups = [*plane, *self.balancer_groups(), *workers]
+        control_plane_groups = [self.group(group) for group in machine_groups.groups(self.topology)]
+        workers = self.workers(control_plane_groups).groups
+        groups = [*control_plane_groups, *self.balancer_groups(), *workers]
         ready = local.Readiness(
             name,
             local.ReadinessArgs(
@@ -74,29 +74,29 @@ class ControlPlane(SelfManaged):
                 templates={group.name: group.template for group in groups},
                 timeout_seconds=READY_SECONDS + WORKER_SECONDS * sum(len(group.machines) for group in workers),
             ),
-            # Destroying begins with it: protected, it refuses before a machine or a key is gone, also where nobody
-            # previews.
+            # A destroy deletes this resource first. Protecting it stops the destroy before any machine or key is
+            # deleted, even without a preview.
             opts=pulumi.ResourceOptions(parent=self, depends_on=[*groups, self.pki], protect=True),
         )
 
-        # The endpoint and the kubeconfig resolve only once the API answers.
+        # Resolve the endpoint and the kubeconfig only after the API responds.
         self.finish(ready.network.apply(lambda _: self.host), self.store.url)
 
     def attachments(self) -> Mapping[str, Any]:
         return {"cluster_name": self.name, "network_id": self.network.id, "bucket_name": self.store.bucket}
 
     def uploads(self) -> Mapping[str, Upload]:
-        """A machine's downloads, by key in the bucket: the agent, the cluster's size, and what the image lacks."""
-        known = self.size_file()
+        """Return object key → file for the agent, the cluster size file and the files that the image lacks."""
+        size_file = self.size_file()
         return {
             self.libraries.key: Upload(self.libraries.source, self.libraries.sha256),
             self.agent.key: Upload(self.agent.file, self.agent.sha256),
-            size.KEY: Upload(known, sha256_of(known)),
+            size.KEY: Upload(size_file, sha256_of(size_file)),
             **{file.key: Upload(file.source, file.sha256) for file in (*self.of_balancers, *self.of_masters)},
         }
 
     def group(self, group: machine_groups.Group) -> MachineGroup:
-        """A group of masters or members at the addresses that are reserved for them."""
+        """Create a group of control plane nodes or etcd members at their reserved addresses."""
         reserved = self.addresses.machines
         return MachineGroup(
             f"{self.name}-{group.name}",
@@ -105,7 +105,10 @@ class ControlPlane(SelfManaged):
                 role=group.role,
                 image=self.image,
                 user_data=self.user_data(group.identity(reserved)),
-                slots=[Slot(machine=one.name, zone=one.zone, address=reserved[one.name]) for one in group.machines],
+                slots=[
+                    Slot(machine=machine.name, zone=machine.zone, address=reserved[machine.name])
+                    for machine in group.machines
+                ],
                 durable=group.durable,
                 needs=self.needs,
             ),
@@ -113,7 +116,7 @@ class ControlPlane(SelfManaged):
         )
 
     def balancer_groups(self) -> Iterable[MachineGroup]:
-        """None in development, whose only master is the endpoint, and none where a team has its own."""
+        """Yield the load balancers' group, unless the stack has a single node or uses the user's own load balancer."""
         if self.addresses.virtual is None:
             return
         balancing = Balancing(
@@ -143,7 +146,7 @@ class ControlPlane(SelfManaged):
         yield balancer.group
 
     def workers(self, plane: Sequence[MachineGroup]) -> Workers:
-        """Groups of workers, if the stack has any, and what every worker joins with."""
+        """Create the worker groups, if any, and the credentials that workers join with."""
         return Workers(
             self.name,
             WorkersArgs(
@@ -159,7 +162,7 @@ class ControlPlane(SelfManaged):
         )
 
     def user_data(self, identity: Identity, balancing: Balancing | None = None) -> pulumi.Output[str]:
-        """The cloud-init of a machine; known once the cluster's uid is."""
+        """Return a machine's cloud-init user data, which depends on the cluster's UID."""
         agent = cloud_init.AgentSource(
             bundle_key=self.agent.key,
             bundle_sha256=self.agent.sha256,
@@ -169,18 +172,18 @@ class ControlPlane(SelfManaged):
 
         def render(uid: str) -> str:
             cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
-            of_role = {Role.BALANCER: self.of_balancers, Role.MASTER: self.of_masters}
-            files = map(machine_document.artifact, of_role.get(identity.role, ()))
+            files_by_role = {Role.BALANCER: self.of_balancers, Role.MASTER: self.of_masters}
+            files = map(machine_document.artifact, files_by_role.get(identity.role, ()))
             return cloud_init.render(document(cluster, identity, files, balancing), agent)
 
         return self.pki.uid.apply(render)
 
 
 def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
-    """The files that load balancers need and their image lacks.
+    """Return the files that load balancers need and the image lacks.
 
     Raises:
-        RunError: it can be had in no way; says what was tried.
+        RunError: The files could not be obtained. The message lists the attempts.
     """
     if proxy is Proxy.HAPROXY:
         return ()
@@ -189,10 +192,10 @@ def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
 
 
 def built(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artifacts:
-    """Return the machine image and its files for a Kubernetes and an etcd version. An update builds what is missing.
+    """Return the machine image and its files for a Kubernetes and an etcd version. An update builds missing files.
 
     Raises:
-        RunError: the build failed.
+        RunError: The build failed.
     """
     with getting.shown(), versions.of(kubernetes, etcd):
         if versions.chosen.get() == NEWEST:
