@@ -149,7 +149,7 @@ def balancer_service() -> str:
 
 
 def proxy_service(start: str) -> str:
-    """Render the unit for Nginx or Envoy. `start` holds the directives that start the proxy and wait until it listens."""
+    """Render the unit for Nginx or Envoy. `start` must start the proxy and wait until it listens."""
     directives = "".join(f"{directive}\n" for directive in balancer_directives())
     return f"""\
 [Unit]

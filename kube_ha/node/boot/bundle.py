@@ -40,7 +40,7 @@ class Bundle:
 
     @property
     def key(self) -> str:
-        """Key in the stack's bucket. Each version has its own key, because machines may still boot from older bundles."""
+        """Key in the stack's bucket, unique per version because machines may still boot from older bundles."""
         return f"agent/{self.sha256}.tar"
 
 

@@ -53,5 +53,5 @@ def task(wanted: Version, members: Collection[Member]) -> Task:
 
 
 def minor(version: str) -> Version:
-    """Parse the minor version, which determines the storage format. An empty version, as before etcd 3.6, returns ()."""
+    """Parse the minor version, which determines the storage format. Return () for "", as before etcd 3.6."""
     return tuple(int(part) for part in version.split(".")[:2]) if version else ()

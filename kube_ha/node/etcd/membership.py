@@ -150,7 +150,7 @@ def decide(situation: Situation) -> Decision:
 
 
 def overtakes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
-    """Return whether a restore order is newer than this member's data of cluster `uid` and not older than the record."""
+    """Return whether a restore order is newer than the local data of `uid` and not older than the record."""
     if isinstance(record, Unreadable):
         return False
     data_generation = data.generation if data and data.uid == uid else 0

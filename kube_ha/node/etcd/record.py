@@ -17,7 +17,7 @@ REVISIONS: Final = 1_000_000_000
 
 
 class Stored(BaseModel):
-    """Base class of stored objects. They are immutable and ignore unknown keys, so older agents can read newer objects."""
+    """Base class of stored objects. Unknown keys are ignored, so that older agents can read newer objects."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 

@@ -41,9 +41,9 @@ class Reason(StrEnum):
     SCHEDULE = "schedule"
     REQUEST = "request"
     CHANGE = "change"
-    """Before a membership change or this machine's replacement."""
+    """Snapshot taken before a membership change or this machine's replacement."""
     SURVIVOR = "survivor"
-    """From the disk of a member that has lost quorum."""
+    """Snapshot taken from the disk of a member that has lost quorum."""
 
 
 class Metadata(Stored):

@@ -1,13 +1,16 @@
-"""Has the clients on a node leave an API server that is gone: those that reach it by the Service `kubernetes`.
+"""Move this node's clients of the `kubernetes` Service away from a failed API server.
 
-Kubernetes takes an API server whose machine vanished out of that Service after 11 to 25 s, and leaves the connections
-to it as they are: a client in a pod notices after up to 45 s. So each node asks every API server whether its kernel
-still shakes hands. While one does not, new connections go to the others, and the node forgets how it translated those
-to it: what a client sends over one of them then reaches another API server, which resets it, and a connection that was
-not made yet is made there. Clients that only listen are asked whether they live, and what they answer does the same.
+Kubernetes removes a lost API server from the Service after 11 to 25 s, but leaves its connections open, so a client in
+a pod needs up to 45 s to notice. Each node therefore probes every API server with a TCP handshake. While a server is
+down:
 
-While all answer, nothing on the node is other than Kubernetes has it. A change holds for `HOLDS_SECONDS`, and so
-ends with this program. It is one file for masters and workers, and runs alone: only the standard library.
+- New connections go to the other servers.
+- The server's conntrack entries are deleted. Packets on those connections then reach another API server, which resets
+  established connections and accepts pending ones.
+- Idle clients receive an ACK packet, and their reply triggers the same reset.
+
+While all servers respond, this program changes nothing on the node. Its rules expire after `HOLDS_SECONDS`, so they do
+not outlive the program. This file runs standalone on all nodes and may use only the standard library.
 """
 
 import errno
@@ -27,36 +30,36 @@ from typing import Final
 
 CERTIFICATE: Final = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 AUTHORITY: Final = "/etc/kubernetes/pki/ca.crt"
-"""A kubelet may read where the API servers are."""
+"""CA certificate. Together with the kubelet's client certificate, it allows reading the API servers' endpoints."""
 PORT: Final = 443
 LIST: Final = "/api/v1/namespaces/default/endpoints/kubernetes"
 LIST_SECONDS: Final = 20.0
 RETRY_SECONDS: Final = 5.0
 REMEMBERED_SECONDS: Final = 60.0
-"""For longer than clients with a connection to it would take to notice, one that left the list is still asked."""
+"""Time for which a delisted server is still probed. It is longer than connected clients take to notice a failure."""
 
 KNOWN: Final = "where API servers are is known"
 
 PAUSE_SECONDS: Final = 0.5
 HURRY_SECONDS: Final = 0.1
-"""Between two questions; the second while one was not answered."""
+"""Interval between probes after a failed probe. `PAUSE_SECONDS` applies otherwise."""
 HANDSHAKE_SECONDS: Final = 0.25
 FAILURES: Final = 3
-"""In a row, before an API server is taken for gone. It is a kernel that answers, however busy the machine is."""
+"""Consecutive failed probes before a server counts as down. Load does not delay probes, because the kernel replies."""
 RETURN_SECONDS: Final = 10.0
-"""For so long one that was gone must have answered: it listens before it is ready."""
+"""Time for which a recovered server must respond before it is used, because it listens before it is ready."""
 
 TABLE: Final = "kube-ha-api-failover"
 HOLDS_SECONDS: Final = 6
 RENEW_SECONDS: Final = 2
-"""It takes 25 ms of a core."""
+"""Interval at which the rules are renewed. Each renewal takes 25 ms of CPU time."""
 
 Server = tuple[str, int]
 """Address and port."""
 
 
 class Servers:
-    """The API servers, and which of them are gone."""
+    """Known API servers and their health."""
 
     def __init__(self) -> None:
         self._listed: dict[Server, float] = {}
@@ -64,17 +67,17 @@ class Servers:
         self._unwell: dict[Server, float] = {}
 
     def take(self, found: Collection[Server], now: float) -> None:
-        """Take over the list that Kubernetes has; an empty one says nothing."""
+        """Update the servers from Kubernetes' endpoint list. An empty list is ignored."""
         if found:
             kept = {server: at for server, at in self._listed.items() if now - at < REMEMBERED_SECONDS}
             self._listed = kept | dict.fromkeys(found, now)
 
     def known(self) -> list[Server]:
-        """Those to ask: all that are listed, and were lately."""
+        """Return the servers to probe, including those that were recently delisted."""
         return list(self._listed)
 
     def judge(self, answered: Collection[Server], now: float) -> None:
-        """Take over which of those known have answered."""
+        """Record which servers responded to the last probe."""
         self._failures = {
             server: 0 if server in answered else self._failures.get(server, 0) + 1 for server in self._listed
         }
@@ -82,15 +85,15 @@ class Servers:
         self._unwell = {server: at for server, at in self._unwell.items() if now - at < RETURN_SECONDS}
 
     def doubted(self) -> bool:
-        """Whether one may be gone, or not."""
+        """Return whether any server has failed a probe but does not count as down yet."""
         return any(0 < failures < FAILURES for failures in self._failures.values())
 
     def gone(self) -> set[Server]:
-        """Those whose connections end."""
+        """Return the servers that are down, whose connections must be reset."""
         return {server for server, failures in self._failures.items() if failures >= FAILURES}
 
     def serving(self) -> list[Server]:
-        """Those that new connections go to; none where Kubernetes' own choice is as good."""
+        """Return the servers for new connections, or an empty list if kube-proxy's rules need no override."""
         newest = max(self._listed.values(), default=0.0)
         return [server for server, at in self._listed.items() if at == newest and server not in self._unwell] * bool(
             self._unwell
@@ -98,7 +101,7 @@ class Servers:
 
 
 def rules(service: str, serving: Sequence[Server]) -> str:
-    """An nftables script: new connections to the Service go to those that serve, before kube-proxy has its say."""
+    """Render an nftables script that routes new Service connections to `serving`, ahead of kube-proxy's rules."""
     numbered = ", ".join(f"{number} : {address} . {port}" for number, (address, port) in enumerate(serving))
     return f"""\
 table ip {TABLE}
@@ -129,9 +132,9 @@ table ip {TABLE} {{
 
 
 def answering(servers: Collection[Server], seconds: float = HANDSHAKE_SECONDS) -> set[Server]:
-    """Those whose kernel completes a TCP handshake within so long, all asked at once.
+    """Probe all servers in parallel, and return those that accept a TCP handshake in time.
 
-    None of them learns of it: the handshake's last packet is held back, and a reset sent in its place.
+    The API server process never sees the probe, because the final ACK is delayed and replaced by a reset.
     """
     until, found = time.monotonic() + seconds, set()
     with ExitStack() as stack:
@@ -150,13 +153,13 @@ def answering(servers: Collection[Server], seconds: float = HANDSHAKE_SECONDS) -
                 poll.unregister(descriptor)
                 if one.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == 0:
                     found.add(server)
-                # Not at the end: after 0.2 s the kernel would send what it holds back.
+                # Close immediately, because the kernel would send the delayed ACK after 0.2 s.
                 one.close()
     return found
 
 
 class Conntrack:
-    """The node's translated connections (nfnetlink, linux/netfilter/nfnetlink_conntrack.h)."""
+    """Netlink client for the conntrack table. See linux/netfilter/nfnetlink_conntrack.h."""
 
     NETLINK_NETFILTER, GET, DELETE = 12, 0x101, 0x102
     REQUEST, ACK, DUMP = 0x1, 0x4, 0x300
@@ -167,13 +170,13 @@ class Conntrack:
     NESTED = 0x8000
 
     def forget(self, service: str, gone: Collection[str]) -> list[Server]:
-        """Drop those that were made to `service` and went to an address that is gone; clients that had one.
+        """Delete the entries for `service` that lead to a `gone` address, and return the clients that were connected.
 
         Raises:
-            OSError: the kernel refuses.
+            OSError: The kernel rejected the request.
         """
         wanted, found, clients = socket.inet_aton(service), [], []
-        # Kernels before 5.8 overlook the filter, and list all.
+        # Kernels before 5.8 ignore the filter and list all entries.
         to_service = self._attribute(self.ADDRESSES, self._attribute(self.DESTINATION, wanted))
         flags = self._attribute(self.ORIGINAL_FLAGS, struct.pack("=I", self.DESTINATION))
         only = self._attribute(self.ORIGINAL, to_service) + self._attribute(self.FILTER, flags)
@@ -220,10 +223,10 @@ class Conntrack:
 
 
 def question(service: str, client: Server) -> bytes:
-    """A packet that asks a client's kernel whether its connection to `service` lives, as TCP's keepalive does.
+    """Build an ACK packet that makes a client's kernel reply on its connection to `service`, like a TCP keepalive.
 
-    It acknowledges what was never sent, so that the answer says where the connection is. (Samba's CTDB has clients
-    notice a takeover by the same, its "tickle ACK".)
+    The acknowledgement number is invalid, so the reply carries the real sequence numbers. Samba's CTDB calls this
+    technique a "tickle ACK".
     """
     ends, acknowledges = socket.inet_aton(service) + socket.inet_aton(client[0]), 0x10
     segment = struct.pack("!HHIIBBHHH", PORT, client[1], 0, 0, 5 << 4, acknowledges, 0, 0, 0)
@@ -234,10 +237,10 @@ def question(service: str, client: Server) -> bytes:
 
 
 def listed(service: str) -> list[Server]:
-    """The API servers' addresses as Kubernetes lists them.
+    """Return the API server addresses from the `kubernetes` Endpoints object.
 
     Raises:
-        OSError, ValueError, http.client.HTTPException: it does not say.
+        OSError, ValueError, http.client.HTTPException: The request failed.
     """
     tls = ssl.create_default_context(cafile=AUTHORITY)
     tls.load_cert_chain(CERTIFICATE)
@@ -254,7 +257,7 @@ def listed(service: str) -> list[Server]:
 
 
 class Failover:
-    """Of the clients that use the Service at one address."""
+    """Failover for the clients of one Service address."""
 
     def __init__(self, service: str) -> None:
         self.servers = Servers()
@@ -263,7 +266,7 @@ class Failover:
         self._changed_at = 0.0
 
     def read(self) -> None:
-        """Read the list for ever; apart from the questions, which must not wait for it."""
+        """Refresh the server list forever. This runs in its own thread, so that it cannot delay the probes."""
         said = ""
         while True:
             try:
@@ -277,10 +280,10 @@ class Failover:
             time.sleep(RETRY_SECONDS if problem else LIST_SECONDS)
 
     def look(self) -> None:
-        """Ask once, and do what follows.
+        """Probe the servers once and update the rules.
 
         Raises:
-            OSError, subprocess.SubprocessError: the kernel or nftables refused.
+            OSError, subprocess.SubprocessError: The kernel or nftables rejected the change.
         """
         before, now = self.servers.gone(), time.monotonic()
         self.servers.judge(answering(self.servers.known()), now)
@@ -294,7 +297,7 @@ class Failover:
         self._serving = serving
 
     def _change(self, serving: Sequence[Server]) -> None:
-        """Have clients use these."""
+        """Route clients to these servers, and reset their connections to servers that are down."""
         script = rules(self._service, serving)
         subprocess.run(["nft", "--file", "-"], input=script, text=True, check=True, timeout=HOLDS_SECONDS)
         clients = Conntrack().forget(self._service, {address for address, _ in self.servers.gone()})
@@ -304,7 +307,7 @@ class Failover:
 
 
 def main(service: str) -> None:
-    """Look after the clients of `service`, the address of the Service `kubernetes`, for ever."""
+    """Run forever. `service` is the cluster IP of the `kubernetes` Service."""
     failover = Failover(service)
     threading.Thread(target=failover.read, daemon=True).start()
     while True:

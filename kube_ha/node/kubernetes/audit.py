@@ -1,4 +1,4 @@
-"""The API server's audit policy: who changed what and who read secrets, without the control plane's chatter."""
+"""API server audit policy, which logs changes and Secret reads but not routine control plane traffic."""
 
 from typing import Any, Final
 
@@ -6,7 +6,7 @@ LOG: Final = "/var/log/kubernetes/audit/audit.log"
 MAX_AGE_DAYS: Final = 30
 MAX_FILES: Final = 10
 MAX_SIZE_MB: Final = 100
-"""With `MAX_FILES`: at most 1.1 GB a master."""
+"""Size limit per file. With `MAX_FILES`, the logs use at most 1.1 GB per node."""
 
 CONTROL_PLANE: Final = (
     "system:apiserver",
@@ -17,19 +17,19 @@ CONTROL_PLANE: Final = (
 
 
 def render() -> dict[str, Any]:
-    """The audit Policy; the first rule that matches decides."""
+    """Return the audit Policy. The first matching rule applies."""
     return {
         "apiVersion": "audit.k8s.io/v1",
         "kind": "Policy",
-        # A request that was received and answered is one event, not two.
+        # Log one event per request instead of two.
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "None", "nonResourceURLs": ["/livez*", "/readyz*", "/healthz*", "/version", "/openapi/*"]},
-            # Heartbeats: several a second, and each the same.
+            # Lease renewals are frequent and identical.
             {"level": "None", "resources": [{"group": "coordination.k8s.io", "resources": ["leases"]}]},
             {"level": "None", "resources": [{"group": "", "resources": ["events"]}]},
             {"level": "None", "resources": [{"group": "events.k8s.io", "resources": ["events"]}]},
-            # Metadata only: bodies would put the secrets into the log.
+            # Log only metadata, because request bodies contain secrets.
             {
                 "level": "Metadata",
                 "resources": [
@@ -45,7 +45,6 @@ def render() -> dict[str, Any]:
 
 
 def flags(policy_file: str) -> dict[str, str]:
-    """The API server's flags for this log."""
     return {
         "audit-policy-file": policy_file,
         "audit-log-path": LOG,

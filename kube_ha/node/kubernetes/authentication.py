@@ -1,21 +1,20 @@
-"""The API server's authentication: anonymous callers for exact paths only, users by OIDC where a stack says so."""
+"""API server authentication: anonymous access to a few exact paths, and optional OIDC for users."""
 
 from typing import Any, Final
 
 from kube_ha.node.boot.machine import Oidc
 
 ANONYMOUS_PATHS: Final = (
-    # Load balancers and kubelet probes carry no credentials.
+    # Load balancers and kubelet probes have no credentials.
     "/livez",
     "/readyz",
     "/healthz",
-    # `kubeadm join` reads whom to trust before it has any credential.
+    # `kubeadm join` reads the cluster CA before it has credentials.
     "/api/v1/namespaces/kube-public/configmaps/cluster-info",
 )
 
 
 def render(oidc: Oidc | None) -> dict[str, Any]:
-    """The API server's AuthenticationConfiguration."""
     return {
         "apiVersion": "apiserver.config.k8s.io/v1",
         "kind": "AuthenticationConfiguration",
@@ -25,8 +24,7 @@ def render(oidc: Oidc | None) -> dict[str, Any]:
 
 
 def _jwt(oidc: Oidc) -> dict[str, Any]:
-    # The prefix keeps a user of the identity provider from being named like one of the cluster's own, as
-    # `system:admin` or a group `system:masters`.
+    # The prefix prevents OIDC users and groups from taking built-in names such as `system:admin` or `system:masters`.
     claims: dict[str, Any] = {"username": {"claim": oidc.username_claim, "prefix": "oidc:"}}
     if oidc.groups_claim is not None:
         claims["groups"] = {"claim": oidc.groups_claim, "prefix": "oidc:"}

@@ -1,7 +1,7 @@
-"""Kubernetes' cluster-autoscaler on AWS: groups of workers with limits grow while pods wait, and shrink again.
+"""Manifests for cluster-autoscaler on AWS, which resizes worker groups within their limits.
 
-It runs on control plane nodes, in their network: it acts with the machine's role, which may change groups of workers
-alone. It finds them by their tags (`components/aws/self_managed/worker_group.py`).
+It runs in the host network of control plane nodes and uses the machine's IAM role, which may resize only worker groups.
+It discovers the groups by their tags.
 """
 
 from typing import Final
@@ -14,46 +14,45 @@ from kube_ha.node.kubernetes.workloads import CONFINED, Document, allowed, bound
 NAME: Final = "kube-ha-cluster-autoscaler"
 IMAGE: Final = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
 TAG: Final = "k8s.io/cluster-autoscaler"
-"""How the tags begin by which it finds groups, and learns what Nodes an empty one has."""
+"""Prefix of the tags that identify the groups and describe the Nodes of an empty group."""
 PORT: Final = 8085
 LEASE: Final = "cluster-autoscaler"
-"""As upstream's own manifests have it: of two that somebody installed, one acts."""
+"""Lease name from the upstream manifests, so that only one autoscaler acts if the user installs a second."""
 STATUS: Final = "cluster-autoscaler-status"
 
 
 def flags(machine: Machine) -> dict[str, str]:
-    """Its command-line flags."""
     return {
         "cloud-provider": "aws",
         "node-group-auto-discovery": f"asg:tag={TAG}/enabled,{TAG}/{machine.cluster}",
-        # Otherwise a Node on which any pod has an emptyDir stays for ever.
+        # Otherwise a Node with any emptyDir volume is never removed.
         "skip-nodes-with-local-storage": "false",
         "leader-elect-resource-name": LEASE,
-        # Asked for its health by this machine's kubelet, and by nobody else.
+        # Only the local kubelet needs this port, for health checks.
         "address": f"127.0.0.1:{PORT}",
     }
 
 
 def objects(machine: Machine) -> list[Document]:
-    """All that it consists of, the Deployment first."""
-    here = {"name": NAME, "namespace": NAMESPACE}
+    """Return all objects of the autoscaler, with the Deployment first."""
+    metadata = {"name": NAME, "namespace": NAMESPACE}
     return [
         deployment(machine),
         *allowed(NAME, cluster_rules()),
-        rbac("Role", here, rules=own_rules()),
-        bound(here, "Role", NAME, NAME),
+        rbac("Role", metadata, rules=own_rules()),
+        bound(metadata, "Role", NAME, NAME),
         budget(NAME),
     ]
 
 
 def cluster_rules() -> list[Document]:
-    """It reads what decides where pods can run, taints Nodes and evicts their pods."""
+    """Return RBAC rules to read scheduling inputs, taint Nodes and evict pods."""
     reads = {
         "": "namespaces nodes persistentvolumeclaims persistentvolumes pods replicationcontrollers services",
         "apps": "daemonsets replicasets statefulsets",
         "batch": "jobs",
         "policy": "poddisruptionbudgets",
-        # Without these it waits for ever; upstream's manifests lack them (seen with 1.36.1).
+        # Version 1.36.1 hangs without these permissions, which the upstream manifests omit.
         "resource.k8s.io": "deviceclasses resourceclaims resourceslices",
         "storage.k8s.io": "csidrivers csinodes csistoragecapacities storageclasses volumeattachments",
     }
@@ -70,17 +69,17 @@ def cluster_rules() -> list[Document]:
 
 
 def own_rules() -> list[Document]:
-    """The lease by which one replica leads, and where it says how it is."""
-    maps = {"apiGroups": [""], "resources": ["configmaps"]}
+    """Return RBAC rules for the leader election lease and the status ConfigMap."""
+    config_maps = {"apiGroups": [""], "resources": ["configmaps"]}
     return [
         *leading(LEASE),
-        {**maps, "verbs": ["create", "list", "watch"]},
-        {**maps, "resourceNames": [STATUS], "verbs": ["delete", "get", "update"]},
+        {**config_maps, "verbs": ["create", "list", "watch"]},
+        {**config_maps, "resourceNames": [STATUS], "verbs": ["delete", "get", "update"]},
     ]
 
 
 def deployment(machine: Machine) -> Document:
-    """A replica on several control plane nodes, one of which leads."""
+    """Return the Deployment, which runs on control plane nodes with leader election."""
     container = {
         "name": "autoscaler",
         "image": IMAGE,
@@ -97,7 +96,7 @@ def deployment(machine: Machine) -> Document:
     }
     pod = {
         "serviceAccountName": NAME,
-        # For the instance's credentials: pods are one hop too far away for them.
+        # The instance metadata hop limit blocks credentials for pods outside the host network.
         "hostNetwork": True,
         "priorityClassName": "system-cluster-critical",
         "securityContext": {

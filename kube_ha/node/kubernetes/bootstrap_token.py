@@ -1,4 +1,4 @@
-"""Bootstrap tokens: what a machine proves with that it may join, as the API server knows them. Pure but for chance."""
+"""Generate and validate the bootstrap tokens that machines use to join the cluster."""
 
 import base64
 import secrets
@@ -11,30 +11,30 @@ from kube_ha.node import platforms
 
 NAMESPACE: Final = "kube-system"
 LIFE: Final = timedelta(days=1)
-"""kubeadm's own default."""
+"""Token lifetime, which is kubeadm's default."""
 RENEW_BEFORE: Final = timedelta(hours=12)
-"""A machine that boots gets a token that is good for at least so long."""
-SECRET: Final = "worker-token"  # noqa: S105 - its name
-"""Name of the cloud's secret with a token, below the cluster's own."""
+"""Minimum remaining lifetime of the token that a booting machine receives."""
+SECRET: Final = "worker-token"  # noqa: S105 - a secret's name, not its value
+"""Name of the cloud secret that holds the token, relative to the cluster's prefix."""
 CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() if platform.worker_boot)
-"""The clouds whose workers read the token when they boot."""
+"""Clouds whose workers read the token at boot."""
 
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 
 
 def make() -> str:
-    """A new one: `abcdef.0123456789abcdef`."""
+    """Generate a random token such as `abcdef.0123456789abcdef`."""
     identity, secret = ("".join(secrets.choice(_ALPHABET) for _ in range(length)) for length in (6, 16))
     return f"{identity}.{secret}"
 
 
 def name(token: str) -> str:
-    """Of the Secret that makes a token good. Does not hold what is secret of it."""
+    """Return the name of the token's Secret. The name contains only the public token ID."""
     return f"bootstrap-token-{token.partition('.')[0]}"
 
 
 def manifest(token: str, expires: datetime) -> dict[str, Any]:
-    """The Secret; Kubernetes removes it when it has expired."""
+    """Return the token's Secret. Kubernetes deletes it when it expires."""
     identity, _, secret = token.partition(".")
     return {
         "apiVersion": "v1",
@@ -54,13 +54,12 @@ def manifest(token: str, expires: datetime) -> dict[str, Any]:
 
 
 def lasts(token: str, secret: Mapping[str, Any] | None, now: datetime) -> bool:
-    """Whether `token` is the one of this Secret and is good for long enough.
+    """Return whether `secret` matches the token and is valid for more than `RENEW_BEFORE`.
 
-    Args:
-        secret: as the API server has it; None where it has none.
+    `secret` is the Secret from the API server, or None if it does not exist.
     """
     if secret is None:
         return False
     content = {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}
-    same = f"{content['token-id']}.{content['token-secret']}" == token
-    return same and datetime.fromisoformat(content["expiration"].replace("Z", "+00:00")) - now > RENEW_BEFORE
+    matches = f"{content['token-id']}.{content['token-secret']}" == token
+    return matches and datetime.fromisoformat(content["expiration"].replace("Z", "+00:00")) - now > RENEW_BEFORE

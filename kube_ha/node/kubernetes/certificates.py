@@ -1,7 +1,7 @@
-"""Leaf certificates, issued on the machine that uses them from a CA's key pair.
+"""Issue leaf certificates from a CA's key pair on the machine that uses them.
 
-etcd and the API server's etcd client read their certificate files anew at each TLS handshake (`GetCertificate` and
-`GetClientCertificate` of etcd's transport.TLSInfo), so renewal is writing a file.
+etcd and the API server's etcd client reread their certificate files at each TLS handshake (`GetCertificate` and
+`GetClientCertificate` in etcd's transport.TLSInfo), so renewal needs no restart.
 """
 
 import hashlib
@@ -19,31 +19,31 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 LIFE: Final = timedelta(days=365)
-"""As kubeadm's own leaf certificates."""
+"""Certificate lifetime, the same as for kubeadm's leaf certificates."""
 
 BACKDATED: Final = timedelta(minutes=5)
-"""Clocks of machines differ: a certificate is already valid on one that is behind."""
+"""Allowance for clock skew, so that a new certificate is valid on a machine whose clock is behind."""
 
 RENEW_AFTER: Final = 2 / 3
-"""Part of its life after which a certificate is renewed: a third of a year is left to repair what hinders it."""
+"""Fraction of the lifetime after which a certificate is renewed. This leaves four months to fix a failing renewal."""
 
 
 class CertificateError(ValueError):
-    """A secret does not hold the key pair that it should."""
+    """A secret does not contain a valid key pair."""
 
 
 @dataclass(frozen=True)
 class KeyPair:
-    """A certificate and its key, PEM."""
+    """PEM-encoded certificate and private key."""
 
     certificate: bytes
-    """Of a CA: its own first, then those of its other generations that are trusted."""
+    """Certificate. For a CA, the signing certificate comes first, followed by the other trusted generations."""
     key: bytes
 
 
 @dataclass(frozen=True)
 class Request:
-    """The subject and usage of a leaf certificate."""
+    """Subject and usage of a leaf certificate."""
 
     common_name: str
     organization: str | None = None
@@ -55,18 +55,14 @@ class Request:
 
 
 def public_key_hash(certificate: bytes) -> str:
-    """kubeadm's pin of a CA: the sha256 of its public key."""
+    """Return the SHA-256 of a CA's public key, in the format that kubeadm uses for pinning."""
     key = x509.load_pem_x509_certificate(certificate).public_key()
     der = key.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
     return f"sha256:{hashlib.sha256(der).hexdigest()}"
 
 
 def authority(secret: bytes, name: str) -> KeyPair:
-    """The key pair in a secret `{"certificate": pem, "key": pem}`.
-
-    Raises:
-        CertificateError: the secret called `name` is something else.
-    """
+    """Parse a secret of the form `{"certificate": pem, "key": pem}`, or raise `CertificateError`."""
     try:
         document = json.loads(secret)
         return KeyPair(certificate=document["certificate"].encode(), key=document["key"].encode())
@@ -77,12 +73,12 @@ def authority(secret: bytes, name: str) -> KeyPair:
 
 
 def signing(certificates: bytes) -> bytes:
-    """Of a CA's certificates the one that signs, PEM."""
+    """Return the first certificate of a CA bundle, which is the signing certificate."""
     return x509.load_pem_x509_certificate(certificates).public_bytes(serialization.Encoding.PEM)
 
 
 def issue(issuer: KeyPair, request: Request, now: datetime | None = None) -> KeyPair:
-    """A new ECDSA P-256 key and its certificate, signed by `issuer`."""
+    """Generate an ECDSA P-256 key and a certificate signed by `issuer`."""
     now = now or datetime.now(UTC)
     issuer_certificate = x509.load_pem_x509_certificate(issuer.certificate)
     key = ec.generate_private_key(ec.SECP256R1())
@@ -110,7 +106,7 @@ def issue(issuer: KeyPair, request: Request, now: datetime | None = None) -> Key
 
 
 def good(leaf: KeyPair, issuer: bytes, request: Request, now: datetime | None = None) -> bool:
-    """Whether `leaf` is signed by the certificate `issuer`, says what `request` says, and is not due for renewal."""
+    """Return whether `leaf` is signed by `issuer`, matches `request` and is not due for renewal."""
     now = now or datetime.now(UTC)
     try:
         certificate = x509.load_pem_x509_certificate(leaf.certificate)
@@ -127,10 +123,9 @@ def good(leaf: KeyPair, issuer: bytes, request: Request, now: datetime | None = 
 
 
 def renewal_time(certificate: bytes) -> datetime:
-    """When a PEM certificate is due to be renewed."""
     parsed = x509.load_pem_x509_certificate(certificate)
-    life = parsed.not_valid_after_utc - parsed.not_valid_before_utc
-    return parsed.not_valid_before_utc + life * RENEW_AFTER
+    lifetime = parsed.not_valid_after_utc - parsed.not_valid_before_utc
+    return parsed.not_valid_before_utc + lifetime * RENEW_AFTER
 
 
 def _subject(request: Request) -> x509.Name:
@@ -153,8 +148,8 @@ def _alternatives_of(certificate: x509.Certificate) -> set[x509.GeneralName]:
 
 
 def _extended_usages(request: Request) -> Sequence[x509.ObjectIdentifier]:
-    wanted = ((request.server, ExtendedKeyUsageOID.SERVER_AUTH), (request.client, ExtendedKeyUsageOID.CLIENT_AUTH))
-    return [usage for is_wanted, usage in wanted if is_wanted]
+    usages = ((request.server, ExtendedKeyUsageOID.SERVER_AUTH), (request.client, ExtendedKeyUsageOID.CLIENT_AUTH))
+    return [usage for enabled, usage in usages if enabled]
 
 
 def _key_usage() -> x509.KeyUsage:
@@ -166,21 +161,21 @@ def _key_usage() -> x509.KeyUsage:
 
 def _authority_identifier(issuer: x509.Certificate) -> x509.AuthorityKeyIdentifier:
     try:
-        own = issuer.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
+        key_identifier = issuer.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
     except x509.ExtensionNotFound:
         return x509.AuthorityKeyIdentifier.from_issuer_public_key(_certified_key(issuer))
-    return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(own)
+    return x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(key_identifier)
 
 
 def _certified_key(certificate: x509.Certificate) -> ec.EllipticCurvePublicKey | rsa.RSAPublicKey:
     key = certificate.public_key()
     if not isinstance(key, ec.EllipticCurvePublicKey | rsa.RSAPublicKey):
-        raise CertificateError(f"an authority's key is ECDSA or RSA, got {type(key).__name__}")
+        raise CertificateError(f"expected an ECDSA or RSA key for a CA, got {type(key).__name__}")
     return key
 
 
 def _private_key(pair: KeyPair) -> ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey:
     key = serialization.load_pem_private_key(pair.key, password=None)
     if not isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
-        raise CertificateError(f"an authority's key is ECDSA or RSA, got {type(key).__name__}")
+        raise CertificateError(f"expected an ECDSA or RSA key for a CA, got {type(key).__name__}")
     return key

@@ -1,8 +1,7 @@
-"""The cloud's controller manager: what tells Nodes what their machines are, and removes those of machines that ended.
+"""Manifests for the cloud controller manager, which initializes Nodes and deletes the Nodes of terminated machines.
 
-Of its controllers two run: the one that initialises Nodes and the one that deletes them; where the stack wants it the
-one that makes load balancers for Services too. Routes to pods are the agents' (`agent/routes.py`), which serve a route
-table in each zone where its own knows one alone.
+The Service load balancer controller is optional. The route controller is off, because it supports only one route table.
+The agent's `routes` step maintains a route table in each zone instead.
 """
 
 from typing import Final
@@ -20,35 +19,34 @@ IMAGES: Final = {
         for minor, version in {"v1.37": "1.37.0", "v1.36": "1.36.1"}.items()
     }
 }
-"""Cloud → its controller's image by Kubernetes' minor version; machines have it. The other clouds have none."""
+"""Controller image by cloud and Kubernetes minor version, preloaded on machines. Other clouds have no controller."""
 
 NAME: Final = "cloud-controller-manager"
 CONFIGURATION: Final = "/etc/kube-ha/cloud.conf"
 PORT: Final = 10258
-"""Its own default."""
+"""The controller manager's default port."""
 
 CONTROLLERS: Final = ("cloud-node-controller", "cloud-node-lifecycle-controller")
 
 MASTERS: Final[Document] = {"apiGroup": GROUP, "kind": "User", "name": "system:kube-controller-manager"}
-"""As whom a master gives the lease back (`agent/leases.py`)."""
+"""User that the agent uses to release the lease. See `agent/kubernetes/leases.py`."""
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """A replica on each master, one of which leads; nothing where the cloud has no controller."""
+    """Return all objects of the cloud controller manager, or an empty list if the cloud has none."""
     if machine.cloud not in IMAGES:
         return []
     return [account(NAME), *permissions(), configuration(machine), daemon_set(machine)]
 
 
 def flags(machine: Machine) -> dict[str, str]:
-    """Its command-line flags."""
     balancing = [service_balancers.CONTROLLER] if machine.kubernetes.load_balancers else []
     return {
         "cloud-provider": machine.cloud,
         "cloud-config": CONFIGURATION,
         "cluster-name": machine.cluster,
         "controllers": ",".join([*CONTROLLERS, *balancing]),
-        # Asked for its health by this machine's kubelet, and by nobody else.
+        # Only the local kubelet needs this port, for health checks.
         "bind-address": "127.0.0.1",
         "secure-port": str(PORT),
         "webhook-secure-port": "0",
@@ -58,7 +56,7 @@ def flags(machine: Machine) -> dict[str, str]:
 
 
 def permissions() -> list[Document]:
-    """Its permissions: Nodes and events, and one Lease."""
+    """Return the RBAC objects for Nodes, events and the leader election lease."""
     nodes = {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "watch", "patch", "update", "delete"]}
     status = {"apiGroups": [""], "resources": ["nodes/status"], "verbs": ["patch"]}
     events = {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch", "update"]}
@@ -68,7 +66,7 @@ def permissions() -> list[Document]:
         bound({"name": cluster}, "ClusterRole", cluster, NAME),
         rbac("Role", _metadata(), rules=leading(NAME)),
         bound(_metadata(), "Role", NAME, NAME, MASTERS),
-        # Whose certificates its own endpoint trusts.
+        # This role lets its HTTPS endpoint read the client CAs to trust.
         bound(
             {**_metadata(), "name": f"{NAME}-authentication"}, "Role", "extension-apiserver-authentication-reader", NAME
         ),
@@ -76,8 +74,7 @@ def permissions() -> list[Document]:
 
 
 def permissions_to_balance() -> list[Document]:
-    """Its further permissions if it makes load balancers: telling Services where they are reached, and keeping
-    those whose load balancer is still there."""
+    """Return the extra RBAC objects for load balancers, needed to update a Service's addresses and finalizer."""
     name = f"kube-ha:{NAME}:{service_balancers.CONTROLLER}"
     services = {"apiGroups": [""], "resources": ["services"], "verbs": ["get", "list", "watch"]}
     status = {"apiGroups": [""], "resources": ["services/status"], "verbs": ["patch"]}
@@ -88,7 +85,7 @@ def permissions_to_balance() -> list[Document]:
 
 
 def configuration(machine: Machine) -> Document:
-    """Its configuration file, which names the cluster, so that no instance needs a tag for it."""
+    """Return the ConfigMap with the cloud configuration. It names the cluster, so instances need no cluster tag."""
     region = kubelet.region(machine.cloud, machine.zone)
     content = f"[Global]\nRegion = {region}\nKubernetesClusterID = {machine.cluster}\n"
     if machine.kubernetes.load_balancers:
@@ -102,13 +99,13 @@ def configuration(machine: Machine) -> Document:
 
 
 def daemon_set(machine: Machine) -> Document:
-    """It runs on control plane nodes alone, before any Node is initialised and any pod network is there."""
+    """Return the DaemonSet. It runs on control plane nodes before Nodes are initialized or a pod network exists."""
     folder = CONFIGURATION.rpartition("/")[0]
     container = {
         "name": NAME,
         "image": IMAGES[machine.cloud][machine.kubernetes.version.rpartition(".")[0]],
         "args": [f"--{name}={value}" for name, value in flags(machine).items()],
-        # This master's own API server, as the other controllers have it, without kube-proxy in between.
+        # Use the local API server without kube-proxy, as the other controllers do.
         "env": [
             {"name": "KUBERNETES_SERVICE_HOST", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}},
             {"name": "KUBERNETES_SERVICE_PORT", "value": str(API_PORT)},
@@ -123,7 +120,7 @@ def daemon_set(machine: Machine) -> Document:
         "securityContext": {
             **CONFINED,
             "runAsNonRoot": True,
-            # AWS's image names nobody.
+            # AWS's image does not set a user.
             "runAsUser": 65532,
             "runAsGroup": 65532,
         },
@@ -131,7 +128,7 @@ def daemon_set(machine: Machine) -> Document:
     }
     pod = {
         "serviceAccountName": NAME,
-        # Also for the instance's credentials: pods are one hop too far away for them.
+        # The instance metadata hop limit also blocks credentials for pods outside the host network.
         "hostNetwork": True,
         "priorityClassName": "system-node-critical",
         "securityContext": {"seccompProfile": {"type": "RuntimeDefault"}},

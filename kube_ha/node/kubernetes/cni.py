@@ -1,4 +1,4 @@
-"""The pod network: the reference plugins on a bridge of each node, and routes that the cloud keeps between nodes."""
+"""Pod network configuration: the reference CNI plugins on a bridge per node, with cloud routes between nodes."""
 
 import ipaddress
 from typing import Any, Final
@@ -6,36 +6,31 @@ from typing import Any, Final
 BINARIES: Final = "/opt/cni/bin"
 CONFIGURATION: Final = "/etc/cni/net.d/10-kube-ha.conflist"
 TEMPLATE: Final = "/etc/kube-ha/pod-network.template"
-"""Not in the folder of `CONFIGURATION`, of which all is read."""
+"""Template path. It is outside the CNI configuration directory, because every file there is read."""
 RULES: Final = "/etc/kube-ha/pods.nft"
 METADATA: Final = "169.254.169.254"
-"""The address at which clouds tell a machine who it is, and give it the credentials of its role."""
+"""Address of the instance metadata service, which also provides the credentials of the machine's role."""
 BRIDGE: Final = "cni0"
 
 
 NODE_PREFIX: Final = 24
-"""Of each Node's part of the pod network, as the controller manager deals them out."""
+"""Prefix length of the pod CIDR that the controller manager assigns to each Node."""
 
 
 class PodCidrError(ValueError):
-    """A Node's pod CIDR that no pod network can be made from."""
+    """A Node's pod CIDR is invalid."""
 
 
 def render(node_cidr: str, pod_cidr: str) -> dict[str, Any]:
-    """The conflist of a node that has `node_cidr` of the cluster's `pod_cidr`.
-
-    Raises:
-        PodCidrError: `node_cidr` is not a Node's part of `pod_cidr`.
-    """
+    """Return the CNI conflist for a node, or raise `PodCidrError` if `node_cidr` is invalid."""
     check(node_cidr, pod_cidr)
     return _conflist(node_cidr)
 
 
 def check(node_cidr: str, pod_cidr: str) -> None:
-    """A Node may say what it likes when it registers; the network sends it no more than a Node's part.
+    """Raise `PodCidrError` unless `node_cidr` is a /24 inside `pod_cidr`.
 
-    Raises:
-        PodCidrError: `node_cidr` is not one of `pod_cidr`.
+    A Node can register with any pod CIDR, so this check limits the traffic that the network routes to it.
     """
     cluster = ipaddress.IPv4Network(pod_cidr)
     try:
@@ -47,7 +42,7 @@ def check(node_cidr: str, pod_cidr: str) -> None:
 
 
 def template() -> dict[str, Any]:
-    """The conflist of a node without an agent: containerd fills in the pod CIDR when the kubelet tells it."""
+    """Return the conflist template for workers. containerd fills in the pod CIDR that it receives from the kubelet."""
     return _conflist("{{.PodCIDR}}")
 
 
@@ -60,9 +55,10 @@ def _conflist(subnet: str) -> dict[str, Any]:
                 "type": "bridge",
                 "bridge": BRIDGE,
                 "isGateway": True,
-                # A pod reaches itself through its own Service.
+                # This lets a pod reach itself through its own Service.
                 "hairpinMode": True,
-                # The plugin would hide a pod's address from pods of other nodes too: `rules` do not.
+                # The plugin would also masquerade traffic to pods on other nodes. `rules` masquerades only external
+                # traffic.
                 "ipMasq": False,
                 "ipam": {
                     "type": "host-local",
@@ -76,18 +72,18 @@ def _conflist(subnet: str) -> dict[str, Any]:
 
 
 def replaceable(path: str) -> bool:
-    """Whether a plugin of the user's may overwrite this file: Calico brings `portmap`, `loopback` and `host-local`."""
+    """Return whether a user's network plugin may overwrite this file, as Calico does with `portmap` and others."""
     return path.startswith(f"{BINARIES}/")
 
 
 def rules(pod_cidr: str | None, service_cidr: str) -> str:
-    """An nftables script, loaded as a whole before containerd starts: what pods may reach, and with which address.
+    """Render the nftables script for pod traffic, which is loaded atomically before containerd starts.
 
-    `pod_cidr`: pods leave this network with their node's address. None: a plugin of the user's sees to that.
+    Traffic that leaves `pod_cidr` is masqueraded. If `pod_cidr` is None, the user's network plugin does that.
 
-    Until kube-proxy has written its rules, the default route would take a request for a Service to whoever has that
-    address outside. Dropped, it leaves no connection behind, so the client's next SYN is translated. Only at the
-    machine's own interfaces (eth0, ens5, enX0): Calico's eBPF mode routes Services to a device of its own.
+    Untranslated Service traffic is dropped. Before kube-proxy writes its rules, the default route would send it out of
+    the cluster. A dropped packet leaves no conntrack entry, so the client's next SYN is translated. The rule covers
+    only the machine's own interfaces (eth0, ens5, enX0), because Calico's eBPF mode routes Services to its own device.
     """
     translation = f"""\
   chain postrouting {{

@@ -1,4 +1,4 @@
-"""containerd: its configuration and its systemd unit."""
+"""Render containerd's configuration and systemd unit."""
 
 from collections.abc import Iterable
 from typing import Final
@@ -9,19 +9,20 @@ from kube_ha.node.kubernetes.kubelet import Host
 UNIT: Final = "containerd.service"
 CONFIGURATION: Final = "/etc/containerd/config.toml"
 SANDBOX_IMAGE: Final = "registry.k8s.io/pause:3.10.2"
-"""The image that Kubernetes 1.37 wants (`kubeadm config images list`)."""
+"""Pause image that Kubernetes 1.37 expects (see `kubeadm config images list`)."""
 
 
 def render(host: Host, pod_network: str = "", images: Iterable[str] = ()) -> str:
-    """The configuration, in containerd 2's format.
+    """Render the configuration for containerd 2.
 
-    `images`: those that came with the machine. The kubelet removes none of them to make room, since they could not be
-    pulled again where no registry is.
-    `pod_network`: path of a template from which containerd writes the pod network's configuration once the kubelet
-    knows the Node's pod CIDR; none where an agent writes it.
+    Args:
+        host: Properties of the machine.
+        pod_network: Path of the CNI template that containerd fills in with the Node's pod CIDR. Empty if the agent
+            writes the CNI configuration.
+        images: Preloaded images. They are pinned against garbage collection, because a registry may be unreachable.
     """
     systemd_cgroup = "false" if host.cgroup_v1 or host.container else "true"
-    # A container may not lower its OOM score below its own, and runc fails when told to.
+    # A container cannot lower its OOM score, and runc fails if it tries.
     restrict = "true" if host.container else "false"
     template = f'  conf_template = "{pod_network}"\n' if pod_network else ""
     pinned = "".join(f'  image-{number} = "{name}"\n' for number, name in enumerate(sorted(images)))
@@ -48,7 +49,7 @@ version = 3
 
 
 def service(executable: str = "/opt/kube-ha/bin/containerd") -> str:
-    """The unit: as the project's own, with binaries where the artifacts are."""
+    """Render containerd's upstream unit, adapted to kube-ha's binary paths."""
     return f"""\
 [Unit]
 Description=containerd: runs containers

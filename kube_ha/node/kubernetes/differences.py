@@ -1,14 +1,14 @@
-"""How two versions of an object differ, for people: a line for each value, without what changes by itself. Pure."""
+"""Human-readable diff of two versions of a Kubernetes object, with one line per changed value."""
 
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 HIDDEN: Final = ("data", "stringData", "metadata.annotations")
-"""Of a Secret: annotations may hold a copy of all of it."""
+"""Secret fields whose values are hidden. Annotations can contain a copy of the whole Secret."""
 
 BY_ITSELF: Final = ("metadata.managedFields", "metadata.resourceVersion", "metadata.generation")
-"""Says only that something else changed."""
+"""Fields that change with every update and are left out of the diff."""
 
 COPY: Final = "kubectl.kubernetes.io/last-applied-configuration"
 
@@ -16,8 +16,8 @@ Values = Mapping[str, Any]
 
 
 def differences(old: Values | None, new: Values | None) -> list[str]:
-    """From one version to the next; None is an object that does not exist."""
-    before, after = (dict(values(one)) if one else {} for one in (old, new))
+    """Return the diff lines from `old` to `new`. None means that the object does not exist."""
+    before, after = (dict(values(obj)) if obj else {} for obj in (old, new))
     secret = (new or old or {}).get("kind") == "Secret"
     return [
         line(path, before, after, hidden=secret and path.startswith(HIDDEN))
@@ -27,8 +27,8 @@ def differences(old: Values | None, new: Values | None) -> list[str]:
 
 
 def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
-    """The change of one value."""
-    old, new = ("(hidden)" if hidden else json.dumps(one.get(path), ensure_ascii=False) for one in (before, after))
+    """Format the change of one value."""
+    old, new = ("(hidden)" if hidden else json.dumps(obj.get(path), ensure_ascii=False) for obj in (before, after))
     if path not in before:
         return f"+ {path}: {new}"
     if path not in after:
@@ -37,7 +37,7 @@ def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
 
 
 def values(one: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Every value with its path. An item of a list is known by its name, where all have one."""
+    """Yield each leaf value with its path. List items are identified by name if all of them have a unique name."""
     if path in BY_ITSELF or path.endswith(COPY):
         return
     if isinstance(one, Mapping) and one:
@@ -45,8 +45,8 @@ def values(one: Any, path: str = "") -> Iterator[tuple[str, Any]]:
             yield from values(value, f"{path}.{name}" if path else name)
     elif isinstance(one, list) and one:
         names = [item.get("name") if isinstance(item, Mapping) else None for item in one]
-        known = None not in names and len(set(names)) == len(names)
+        has_unique_names = None not in names and len(set(names)) == len(names)
         for number, item in enumerate(one):
-            yield from values(item, f"{path}[{names[number] if known else number}]")
+            yield from values(item, f"{path}[{names[number] if has_unique_names else number}]")
     else:
         yield path, one

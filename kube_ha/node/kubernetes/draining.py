@@ -1,4 +1,4 @@
-"""How `worker_drain.py` runs on a worker: one file and one unit, which systemd stops before the kubelet."""
+"""Install `worker_drain.py` on a worker as one file and one unit, which systemd stops before the kubelet."""
 
 from pathlib import Path
 from typing import Final
@@ -10,12 +10,11 @@ UNIT: Final = "kube-ha-drain.service"
 
 
 def program() -> str:
-    """Its source."""
+    """Return the source of `worker_drain.py`."""
     return Path(worker_drain.__file__).read_text(encoding="utf-8")
 
 
 def service(endpoint: str, lifecycle_hook: str) -> str:
-    """The unit."""
     return f"""\
 [Unit]
 Description=kube-ha: pods leave this worker before it ends

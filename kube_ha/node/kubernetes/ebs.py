@@ -1,7 +1,7 @@
-"""Volumes on AWS: the EBS CSI driver, and the default StorageClass under the stack's own key.
+"""Manifests for the EBS CSI driver, and a default StorageClass that encrypts with the stack's KMS key.
 
-The driver's controller runs on control plane nodes, in their network: it acts with the machine's role, which no pod's
-network reaches.
+The controller runs in the host network of control plane nodes, so that it can use the machine's IAM role. That role is
+not reachable from the pod network.
 """
 
 from collections.abc import Mapping, Sequence
@@ -37,8 +37,11 @@ SIDECARS: Final = {
         "csi-node-driver-registrar": "v2.18.0-eksbuild.6",
     }.items()
 }
-"""As the driver's own Helm chart names them, without digests: that of an image for several architectures stands nowhere
-but in the registry. Older releases have published digests, but their images trust a revoked CA."""
+"""Sidecar images as named in the driver's Helm chart.
+
+They have no digests, because multi-architecture digests are published only in the registry. Older releases have
+published digests, but their images trust a revoked CA.
+"""
 
 CONTROLLER: Final = "kube-ha-ebs-controller"
 NODE: Final = "kube-ha-ebs-node"
@@ -48,23 +51,22 @@ PLUGIN: Final = f"{KUBELET}/plugins/{DRIVER}"
 LEASES: Final = tuple(
     prefix + DRIVER.replace(".", "-") for prefix in ("", "external-attacher-leader-", "external-resizer-")
 )
-"""By which each of its sidecars elects one of its replicas."""
+"""Leader election leases of the sidecars."""
 RESERVED_ATTACHMENTS: Final = 2
-"""Disks of a machine that are no pod's: the system's, and a member's."""
+"""Attachment slots reserved for the root volume and the etcd volume."""
 
 
 def encrypted(key: str) -> Document:
-    """The StorageClass of volumes under a key."""
+    """Return a default StorageClass that encrypts volumes with this KMS key."""
     return default(STORAGE_CLASS, DRIVER, {"type": "gp3", "encrypted": "true", "kmsKeyId": key})
 
 
 def storage_class(machine: Machine) -> Document:
-    """Under the stack's own key, by the name that it always has."""
+    """Return the StorageClass for the stack's KMS key, which is referenced by its fixed alias."""
     return encrypted(f"alias/kube-ha/{machine.cluster}")
 
 
 def csi_driver() -> Document:
-    """The driver's CSIDriver object."""
     return {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "CSIDriver",
@@ -74,11 +76,11 @@ def csi_driver() -> Document:
 
 
 def objects(machine: Machine) -> list[Document]:
-    """All that it consists of, but the StorageClass."""
+    """Return all objects of the driver except the StorageClass."""
     reads = ["get", "list", "watch"]
 
-    def rule(group: str, resources: str, *more: str) -> Document:
-        return {"apiGroups": [group], "resources": resources.split(), "verbs": [*reads, *more]}
+    def rule(group: str, resources: str, *extra_verbs: str) -> Document:
+        return {"apiGroups": [group], "resources": resources.split(), "verbs": [*reads, *extra_verbs]}
 
     storage = "storage.k8s.io"
     controller = [
@@ -91,7 +93,7 @@ def objects(machine: Machine) -> list[Document]:
         rule(storage, "volumeattachments", "patch"),
         {"apiGroups": [storage], "resources": ["volumeattachments/status"], "verbs": ["patch"]},
     ]
-    # Nothing is changed from workers: whoever breaks out of a pod there has these rights too.
+    # The node plugin is read-only, because an attacker who escapes a pod on a worker gains its permissions.
     node = [rule("", "nodes"), rule(storage, "csinodes volumeattachments")]
     return [
         csi_driver(),
@@ -106,10 +108,10 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def controller_deployment(machine: Machine) -> Document:
-    """Makes, attaches and grows volumes: on control plane nodes, with their role."""
+    """Return the controller Deployment, which creates, attaches and resizes volumes with the node's IAM role."""
     driver = {
         "endpoint": "unix:///csi/csi.sock",
-        # Tags by which the role may change its own volumes alone, and by which `make down` finds them.
+        # This tag limits the IAM role to the cluster's own volumes, and lets `kube-ha down` find them.
         "k8s-tag-cluster-id": machine.cluster,
     }
     common = {"csi-address": "/csi/csi.sock", "leader-election": "true"}
@@ -127,7 +129,7 @@ def controller_deployment(machine: Machine) -> Document:
     ]
     pod = {
         "serviceAccountName": CONTROLLER,
-        # For the instance's credentials: pods are one hop too far away for them.
+        # The instance metadata hop limit blocks credentials for pods outside the host network.
         "hostNetwork": True,
         "priorityClassName": "system-cluster-critical",
         "securityContext": {
@@ -141,8 +143,10 @@ def controller_deployment(machine: Machine) -> Document:
 
 
 def node_daemon_set() -> Document:
-    """Formats and mounts volumes, wherever pods run. It identifies its machine by its Node: it needs neither the
-    metadata service nor a role."""
+    """Return the node plugin's DaemonSet, which formats and mounts volumes.
+
+    The plugin identifies its machine from the Node, so it needs neither instance metadata nor an IAM role.
+    """
     driver = {
         "endpoint": "unix:///csi/csi.sock",
         "csi-mount-point-prefix": f"{KUBELET}/plugins/kubernetes.io/csi/{DRIVER}/",
@@ -157,10 +161,10 @@ def node_daemon_set() -> Document:
         {"name": "kubelet", "mountPath": KUBELET, "mountPropagation": "Bidirectional"},
         {"name": "devices", "mountPath": "/dev"},
     ]
-    # On a Node that is drained it stays until the volumes are detached: otherwise another waits for them for minutes.
+    # During a drain, the plugin waits until volumes are detached. Otherwise the next Node waits minutes for them.
     plugin["lifecycle"] = {"preStop": {"exec": {"command": ["/bin/aws-ebs-csi-driver", "pre-stop-hook"]}}}
-    registers = _container("registrar", SIDECARS["csi-node-driver-registrar"], registrar)
-    registers["volumeMounts"].append({"name": "registration", "mountPath": "/registration"})
+    registrar_container = _container("registrar", SIDECARS["csi-node-driver-registrar"], registrar)
+    registrar_container["volumeMounts"].append({"name": "registration", "mountPath": "/registration"})
     folders = {
         "csi": (PLUGIN, "DirectoryOrCreate"),
         "kubelet": (KUBELET, "Directory"),
@@ -173,7 +177,7 @@ def node_daemon_set() -> Document:
         "securityContext": {"runAsUser": 0, "seccompProfile": {"type": "RuntimeDefault"}},
         "nodeSelector": {"kubernetes.io/os": "linux"},
         "tolerations": [{"operator": "Exists"}],
-        "containers": [plugin, registers],
+        "containers": [plugin, registrar_container],
         "volumes": [{"name": key, "hostPath": {"path": path, "type": kind}} for key, (path, kind) in folders.items()],
     }
     return workload("DaemonSet", NODE, pod, updateStrategy={"rollingUpdate": {"maxUnavailable": "10%"}})

@@ -1,8 +1,8 @@
-"""Encryption of what is secret before it reaches etcd, its disk and its snapshots.
+"""Encryption at rest for Secrets in etcd, on its disks and in its snapshots.
 
-The secret `encryption-at-rest` is `{"key": …}` as long as there was one generation, and `{"key": …, "key1": …, "key2":
-…}` afterwards: the key that encrypts, and every one that there ever was by the name that the API server puts before
-what it encrypts with it.
+Before the first rotation, the `encryption-at-rest` secret is `{"key": …}`. After that it is
+`{"key": …, "key1": …, "key2": …}`. `key` is the write key. The numbered entries hold every key ever used, under the
+name that the API server stores with the encrypted data.
 """
 
 import base64
@@ -12,39 +12,39 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 KEY_BYTES: Final = 32
-"""The key size of secretbox (XSalsa20 and Poly1305)."""
+"""Key size of secretbox (XSalsa20 and Poly1305)."""
 
 NAME: Final = re.compile(r"key([1-9][0-9]*)")
 
 
 def name(number: int) -> str:
-    """Of a generation's key, in the configuration and in etcd."""
+    """Return the name of a generation's key, as used in the configuration and in etcd."""
     return f"key{number}"
 
 
 def earlier(secret: Mapping[str, Any]) -> dict[str, str]:
-    """Name → key of every generation, where there was more than one."""
+    """Return the numbered keys by name. The result is empty before the first rotation."""
     return {field: str(key) for field, key in secret.items() if NAME.fullmatch(field)}
 
 
 def named(secret: Mapping[str, Any]) -> dict[str, str]:
-    """Name → key of every generation."""
+    """Return the keys of all generations by name."""
     return earlier(secret) or {name(1): str(secret["key"])}
 
 
 def generation(secret: Mapping[str, Any]) -> int:
-    """The number of the one that encrypts."""
-    return next(int(found.removeprefix("key")) for found, key in named(secret).items() if key == secret["key"])
+    """Return the generation number of the write key."""
+    return next(int(key_name.removeprefix("key")) for key_name, key in named(secret).items() if key == secret["key"])
 
 
 def render(keys: Mapping[str, str]) -> dict[str, Any]:
-    """The API server's EncryptionConfiguration.
+    """Return the API server's EncryptionConfiguration.
 
     Args:
-        keys: name → base64 of 32 bytes. The first one encrypts, the others only read.
+        keys: Base64-encoded 32-byte keys by name. The first key encrypts, and the others only decrypt.
 
     Raises:
-        ValueError: a key is not base64 or has another length. The message does not hold the key.
+        ValueError: A key is invalid. The message does not include the key.
     """
     for key in keys.values():
         check(key)
@@ -53,11 +53,11 @@ def render(keys: Mapping[str, str]) -> dict[str, Any]:
         "kind": "EncryptionConfiguration",
         "resources": [
             {
-                # `kube_ha/cli/rewriting.py` writes anew what is named here.
+                # A key rotation rewrites all objects of the resources listed here.
                 "resources": ["secrets"],
                 "providers": [
                     {"secretbox": {"keys": [{"name": name, "secret": key} for name, key in keys.items()]}},
-                    # Reads what a cluster wrote before it encrypted; nothing is written by it.
+                    # This provider only reads data that was written before encryption was enabled.
                     {"identity": {}},
                 ],
             }
@@ -66,10 +66,10 @@ def render(keys: Mapping[str, str]) -> dict[str, Any]:
 
 
 def check(key: str) -> None:
-    """Raises `ValueError` where it is no base64 of 32 bytes."""
+    """Raise `ValueError` unless the key is 32 bytes in base64."""
     try:
         length = len(base64.b64decode(key, validate=True))
     except binascii.Error:
-        raise ValueError("encryption-at-rest: the key is not base64; give the base64 of 32 random bytes") from None
+        raise ValueError("encryption-at-rest: the key is not base64; expected 32 random bytes in base64") from None
     if length != KEY_BYTES:
-        raise ValueError(f"encryption-at-rest: the key has {length} bytes; it takes {KEY_BYTES}")
+        raise ValueError(f"encryption-at-rest: the key has {length} bytes; expected {KEY_BYTES}")

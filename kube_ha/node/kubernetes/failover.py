@@ -1,8 +1,7 @@
-"""How `api_failover.py` runs on a node: one file and one unit, the same on masters and workers.
+"""Install `api_failover.py` as one file and one unit on control plane nodes and workers.
 
-Each node sees to its own clients. Were a lost API server only taken out of the EndpointSlice sooner, clients would stay
-on the connections that they have. A proxy on each node would answer in place of the API servers, and NetworkPolicies do
-not hold between a pod and its own node: pods that may not reach the API would.
+Each node handles its own clients. Removing a lost API server from the EndpointSlice sooner would not close existing
+connections. A proxy on each node would bypass NetworkPolicies, which do not apply between a pod and its own node.
 """
 
 import ipaddress
@@ -16,17 +15,16 @@ UNIT: Final = "kube-ha-api-failover.service"
 
 
 def program() -> str:
-    """Its source."""
+    """Return the source of `api_failover.py`."""
     return Path(api_failover.__file__).read_text(encoding="utf-8")
 
 
 def address(service_cidr: str) -> str:
-    """Of the Service `kubernetes`: the first of the Services' range, as each API server has it."""
+    """Return the cluster IP of the `kubernetes` Service, which is the first address of the Service range."""
     return str(ipaddress.ip_network(service_cidr)[1])
 
 
 def service(service_cidr: str) -> str:
-    """The unit."""
     return f"""\
 [Unit]
 Description=kube-ha: clients on this node leave an API server that is gone

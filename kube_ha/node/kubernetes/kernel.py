@@ -1,15 +1,15 @@
-"""The kernel's settings that pods need on every machine."""
+"""Kernel settings that pods need on every machine."""
 
 from typing import Final
 
 SYSCTLS: Final = {
-    # Pods are behind the machine.
+    # The machine routes traffic for its pods.
     "net.ipv4.ip_forward": "1",
-    # Answers between two pods of one bridge pass the rules that translated the Service's address.
+    # Replies between two pods on one bridge must pass the rules that translated the Service address.
     "net.bridge.bridge-nf-call-iptables": "1",
-    # A connection that a dead pod never answered is remembered for so many seconds. With the kernel's own 120, clients
-    # that came back from the same port were led to that pod when it had long left the Service (measured).
+    # Conntrack timeout in seconds for unanswered connections. With the default of 120, a client that reuses its source
+    # port is sent to a dead pod long after the pod has left the Service (measured).
     "net.netfilter.nf_conntrack_tcp_timeout_syn_sent": "3",
 }
 MODULES: Final = ("overlay", "br_netfilter", "nf_tables", "nf_conntrack")
-"""In a container, or built in, they cannot be loaded: whether the settings exist is what counts."""
+"""Kernel modules to load. Loading may fail in a container or if they are built in, so only the sysctls are checked."""

@@ -1,4 +1,4 @@
-"""kubeadm's configuration: one file that every phase of a master reads, and the patches to what phases write."""
+"""Render kubeadm's configuration file, and the patches for the manifests that kubeadm generates."""
 
 import json
 from collections.abc import Mapping
@@ -21,17 +21,17 @@ API_VERSION: Final = "kubeadm.k8s.io/v1beta4"
 CONFIGURATION: Final = "/etc/kubernetes/kubeadm.yaml"
 PATCHES: Final = "/etc/kubernetes/patches"
 POLICY: Final = "/etc/kubernetes/policy"
-"""Folder of the files that the API server's flags name; its static pod mounts it."""
+"""Directory of the API server's configuration files, which its static pod mounts."""
 AUTHENTICATION_FILE: Final = f"{POLICY}/authentication.json"
 ENCRYPTION_FILE: Final = f"{POLICY}/encryption.json"
 AUDIT_FILE: Final = f"{POLICY}/audit.json"
 PKI: Final = "/etc/kubernetes/pki"
 SIGNING_AUTHORITY: Final = f"{PKI}/signing-ca.crt"
-"""Of the certificates in ca.crt the one that signs."""
+"""File with only the signing certificate from ca.crt."""
 
 LEADER_ELECTION: Final = {
-    # A hard-killed leader is taken over in 17 s on average, 23 s at most. One that ends gracefully, at once: the
-    # scheduler gives its lease back, the agent the controller managers'.
+    # After a leader is killed, failover takes 17 s on average and 23 s at most. After a graceful stop it is immediate,
+    # because the scheduler releases its own lease and the agent releases the controller managers' leases.
     "leader-elect-lease-duration": "15s",
     "leader-elect-renew-deadline": "10s",
     "leader-elect-retry-period": "2s",
@@ -40,16 +40,19 @@ LEADER_ELECTION: Final = {
 STARTUP_PROBE: Final = {
     "initialDelaySeconds": 0, "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": START_SECONDS,
 }  # fmt: skip
-"""kubeadm asks every 10 s, and not before the first 10: whatever had been restarted was not Ready for 10 to 20 s. It
-waits 15 s for each answer, which would give one that hangs an hour."""
+"""Startup probe with a 1 s period and timeout.
+
+kubeadm's 10 s delay and period keep a restarted component unready for 10 to 20 s. With kubeadm's 15 s timeout, this
+failure threshold would give a hung component an hour.
+"""
 
 Document = dict[str, Any]
 
 
 def render(machine: Machine, host: Host, bootstrap_token: str | None = None) -> str:
-    """All of kubeadm's documents for a master, as a YAML stream (each document is JSON).
+    """Render all kubeadm documents for a control plane node as a YAML stream of JSON documents.
 
-    `bootstrap_token` is a secret and only the phase that uploads it needs it: without one the file holds none.
+    Pass `bootstrap_token` only for the phase that uploads it. Without the token, the file contains no secret.
     """
     documents = (
         initialisation(machine, bootstrap_token),
@@ -61,7 +64,6 @@ def render(machine: Machine, host: Host, bootstrap_token: str | None = None) -> 
 
 
 def initialisation(machine: Machine, bootstrap_token: str | None) -> Document:
-    """This machine's InitConfiguration."""
     labels = ",".join(f"{name}={value}" for name, value in kubelet.node_labels(machine).items())
     return {
         "apiVersion": API_VERSION,
@@ -81,7 +83,7 @@ def initialisation(machine: Machine, bootstrap_token: str | None) -> Document:
 
 
 def token(secret: str) -> Document:
-    """A bootstrap token, without which kubeadm does not set up how machines join. Workers get their own each."""
+    """Return a bootstrap token entry. kubeadm needs one to set up joining, although workers use other tokens."""
     return {
         "token": secret,
         "ttl": "1h0m0s",
@@ -91,7 +93,7 @@ def token(secret: str) -> Document:
 
 
 def cluster(machine: Machine) -> Document:
-    """The ClusterConfiguration, the same on every master."""
+    """Return the ClusterConfiguration, which is the same on every control plane node."""
     kubernetes = machine.kubernetes
     return {
         "apiVersion": API_VERSION,
@@ -117,7 +119,7 @@ def cluster(machine: Machine) -> Document:
             "certSANs": list(kubernetes.certificate_names),
             "extraArgs": [
                 *_arguments(api_server_flags(machine)),
-                # kubeadm leaves them in this order: the first one issues.
+                # kubeadm keeps this order, and the first issuer is used for new tokens.
                 *({"name": "service-account-issuer", "value": issuer} for issuer in pod_identity.issuers(machine)),
             ],
             "extraVolumes": [
@@ -130,7 +132,8 @@ def cluster(machine: Machine) -> Document:
                 {
                     **LEADER_ELECTION,
                     "cluster-signing-cert-file": SIGNING_AUTHORITY,
-                    # A single one that was cut off itself would take every worker for silent, and end their Services.
+                    # A single control plane node that is partitioned would mark all workers NotReady and empty their
+                    # Services.
                     **({"node-monitor-grace-period": f"{NODE_SILENT_SECONDS}s"} if kubernetes.masters > 1 else {}),
                     "profiling": "false",
                     "terminated-pod-gc-threshold": "1000",
@@ -142,39 +145,39 @@ def cluster(machine: Machine) -> Document:
 
 
 def api_server_flags(machine: Machine) -> dict[str, str]:
-    """The API server's flags beyond kubeadm's own."""
+    """Return the API server flags to add to kubeadm's defaults."""
     return {
         "authentication-config": AUTHENTICATION_FILE,
         "encryption-provider-config": ENCRYPTION_FILE,
         **audit.flags(AUDIT_FILE),
         "etcd-readycheck-timeout": f"{ETCD_READY_SECONDS}s",
         "shutdown-delay-duration": f"{shutdown_delay_seconds(machine.cloud)}s",
-        # It ends 2 s after its last request. Without, it waits a whole minute for watches, which end with nothing.
+        # Exit 2 s after the last request. Otherwise the server waits a full minute for watches that never finish.
         "shutdown-send-retry-after": "true",
         "profiling": "false",
-        # A pod's token is renewed after 48 minutes; without this flag an old one is taken for a year.
+        # A pod's token is renewed after 48 minutes. By default, the old token would stay valid for a year.
         "service-account-extend-token-expiration": "false",
         "tls-cipher-suites": ",".join(CIPHERS),
-        # HTTP/2 connections stay where they are for ever, so a master that returns would get none: one request in a
-        # thousand is told to connect anew. Alone, a master would only drop its clients.
+        # HTTP/2 connections never rebalance, so a restarted node would get no clients. This flag makes one request in a
+        # thousand reconnect. With a single node, it would only disconnect clients.
         **({"goaway-chance": "0.001"} if machine.kubernetes.masters > 1 else {}),
     }
 
 
 def proxy(machine: Machine, host: Host) -> Document:
-    """kube-proxy's configuration: nftables, since iptables mode is in maintenance and slower the more Services."""
+    """Return kube-proxy's configuration. It uses nftables, because iptables mode is legacy and scales worse."""
     return {
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
         "mode": "nftables",
         "clusterCIDR": machine.kubernetes.pod_cidr,
-        # The connection tracking limits are the host's; in a container they cannot be written, and trying is fatal.
+        # In a container, the conntrack limits belong to the host, and kube-proxy exits if it cannot write them.
         **({"conntrack": {"maxPerCore": 0, "min": 0}} if host.container else {}),
     }
 
 
 def patches(machine: Machine) -> Mapping[str, Document]:
-    """File name in `PATCHES` → patch, as kubeadm names them: target+type.json."""
+    """Return the patches by file name, in kubeadm's `target+type.json` format."""
     return {
         "kube-apiserver+strategic.json": {
             "spec": {
@@ -182,7 +185,7 @@ def patches(machine: Machine) -> Mapping[str, Document]:
                 "containers": [
                     {
                         "name": "kube-apiserver",
-                        # A lost quorum is not this process's fault, and restarting it makes the return slower.
+                        # Restarting the API server does not restore etcd's quorum and slows down recovery.
                         "livenessProbe": {"httpGet": {"path": "/livez?exclude=etcd"}},
                         "startupProbe": STARTUP_PROBE,
                     }
@@ -202,7 +205,7 @@ VERIFYING_KUBELETS: Final = (
     f"{PATCHES}/kube-apiserver-kubelets+json.json",
     [{"op": "add", "path": "/spec/containers/0/command/-", "value": f"--kubelet-certificate-authority={PKI}/ca.crt"}],
 )
-"""Path and content of the patch by which an API server insists that kubelets have a certificate of the CA."""
+"""Path and content of the patch that makes the API server verify kubelet certificates against the cluster CA."""
 
 
 def _arguments(flags: Mapping[str, str]) -> list[Document]:

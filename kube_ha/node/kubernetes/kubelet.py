@@ -1,4 +1,4 @@
-"""The kubelet: its configuration, as the machine it finds itself on needs it, and its systemd unit."""
+"""Render the kubelet's configuration and systemd unit."""
 
 from dataclasses import dataclass
 from typing import Any, Final
@@ -14,46 +14,46 @@ CIPHERS: Final = tuple(
     for key in ("ECDSA", "RSA")
     for cipher in ("AES_128_GCM_SHA256", "AES_256_GCM_SHA384", "CHACHA20_POLY1305_SHA256")
 )
-"""Of TLS 1.2, for kubelets and API servers; those of 1.3 are all strong."""
+"""TLS 1.2 cipher suites for kubelets and API servers. All TLS 1.3 suites are strong."""
 POD_PIDS: Final = 16384
-"""Processes and threads of a pod: more than programs have, and less than a machine, whose last a fork bomb takes."""
+"""PID limit per pod. It is high enough for normal programs, but stops a fork bomb from exhausting the machine."""
 CONFIGURATION: Final = "/var/lib/kubelet/config.yaml"
 REGION_LABEL: Final = "topology.kubernetes.io/region"
 ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 GROUP_LABEL: Final = "kube-ha/worker-group"
-"""Of each worker that a group started: the group's name."""
+"""Node label with the name of the worker's instance group."""
 LOCAL_PROVIDER: Final = local.PROVIDER
-"""The prefix of a local worker's provider ID; the end is the identity of its machine."""
+"""Prefix of a local worker's provider ID, which is followed by the machine ID."""
 CONTAINERD_SOCKET: Final = "unix:///run/containerd/containerd.sock"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Host:
-    """Properties detected on the machine, since the cloud does not decide them."""
+    """Properties that are detected on the machine because they do not depend on the cloud."""
 
     container: bool
-    """The machine is a container: it shares the host's kernel, disks and limits."""
+    """Whether the machine is a container that shares the host's kernel, disks and limits."""
     cgroup_v1: bool
     swap: bool
 
 
 def render(machine: Machine, host: Host) -> dict[str, Any]:
-    """The cluster's KubeletConfiguration: masters start with it, and `kubeadm join` gives it to workers."""
+    """Return the cluster's KubeletConfiguration, which workers also receive through `kubeadm join`."""
     return {
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
         "containerRuntimeEndpoint": CONTAINERD_SOCKET,
         "clusterDomain": machine.kubernetes.dns_domain,
         "rotateCertificates": True,
-        # Of the cluster's CA, once a master has approved it (`agent/kubelet_certificates.py`).
+        # Request a serving certificate from the cluster CA. The `kubelet-certificates` step approves it.
         "serverTLSBootstrap": True,
         "tlsCipherSuites": list(CIPHERS),
         "podPidsLimit": POD_PIDS,
-        # Renewed after a quarter of it.
+        # The kubelet renews its lease after a quarter of this duration.
         "nodeLeaseDurationSeconds": NODE_SILENT_SECONDS,
         "cgroupDriver": "cgroupfs" if host.cgroup_v1 or host.container else "systemd",
         **({"failCgroupV1": False} if host.cgroup_v1 else {}),
-        # A container sees the host's swap, which its owner may switch on at any time.
+        # A container sees the host's swap, which can be enabled at any time.
         **({"failSwapOn": False} if host.swap or host.container else {}),
         **(_in_a_container() if host.container else {}),
     }
@@ -61,27 +61,27 @@ def render(machine: Machine, host: Host) -> dict[str, Any]:
 
 def _in_a_container() -> dict[str, Any]:
     return {
-        # The disk is the host's: how full its owner keeps it says nothing about our pods.
+        # The disk belongs to the host, so its usage must not trigger eviction or image garbage collection.
         "evictionHard": {"memory.available": "100Mi"},
         "imageGCHighThresholdPercent": 100,
     }
 
 
 def master_patch() -> dict[str, Any]:
-    """The extra configuration of control plane nodes (kubeadm's patch target `kubeletconfiguration`)."""
+    """Return the patch for control plane nodes, for kubeadm's `kubeletconfiguration` target."""
     return {
-        # Back-off of up to 5 min would keep a master away long after the quorum that it crashed for is back.
+        # The default back-off of up to 5 minutes would keep a component down long after etcd regains quorum.
         "crashLoopBackOff": {"maxContainerRestartPeriod": "5s"},
     }
 
 
 def region(cloud: str, zone: str) -> str:
-    """The region of a zone, as each cloud names them: eu-west-1a, europe-west1-b, westeurope-1."""
+    """Return the region of a zone such as eu-west-1a, europe-west1-b or westeurope-1."""
     return platforms.named(cloud).region(zone)
 
 
 def node_labels(machine: Machine) -> dict[str, str]:
-    """The labels that a kubelet may give its own Node."""
+    """Return the topology labels that the kubelet sets on its Node."""
     return {
         REGION_LABEL: region(machine.cloud, machine.zone),
         ZONE_LABEL: machine.zone,
@@ -89,12 +89,12 @@ def node_labels(machine: Machine) -> dict[str, str]:
 
 
 def cloud_flags(provider_id: str) -> dict[str, str]:
-    """The flags of a kubelet whose Node waits, tainted, until the cloud's controller manager has found its machine."""
+    """Return the flags that keep the Node tainted until the cloud controller manager has initialized it."""
     return {"cloud-provider": "external", "provider-id": provider_id} if provider_id else {}
 
 
 def service(executable: str = "/opt/kube-ha/bin/kubelet") -> str:
-    """The kubelet's systemd unit, with the arguments that kubeadm writes."""
+    """Render the kubelet's systemd unit, which uses the arguments that kubeadm writes."""
     return f"""\
 [Unit]
 Description=kubelet: runs this machine's pods

@@ -1,7 +1,7 @@
-"""The default StorageClass of a local stack: folders on the node that a pod runs on, by local-path-provisioner.
+"""Default StorageClass of a local stack, backed by node directories through local-path-provisioner.
 
-The local cloud keeps them when it replaces the machine (`local/provider/roots.py`), and a new machine takes the old
-one's name, by which volumes find their node.
+The local cloud keeps these directories when it replaces a machine. The new machine has the same name, so volumes still
+find their node.
 """
 
 import json
@@ -13,51 +13,50 @@ from kube_ha.node.kubernetes.workloads import CONFINED, ON_CONTROL_PLANE, Docume
 
 VERSION: Final = "0.0.37"
 IMAGE: Final = f"localhost/kube-ha/local-path-provisioner:v{VERSION}"
-"""Made here, of the project's program and a shell: its own image lacks what makes a folder. Every machine has it."""
+"""Preloaded image built by kube-ha. It adds a shell, because the upstream image cannot create directories."""
 
 NAME: Final = "kube-ha-local-path"
-"""Not its project's own name for it: whoever installed it by hand keeps theirs."""
+"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
 PROVISIONER: Final = "kube-ha/local-path"
 STORAGE_CLASS: Final = "local-path"
 FOLDER: Final = "/var/lib/volumes"
-"""Of a machine; the local cloud keeps what is in it."""
+"""Volume directory on each machine, which the local cloud preserves."""
 
 PORT: Final = 8080
 
 CONFIGURATION: Final = {"nodePathMap": [{"node": "DEFAULT_PATH_FOR_NON_LISTED_NODES", "paths": [FOLDER]}]}
 SCRIPTS: Final = {
-    # Anybody's pod may write to its own volume, whatever its user.
+    # Mode 0777 lets a pod write to its volume as any user.
     "setup": 'set -eu\nmkdir -m 0777 -p "$VOL_DIR"\n',
     "teardown": 'set -eu\nrm -rf "$VOL_DIR"\n',
 }
 
 
 def storage_class() -> Document:
-    """For claims that name none."""
     return default(STORAGE_CLASS, PROVISIONER, {}, grows=False)
 
 
 def objects() -> list[Document]:
-    """The provisioner, which makes and removes the folders."""
+    """Return the objects of the provisioner, which creates and deletes the volume directories."""
     metadata = {"name": NAME, "namespace": NAMESPACE}
     reads = ["get", "list", "watch"]
-    changes = [*reads, "create", "patch", "update", "delete"]
-    cluster = [
+    writes = [*reads, "create", "patch", "update", "delete"]
+    cluster_rules = [
         {"apiGroups": [""], "resources": ["nodes", "persistentvolumeclaims"], "verbs": reads},
-        {"apiGroups": [""], "resources": ["persistentvolumes"], "verbs": changes},
+        {"apiGroups": [""], "resources": ["persistentvolumes"], "verbs": writes},
         {"apiGroups": [""], "resources": ["events"], "verbs": ["create", "patch"]},
         {"apiGroups": ["storage.k8s.io"], "resources": ["storageclasses"], "verbs": reads},
     ]
-    own = [
+    namespace_rules = [
         {"apiGroups": [""], "resources": ["configmaps", "pods/log"], "verbs": reads},
-        {"apiGroups": [""], "resources": ["pods"], "verbs": changes},
+        {"apiGroups": [""], "resources": ["pods"], "verbs": writes},
     ]
     data = {"config.json": json.dumps(CONFIGURATION), "helperPod.yaml": json.dumps(helper()), **SCRIPTS}
     return [
         account(NAME),
-        rbac("ClusterRole", {"name": NAME}, rules=cluster),
+        rbac("ClusterRole", {"name": NAME}, rules=cluster_rules),
         bound({"name": NAME}, "ClusterRole", NAME, NAME),
-        rbac("Role", metadata, rules=own),
+        rbac("Role", metadata, rules=namespace_rules),
         bound(metadata, "Role", NAME, NAME),
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data},
         deployment(),
@@ -65,7 +64,7 @@ def objects() -> list[Document]:
 
 
 def helper() -> Document:
-    """The pod that makes or removes a folder on its node."""
+    """Return the helper Pod that creates or deletes a directory on a node."""
     container = {"name": "helper-pod", "image": IMAGE, "imagePullPolicy": "Never"}
     return {
         "apiVersion": "v1",
@@ -80,7 +79,7 @@ def helper() -> Document:
 
 
 def deployment() -> Document:
-    """The provisioner runs on a control plane node, which is there before any worker."""
+    """Return the provisioner's Deployment. It runs on a control plane node, because those exist before any worker."""
     flags = {
         "provisioner-name": PROVISIONER,
         "namespace": NAMESPACE,
@@ -102,7 +101,7 @@ def deployment() -> Document:
             "runAsUser": 65532,
         },
     }
-    away = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 30}
+    eviction_toleration = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 30}
     pod = {
         "serviceAccountName": NAME,
         "priorityClassName": "system-cluster-critical",
@@ -110,9 +109,9 @@ def deployment() -> Document:
         **ON_CONTROL_PLANE,
         "tolerations": [
             *ON_CONTROL_PLANE["tolerations"],
-            *({"key": f"node.kubernetes.io/{state}", **away} for state in ("not-ready", "unreachable")),
+            *({"key": f"node.kubernetes.io/{state}", **eviction_toleration} for state in ("not-ready", "unreachable")),
         ],
         "containers": [container],
     }
-    # Two at once would both answer a claim.
+    # Two concurrent replicas would both provision the same claim.
     return workload("Deployment", NAME, pod, replicas=1, strategy={"type": "Recreate"})

@@ -1,6 +1,6 @@
-"""metrics-server, for `kubectl top` and the autoscaling of pods, unless the cluster has one of the user's.
+"""Manifests for metrics-server, which serves `kubectl top` and pod autoscaling.
 
-It runs on control plane nodes, which are there before any worker and bring its image along.
+It runs on control plane nodes, which exist before any worker and have its image preloaded.
 """
 
 from collections.abc import Mapping
@@ -14,17 +14,17 @@ VERSION: Final = "0.9.0"
 IMAGE: Final = f"registry.k8s.io/metrics-server/metrics-server:v{VERSION}"
 
 NAME: Final = "kube-ha-metrics-server"
-"""Not its project's own name for it: whoever installed it by hand keeps theirs."""
+"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
 API: Final = "v1beta1.metrics.k8s.io"
-"""There is one in a cluster, which says whose metrics-server answers."""
+"""Name of the cluster's single metrics APIService, which determines the metrics-server in use."""
 
 PORT: Final = 10250
 
 FLAGS: Final = {
-    # Its own certificate stays in memory. kubectl does not drain a node of a pod with an emptyDir unless it is told to.
+    # Keep the certificate in memory. An emptyDir volume would block `kubectl drain` without an extra flag.
     "cert-dir": "",
     "secure-port": str(PORT),
-    # Kubelets' certificates have their address, and the cluster's CA, which every pod knows, signs them.
+    # Kubelet certificates include the node's IP address and are signed by the cluster CA, which every pod trusts.
     "kubelet-preferred-address-types": "InternalIP",
     "kubelet-use-node-status-port": "true",
     "metric-resolution": "15s",
@@ -32,21 +32,25 @@ FLAGS: Final = {
 
 
 def ours(service: Mapping[str, Any]) -> bool:
-    """Whether an APIService leads to this one."""
+    """Return whether an APIService points to kube-ha's metrics-server."""
     return bool((service["spec"].get("service") or {}).get("name") == NAME)
 
 
 def objects(machine: Machine) -> list[Document]:
-    """All that it consists of, but the APIService."""
+    """Return all objects of metrics-server except the APIService."""
     metadata = {"name": NAME, "namespace": NAMESPACE}
     reads = {"verbs": ["get", "list", "watch"]}
-    asks = {"apiGroups": [""], "resources": ["nodes/metrics"], "verbs": ["get"]}
-    users = {"apiGroups": ["metrics.k8s.io"], "resources": ["nodes", "pods"], **reads}
+    node_metrics = {"apiGroups": [""], "resources": ["nodes/metrics"], "verbs": ["get"]}
+    user_rule = {"apiGroups": ["metrics.k8s.io"], "resources": ["nodes", "pods"], **reads}
     aggregated = {f"{GROUP}/aggregate-to-{role}": "true" for role in ("admin", "edit", "view")}
     return [
         account(NAME),
-        rbac("ClusterRole", {"name": NAME}, rules=[asks, {"apiGroups": [""], "resources": ["nodes", "pods"], **reads}]),
-        rbac("ClusterRole", {"name": f"{NAME}:users", "labels": aggregated}, rules=[users]),
+        rbac(
+            "ClusterRole",
+            {"name": NAME},
+            rules=[node_metrics, {"apiGroups": [""], "resources": ["nodes", "pods"], **reads}],
+        ),
+        rbac("ClusterRole", {"name": f"{NAME}:users", "labels": aggregated}, rules=[user_rule]),
         bound({"name": NAME}, "ClusterRole", NAME, NAME),
         bound({"name": f"{NAME}:auth-delegator"}, "ClusterRole", "system:auth-delegator", NAME),
         bound(metadata, "Role", "extension-apiserver-authentication-reader", NAME),
@@ -62,8 +66,7 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def api_service() -> Document:
-    """By which the API server passes questions on. While nobody answers them it holds up the deletion of namespaces, so
-    it is made when somebody does."""
+    """Return the APIService. Create it only once metrics-server is up, or it blocks the deletion of namespaces."""
     return {
         "apiVersion": "apiregistration.k8s.io/v1",
         "kind": "APIService",
@@ -72,7 +75,7 @@ def api_service() -> Document:
             "group": API.partition(".")[2],
             "version": API.partition(".")[0],
             "service": {"name": NAME, "namespace": NAMESPACE},
-            # It signs its certificate itself, as its project has it.
+            # metrics-server uses a self-signed certificate, as in the upstream manifests.
             "insecureSkipTLSVerify": True,
             "groupPriorityMinimum": 100,
             "versionPriority": 100,
@@ -81,7 +84,7 @@ def api_service() -> Document:
 
 
 def deployment(machine: Machine) -> Document:
-    """It runs on as many control plane nodes as CoreDNS has replicas."""
+    """Return the Deployment, which runs on control plane nodes with as many replicas as CoreDNS."""
     probe = {"port": PORT, "scheme": "HTTPS"}
     container = {
         "name": "metrics-server",

@@ -1,4 +1,4 @@
-"""Discovery of etcd for monitoring: members need not be Nodes, so a Service without pods names their addresses."""
+"""Service discovery for etcd metrics. Members may not be Nodes, so a Service without a selector lists them."""
 
 from typing import Any, Final
 
@@ -16,7 +16,7 @@ Document = dict[str, Any]
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """A headless Service, and its endpoints by zone: one that has lost its members keeps none."""
+    """Return a headless Service and one EndpointSlice per zone. A zone without members gets an empty slice."""
     ports = [{"name": ETCD_METRICS, "port": METRICS_PORT}, {"name": AGENT, "port": AGENT_PORT}]
     service = {
         "apiVersion": "v1",
@@ -28,7 +28,7 @@ def manifests(machine: Machine) -> list[Document]:
 
 
 def endpoints(machine: Machine, zone: str, ports: list[Document]) -> Document:
-    """The members of a zone."""
+    """Return the EndpointSlice for the members in a zone."""
     labels = {"kubernetes.io/service-name": SERVICE, "endpointslice.kubernetes.io/managed-by": "kube-ha", ZONE: zone}
     return {
         "apiVersion": "discovery.k8s.io/v1",

@@ -1,7 +1,7 @@
-"""Enforcement of NetworkPolicies on our pod network: kube-network-policies, on every Node.
+"""Manifests for kube-network-policies, which enforces NetworkPolicies on the built-in pod network.
 
-The kernel hands the first packet of each connection from or to a pod that a policy selects to it, by a queue. It fails
-open: while it does not run, connections are not judged. Otherwise a restart of it would be an outage of every such pod.
+The kernel queues the first packet of each connection of a selected pod for a verdict. The controller fails open: while
+it is not running, all connections are allowed. Otherwise each restart would cut off all selected pods.
 """
 
 from typing import Final
@@ -14,31 +14,30 @@ VERSION: Final = "0.8.0"
 IMAGE: Final = f"registry.k8s.io/networking/kube-network-policies:v{VERSION}"
 
 NAME: Final = "kube-ha-network-policies"
-"""Not its project's own name for it: whoever installed it by hand before goes on having both."""
+"""Object name. It differs from upstream's, so that a user's own installation is not overwritten."""
 
 RUNTIME: Final = "/var/run/nri"
-"""The socket on which containerd says which address a pod got, before the API does."""
+"""Directory of containerd's NRI socket, which reports a pod's address before the API does."""
 
 FLAGS: Final = {
     "fail-open": "true",
     "hostname-override": "$(NODE)",
-    # It is in the Node's own network.
+    # Bind to localhost, because the pod uses the host network.
     "metrics-bind-address": "127.0.0.1:9080",
 }
 
 
 def enforced(machine: Machine) -> bool:
-    """Whether it is there. A network plugin of the user's enforces policies itself, or does not."""
+    """Return whether kube-ha enforces NetworkPolicies. With a user's network plugin, that plugin is responsible."""
     return machine.kubernetes.pod_network and machine.kubernetes.network_policies
 
 
 def manifests(machine: Machine) -> list[Document]:
-    """The installed objects."""
+    """Return the objects to install, or an empty list if enforcement is off."""
     return objects() if enforced(machine) else []
 
 
 def objects() -> list[Document]:
-    """All that it consists of."""
     reads = {"verbs": ["list", "watch"]}
     rules = [
         {"apiGroups": [""], "resources": ["pods", "namespaces"], **reads},
@@ -53,7 +52,7 @@ def objects() -> list[Document]:
 
 
 def daemon_set() -> Document:
-    """It runs on every Node, from its first moment on."""
+    """Return the DaemonSet, which tolerates all taints so that it runs as soon as a Node exists."""
     container = {
         "name": "kube-network-policies",
         "image": IMAGE,

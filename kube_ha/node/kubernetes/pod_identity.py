@@ -1,7 +1,7 @@
-"""Pods that act in AWS as their service account's role: who issues their tokens, and what pods get to use them. Pure.
+"""IAM roles for service accounts on AWS: the token issuer, and the admission policy that injects tokens into pods.
 
-The annotation, the paths and the variables are those of EKS, so that charts need no change. The work of EKS' webhook
-a MutatingAdmissionPolicy does here, within the API server: nothing has to run, or can be dead while pods are created.
+The annotation, paths and environment variables match EKS, so charts work unchanged. A MutatingAdmissionPolicy replaces
+the EKS webhook, so pod creation does not depend on a separate server.
 """
 
 from typing import Final
@@ -15,36 +15,35 @@ AUDIENCE: Final = "sts.amazonaws.com"
 NAME: Final = "kube-ha-pod-identity"
 VOLUME: Final = "aws-iam-token"
 FOLDER: Final = "/var/run/secrets/eks.amazonaws.com/serviceaccount"
-TOKEN: Final = "token"  # noqa: S105 - a file's name
+TOKEN: Final = "token"  # noqa: S105 - a file name
 TOKEN_SECONDS: Final = 3600
-"""`make rotate-keys` retires a key when tokens of this age are over. The kubelet renews them in time."""
+"""Token lifetime. The kubelet renews tokens in time, and `kube-ha rotate-keys` waits this long to retire a key."""
 
 
 def bucket(uid: str) -> str:
-    """Of the documents by which AWS knows the cluster's tokens."""
+    """Return the name of the bucket with the OIDC discovery documents that AWS uses to verify tokens."""
     return f"kube-ha-{uid}-issuer"
 
 
 def issuer(uid: str, region: str) -> str:
-    """Their location: the issuer in those tokens."""
+    """Return the issuer URL, which is the address of the discovery bucket."""
     return f"https://{bucket(uid)}.s3.{region}.amazonaws.com"
 
 
 def issuers(machine: Machine) -> list[str]:
-    """Whose tokens this machine's API server accepts; the first is the one that it issues for.
+    """Return the issuers that the API server accepts. New tokens use the first issuer.
 
-    Both are accepted on AWS whether pods have roles or not: while that changes, and an hour longer, there are tokens of
-    either.
+    On AWS both issuers are always accepted, because tokens of both exist for up to an hour after the setting changes.
     """
     if not machine.platform.has_pod_identity:
         return []
-    own = f"https://kubernetes.default.svc.{machine.kubernetes.dns_domain}"
+    internal = f"https://kubernetes.default.svc.{machine.kubernetes.dns_domain}"
     public = issuer(machine.uid, kubelet.region(machine.cloud, machine.zone))
-    return [public, own] if machine.kubernetes.pod_identity else [own, public]
+    return [public, internal] if machine.kubernetes.pod_identity else [internal, public]
 
 
 def objects(machine: Machine) -> list[Document]:
-    """For each service account of a new pod's namespace the API server asks whether it is the pod's, and has a role."""
+    """Return the admission policy, which mutates a new pod if its service account has a role annotation."""
     return admission.objects(
         NAME,
         paramKind={"apiVersion": "v1", "kind": "ServiceAccount"},
@@ -52,7 +51,7 @@ def objects(machine: Machine) -> list[Document]:
         matchConstraints=admission.matched("pods", "CREATE"),
         matchConditions=admission.conditions(
             {
-                # The kubelet's own pods have no account.
+                # Static pods have no service account.
                 "of-the-pod": "object.spec.?serviceAccountName.orValue('') == params.metadata.name",
                 "has-a-role": f"params.metadata.?annotations[?'{ANNOTATION}'].hasValue()",
                 "not-there-yet": f"!object.spec.?volumes.orValue([]).exists(one, one.name == '{VOLUME}')",
@@ -66,7 +65,7 @@ def objects(machine: Machine) -> list[Document]:
 
 
 def volume() -> str:
-    """The token, which the kubelet keeps good."""
+    """Return the CEL expression that adds the projected token volume."""
     source = "Object.spec.volumes.projected.sources"
     token = f"audience: '{AUDIENCE}', expirationSeconds: {TOKEN_SECONDS}, path: '{TOKEN}'"
     sources = f"[{source}{{serviceAccountToken: {source}.serviceAccountToken{{{token}}}}}]"
@@ -78,10 +77,10 @@ def volume() -> str:
 
 
 def containers(region: str) -> str:
-    """Gives each container the token's path and the role. A variable that the pod has already stays as it is."""
+    """Return the CEL expression that gives each container the token and role. Existing variables are kept."""
 
-    def equipped(kind: str) -> str:
-        made = f"Object.spec.{kind}"
+    def mutate(kind: str) -> str:
+        container_type = f"Object.spec.{kind}"
         role = f"params.metadata.annotations['{ANNOTATION}']"
         values = {
             "AWS_ROLE_ARN": role,
@@ -90,12 +89,14 @@ def containers(region: str) -> str:
             "AWS_DEFAULT_REGION": f"'{region}'",
             "AWS_STS_REGIONAL_ENDPOINTS": "'regional'",
         }
-        variables = ", ".join(f"{made}.env{{name: '{name}', value: {value}}}" for name, value in values.items())
+        variables = ", ".join(
+            f"{container_type}.env{{name: '{name}', value: {value}}}" for name, value in values.items()
+        )
         new = f"[{variables}].filter(new, !one.?env.orValue([]).exists(old, old.name == new.name))"
-        mount = f"{made}.volumeMounts{{name: '{VOLUME}', mountPath: '{FOLDER}', readOnly: true}}"
+        mount = f"{container_type}.volumeMounts{{name: '{VOLUME}', mountPath: '{FOLDER}', readOnly: true}}"
         return (
             f"{kind}: object.spec.?{kind}.orValue([]).map(one, "
-            f"{made}{{name: one.name, env: {new}, volumeMounts: [{mount}]}})"
+            f"{container_type}{{name: one.name, env: {new}, volumeMounts: [{mount}]}})"
         )
 
-    return f"Object{{spec: Object.spec{{{equipped('containers')}, {equipped('initContainers')}}}}}"
+    return f"Object{{spec: Object.spec{{{mutate('containers')}, {mutate('initContainers')}}}}}"

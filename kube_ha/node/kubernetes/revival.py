@@ -1,6 +1,6 @@
-"""Which objects of a snapshot are missing now, and what they have to look like to be created again. Pure.
+"""Find the objects of a snapshot that are missing from the cluster, and prepare them to be created again.
 
-What another object makes is left to that one: a Deployment's pods, a CronJob's Jobs.
+Objects that a controller creates, such as a Deployment's pods or a CronJob's Jobs, are left to that controller.
 """
 
 import re
@@ -22,127 +22,136 @@ ORDER: Final = (
     "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "LimitRange", "NetworkPolicy",
     VOLUME, CLAIM, "Service", "PodDisruptionBudget", "*", "ResourceQuota",
 )  # fmt: skip
-"""Kinds that others need come first. A new quota refuses everything until its controller has counted."""
+"""Creation order. Dependencies come first. Quotas come last, as a new quota rejects everything until it is synced."""
 
 IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
 """Kinds that are never overwritten."""
 
 BY_ITSELF: Final = frozenset({"Event", "Lease", "ControllerRevision", "PodMetrics"})
-"""Kinds that somebody writes again without being asked."""
+"""Kinds that controllers recreate automatically."""
 
 OF_THE_MOMENT: Final = (
     "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
     "managedFields", "selfLink", "ownerReferences", "finalizers",
 )  # fmt: skip
-"""Metadata that the API server or a controller sets anew."""
+"""Metadata fields that the API server or a controller sets."""
 
 NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
 OBJECT: Final = re.compile(r"[A-Za-z0-9.]+/[^/\s]+")
 
-TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a type
+TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a Secret type
 CONTROLLER_UID: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
 BOUND: Final = (
     "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller", "volume.kubernetes.io/selected-node",
 )  # fmt: skip
-"""A new claim that says it is bound is taken for a second one of its volume, and is Lost for good."""
+"""Binding annotations to remove. A new claim with them counts as a second claim of its volume and stays Lost."""
 REVISION: Final = "deployment.kubernetes.io/revision"
 
 
 @dataclass(frozen=True)
 class Revival:
-    """The objects that come back, and those that cannot."""
+    """Plan for recovering objects from a snapshot."""
 
     objects: Sequence[Object]
-    """To be created, in this order."""
+    """Objects to create, in order."""
     left: Sequence[str]
-    """The objects that do not come back unchanged, in words."""
+    """Messages about objects that cannot be recovered completely."""
     released: Sequence[str]
-    """Volumes that have to forget their deleted claim first."""
+    """Volumes whose reference to a deleted claim must be cleared first."""
     changed: Sequence[Object] = ()
-    """To take the place of those that are there."""
+    """Objects that replace existing objects."""
 
     @property
     def counts(self) -> str:
-        """`3 Deployment, 1 Service`."""
-        found = Counter(map(kind, (*self.objects, *self.changed)))
-        return ", ".join(f"{count} {name}" for name, count in sorted(found.items())) or "nothing"
+        """Summary such as `3 Deployment, 1 Service`."""
+        by_kind = Counter(map(kind, (*self.objects, *self.changed)))
+        return ", ".join(f"{count} {name}" for name, count in sorted(by_kind.items())) or "nothing"
 
 
 def refused(namespace: str, name: str) -> str:
-    """Why these name nothing, and might be options of kubectl's; empty where they do."""
+    """Return an error message for an invalid selection, or "". This also keeps kubectl options out of the values."""
     if not (namespace or name):
-        return "nothing is named: NAMESPACE=shop, or OBJECT=deployment/web beside it"
+        return "nothing is selected. Pass --namespace shop, and optionally --object deployment/web"
     if namespace and not NAME.fullmatch(namespace):
-        return f"NAMESPACE={namespace}: no name of a namespace"
-    return f"OBJECT={name}: accepted: kind/name, such as deployment/web" if name and not OBJECT.fullmatch(name) else ""
+        return f"--namespace {namespace}: invalid namespace name"
+    return f"--object {name}: expected kind/name, such as deployment/web" if name and not OBJECT.fullmatch(name) else ""
 
 
 def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object]) -> Revival:
-    """A snapshot's objects that are missing among the `live` ones; `volumes` are the live PersistentVolumes."""
-    there = {identity(one) for one in live}
-    known = {one["metadata"]["name"]: one for one in old if kind(one) == VOLUME and is_retained(one)}
-    known |= {one["metadata"]["name"]: one for one in volumes if not is_doomed(one)}
+    """Plan the recovery of the `old` objects that are not in `live`. `volumes` are the live PersistentVolumes."""
+    existing = {identity(obj) for obj in live}
+    available_volumes = {obj["metadata"]["name"]: obj for obj in old if kind(obj) == VOLUME and is_retained(obj)}
+    available_volumes |= {obj["metadata"]["name"]: obj for obj in volumes if not is_doomed(obj)}
     objects, left = [], []
-    for one in of_people(old, known):
-        if identity(one) in there:
+    for obj in of_people(old, available_volumes):
+        if identity(obj) in existing:
             continue
-        if why := lost(one, known):
-            left.append(f"{title(one)}: {why}")
-        if not (is_over(one) or is_ending(one)):
-            objects.append(again(one, known))
+        if reason := lost(obj, available_volumes):
+            left.append(f"{title(obj)}: {reason}")
+        if not (is_over(obj) or is_ending(obj)):
+            objects.append(again(obj, available_volumes))
     return Revival(sorted(objects, key=rank), left, released(objects, volumes))
 
 
 def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
-    """Those of a snapshot's objects that are different now, as they can replace the `live` ones."""
-    there, found = {identity(one): one for one in live}, []
-    for one in filterfalse(is_ending, of_people(old, {})):
-        now = there.get(identity(one))
-        if now is None or kind(one) in IMMUTABLE or is_over(one) or (made := again(one, {})) == again(now, {}):
+    """Return the snapshot's objects that differ from the `live` objects, prepared to replace them."""
+    existing, replacements = {identity(obj): obj for obj in live}, []
+    for obj in filterfalse(is_ending, of_people(old, {})):
+        current = existing.get(identity(obj))
+        if (
+            current is None
+            or kind(obj) in IMMUTABLE
+            or is_over(obj)
+            or (prepared := again(obj, {})) == again(current, {})
+        ):
             continue
-        kept = {name: now["metadata"].get(name) for name in ("finalizers", "ownerReferences")}
-        found.append({**made, "metadata": {**made["metadata"], **kept}})
-    return sorted(found, key=rank)
+        kept = {name: current["metadata"].get(name) for name in ("finalizers", "ownerReferences")}
+        replacements.append({**prepared, "metadata": {**prepared["metadata"], **kept}})
+    return sorted(replacements, key=rank)
 
 
 def group(one: Object) -> str:
-    """Of its API; empty for the core's."""
+    """Return the object's API group, or "" for the core group."""
     return str(one.get("apiVersion", "")).rpartition("/")[0]
 
 
 def kind(one: Object) -> str:
-    """With its group where that is not Kubernetes' own: others have Services and Jobs too."""
-    own = "." not in group(one) or group(one).endswith(".k8s.io")
-    return str(one["kind"]) if own else f"{one['kind']}.{group(one)}"
+    """Return the object's kind. Third-party kinds include their group, because they can reuse names such as Service."""
+    is_builtin = "." not in group(one) or group(one).endswith(".k8s.io")
+    return str(one["kind"]) if is_builtin else f"{one['kind']}.{group(one)}"
 
 
 def title(one: Object) -> str:
-    """`Deployment web`."""
+    """Return a label such as `Deployment web`."""
     return f"{kind(one)} {one['metadata']['name']}"
 
 
 def identity(one: Object) -> Identity:
-    """Kind, namespace and name."""
+    """Return the object's kind, namespace and name."""
     return kind(one), one["metadata"].get("namespace", ""), one["metadata"]["name"]
 
 
 def rank(one: Object) -> tuple[int, Identity]:
-    """Its place in `ORDER`."""
+    """Return a sort key that follows `ORDER`."""
     return ORDER.index(kind(one) if kind(one) in ORDER else "*"), identity(one)
 
 
 def of_people(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterator[Object]:
-    """Without what comes back by itself."""
-    selecting = {identity(one)[1:] for one in old if kind(one) == "Service" and one["spec"].get("selector")}
-    for one in old:
-        if kind(one) == "Endpoints" and identity(one)[1:] in selecting:
+    """Yield the objects that no controller recreates automatically."""
+    selecting = {identity(obj)[1:] for obj in old if kind(obj) == "Service" and obj["spec"].get("selector")}
+    for obj in old:
+        if kind(obj) == "Endpoints" and identity(obj)[1:] in selecting:
             continue
-        if not is_made_by_others(one, volumes):
-            yield one
+        if not is_made_by_others(obj, volumes):
+            yield obj
 
 
 def is_made_by_others(one: Object, volumes: Mapping[str, Object]) -> bool:
-    """Whether it comes back without being asked for. A StatefulSet would make its claim with an empty volume."""
+    """Return whether a controller recreates the object.
+
+    A StatefulSet's claim is an exception if its volume still exists, because the controller would create an empty
+    volume.
+    """
     owners = [owner["kind"] for owner in one["metadata"].get("ownerReferences", ()) if owner.get("controller")]
     if owners == ["StatefulSet"] and volume_of(one) in volumes:
         return False
@@ -150,74 +159,74 @@ def is_made_by_others(one: Object, volumes: Mapping[str, Object]) -> bool:
 
 
 def volume_of(one: Object) -> str:
-    """Name of a claim's volume; empty for anything else."""
+    """Return the name of a claim's volume, or "" for other objects."""
     return str(one["spec"].get("volumeName", "")) if kind(one) == CLAIM else ""
 
 
 def is_retained(volume: Object) -> bool:
-    """Whether its data outlives its claim, and the object itself."""
+    """Return whether a volume's data survives the deletion of its claim and of the PersistentVolume."""
     return bool(volume.get("spec", {}).get("persistentVolumeReclaimPolicy") != "Delete")
 
 
 def is_doomed(volume: Object) -> bool:
-    """Whether its provisioner is deleting it."""
+    """Return whether the provisioner is deleting the volume."""
     return not is_retained(volume) and volume["status"].get("phase") == "Released"
 
 
 def is_ending(one: Object) -> bool:
-    """Whether its deletion has begun."""
     return bool(one["metadata"].get("deletionTimestamp"))
 
 
 def is_over(one: Object) -> bool:
-    """Whether it would do again what it has done, or could not be used."""
+    """Return whether the object is a finished Job or Pod, or a service account token that is no longer usable."""
     if kind(one) == "Job":
         conditions = one.get("status", {}).get("conditions", ())
-        return any(said["type"] in ("Complete", "Failed") and said["status"] == "True" for said in conditions)
+        return any(
+            condition["type"] in ("Complete", "Failed") and condition["status"] == "True" for condition in conditions
+        )
     if kind(one) == "Pod":
         return one.get("status", {}).get("phase") in ("Succeeded", "Failed")
     return kind(one) == "Secret" and one.get("type") == TOKEN
 
 
 def lost(one: Object, volumes: Mapping[str, Object]) -> str:
-    """The part of it that does not come back; empty if all does."""
+    """Describe what cannot be recovered of an object, or return "" if it can be recovered completely."""
     if is_over(one):
-        return "a new token has to be asked for" if kind(one) == "Secret" else "it has ended, and is not run again"
+        return "a new token must be requested" if kind(one) == "Secret" else "it has finished and is not run again"
     if is_ending(one):
-        return "it was already being deleted then; AT=<an earlier time> brings it back"
+        return "it was already being deleted at that time. Pass an earlier time with --at to recover it"
     if (name := volume_of(one)) and name not in volumes:
-        return f"its volume {name} was deleted with it; it gets an empty one"
+        return f"its volume {name} was also deleted, so it gets a new, empty volume"
     return ""
 
 
 def again(one: Object, volumes: Mapping[str, Object]) -> Object:
-    """An object as it can be created."""
+    """Return a copy of the object without server-set fields, ready to be created."""
     metadata = without(one["metadata"], *OF_THE_MOMENT)
     if "annotations" in metadata:
         metadata["annotations"] = without(metadata["annotations"], *BOUND, REVISION)
-    made = {**without(one, "status"), "metadata": metadata}
+    prepared = {**without(one, "status"), "metadata": metadata}
     change = CHANGES.get(kind(one))
-    return change(made, volumes) if change else made
+    return change(prepared, volumes) if change else prepared
 
 
 def without(fields: Object, *names: str) -> dict[str, Any]:
-    """A copy that lacks some."""
     return {name: value for name, value in fields.items() if name not in names}
 
 
 def claim(one: dict[str, Any], volumes: Mapping[str, Object]) -> Object:
-    """Bound to its volume again where that is there; else to a new one."""
+    """Keep the claim's volume name if the volume exists. Otherwise the claim gets a new volume."""
     return one if volume_of(one) in volumes else {**one, "spec": without(one["spec"], "volumeName")}
 
 
 def volume(one: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Reserved for a claim of the name that its own had."""
+    """Reserve the volume for a new claim with the same name as its old claim."""
     reference = without(one["spec"].get("claimRef", {}), "uid", "resourceVersion")
     return {**one, "spec": {**one["spec"], "claimRef": reference or None}}
 
 
 def job(one: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Without the labels by which its controller knew its pods."""
+    """Remove the selector and labels that the Job controller generated."""
     if one["spec"].get("manualSelector"):
         return one
     template = one["spec"]["template"]
@@ -227,12 +236,12 @@ def job(one: dict[str, Any], _: Mapping[str, Object]) -> Object:
 
 
 def pod(one: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """To be scheduled anew."""
+    """Remove the node assignment and ephemeral containers, so that the Pod is scheduled again."""
     return {**one, "spec": without(one["spec"], "nodeName", "ephemeralContainers")}
 
 
 def namespace(one: dict[str, Any], _: Mapping[str, Object]) -> Object:
-    """Its finalizer is set by the API server."""
+    """Remove the spec, because the API server sets the namespace's finalizer."""
     return without(one, "spec")
 
 
@@ -240,10 +249,10 @@ CHANGES: Final = {CLAIM: claim, VOLUME: volume, "Job": job, "Pod": pod, "Namespa
 
 
 def released(claims: Iterable[Object], volumes: Iterable[Object]) -> list[str]:
-    """Volumes that were kept and still name the claim that was deleted: they have to forget it to be bound again."""
-    wanted = set(map(volume_of, claims))
+    """Return the names of retained volumes that must drop the reference to a deleted claim before they can be bound."""
+    volume_names = set(map(volume_of, claims))
     return [
-        one["metadata"]["name"]
-        for one in volumes
-        if one["metadata"]["name"] in wanted and one.get("status", {}).get("phase") == "Released"
+        obj["metadata"]["name"]
+        for obj in volumes
+        if obj["metadata"]["name"] in volume_names and obj.get("status", {}).get("phase") == "Released"
     ]

@@ -164,7 +164,6 @@ def lock_of(context: Context) -> ClusterLock:
 
 
 def fingerprint(context: Context, token: str) -> str:
-    """Return a hash of all inputs of the add-ons."""
     machine, host_info = context.machine, host.detect(context.paths.root)
     inputs = [
         kubeadm.cluster(machine),
@@ -193,7 +192,6 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
 
 
 def of_addons(kubectl: Kubectl) -> list[str]:
-    """Return the images that the installed add-ons use."""
     workloads = kubectl.items("daemonsets,deployments", f"--namespace={addons.NAMESPACE}")
     return [
         container["image"]
@@ -243,7 +241,7 @@ def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
 
 
 def put_objects(kubectl: Kubectl, machine: Machine) -> None:
-    """Apply kube-ha's objects and delete disabled ones. Calls are batched because kubectl is slow on a booting machine."""
+    """Apply kube-ha's objects and delete disabled ones, in batches because kubectl is slow during boot."""
     optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, of_aws)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])

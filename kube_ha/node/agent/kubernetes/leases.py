@@ -22,7 +22,7 @@ TIMEOUT_SECONDS: Final = 3
 
 
 def give_back(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECONFIG) -> str:
-    """Release the lease if a process on this machine holds it, and return a log message. The process must have exited."""
+    """Release the lease if an exited process on this machine holds it. Return a log message."""
     command = (str(kubectl), f"--kubeconfig={kubeconfig}", f"--request-timeout={TIMEOUT_SECONDS}s")
     path = f"--raw={LEASES}/{lease}"
     try:

@@ -115,7 +115,7 @@ def keep_etcd_client(context: Context) -> bool:
 
 
 def due(pki: Path) -> bool:
-    """Return whether any of kubeadm's leaf certificates is past two thirds of its lifetime. All are renewed together."""
+    """Return whether any kubeadm leaf certificate is past two thirds of its lifetime. All renew together."""
     return any(renewal_time((pki / f"{leaf}.crt").read_bytes()).timestamp() < time.time() for leaf in LEAVES)
 
 

@@ -47,7 +47,7 @@ def keep(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
 
 
 def starting(reader: Reader, name: str) -> bool:
-    """Return whether the API `name` belongs to kube-ha's metrics-server and has been unavailable for less than `START`."""
+    """Return whether the API `name` is kube-ha's metrics-server and has been unavailable for under `START`."""
     api_service = reader.get(API_SERVICE) if name == metrics_server.API else None
     if api_service is None or not metrics_server.ours(api_service):
         return False

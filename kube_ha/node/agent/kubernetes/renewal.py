@@ -58,7 +58,7 @@ class Renewal:
 
 
 def restart(context: Context, component: str) -> None:
-    """Stop a component so that the kubelet restarts it, and release its lease so that a new leader is elected quickly."""
+    """Stop a component so that the kubelet restarts it, and release its lease for a quick failover."""
     old_pids, deadline = set(processes(component)), time.monotonic() + END_SECONDS
     terminate(component)
     if (lease := HELD.get(component)) is None:

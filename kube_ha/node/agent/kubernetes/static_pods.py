@@ -11,7 +11,6 @@ from typing import Final
 MANIFESTS: Final = "etc/kubernetes/manifests"
 API_SERVER: Final = "kube-apiserver"
 ELECTED: Final = ("kube-scheduler", "kube-controller-manager")
-"""Components that use leader election."""
 
 PODS_SECONDS: Final = 4.0
 """Time that other pods get to exit at shutdown. A shell as a container's first process ignores SIGTERM, and systemd

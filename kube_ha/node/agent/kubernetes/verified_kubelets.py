@@ -51,7 +51,7 @@ def tell(context: Context) -> None:
 
 
 def has_nodes(context: Context) -> bool:
-    """Return whether etcd holds any Node. This works without an API server, and returns True if etcd does not respond."""
+    """Return whether etcd holds any Node, or True if etcd does not respond. This needs no API server."""
     pki = context.paths.root / PKI
     etcdctl = Etcdctl(
         context.paths.binaries / "etcdctl",

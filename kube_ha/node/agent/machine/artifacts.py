@@ -12,8 +12,6 @@ from kube_ha.node.kubernetes import cni
 
 
 class Artifacts(Step):
-    """Step that downloads missing and outdated artifacts."""
-
     name = "artifacts"
 
     def run(self, context: Context) -> None:
@@ -51,7 +49,6 @@ class Ledger:
         return True
 
     def enter(self, path: Path, sha256: str) -> None:
-        """Record that the file was verified."""
         self._entries[str(path)] = _entry(path, sha256)
 
     def save(self) -> None:

@@ -1,4 +1,4 @@
-"""Base class for proxies without suitable health checks. The agent checks the nodes and updates the proxy's backends."""
+"""Base class for proxies that rely on the agent to run health checks and update their backends."""
 
 import socket
 import ssl
@@ -99,7 +99,6 @@ class Checked(ABC):
         return [name for name, verdict in self._verdicts.items() if verdict.up]
 
     def _measure(self, up: Collection[str]) -> None:
-        """Export each node's backend state and connection count as metrics."""
         for name in self._addresses:
             self._context.metrics.set("balancer_server_up", name in up, {"server": name})
         with suppress(OSError):  # Not every kernel supports sock_diag.
@@ -174,7 +173,6 @@ def ready(address: str) -> bool | None:
 
 @cache
 def trusting() -> ssl.SSLContext:
-    """Return a TLS context that accepts any certificate."""
     tls_context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls_context.check_hostname, tls_context.verify_mode = False, ssl.CERT_NONE
     return tls_context

@@ -46,7 +46,7 @@ def instance_of(cloud: Cloud, state: Path) -> Instance:
 
 
 class Identity(Step):
-    """Step that assigns the machine's address and restores it if it is removed, because etcd depends on that address."""
+    """Step that assigns the machine's address and restores it when removed, because etcd depends on it."""
 
     name = "identity"
 

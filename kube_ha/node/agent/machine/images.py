@@ -14,7 +14,6 @@ _NAME: Final = "io.containerd.image.name"
 
 
 def archives(context: Context) -> list[Path]:
-    """Return the paths of the image archives among the machine's artifacts."""
     return [
         context.paths.root / artifact.path.lstrip("/")
         for artifact in context.machine.artifacts
@@ -23,7 +22,6 @@ def archives(context: Context) -> list[Path]:
 
 
 def brought(context: Context) -> set[str]:
-    """Return the names of the images in the machine's image archives."""
     return {name for archive in archives(context) for name in names(archive)}
 
 
@@ -38,7 +36,6 @@ def names(archive: Path) -> set[str]:
 
 
 def import_missing(context: Context) -> None:
-    """Import the archives whose images containerd does not have."""
     paths = archives(context)
     if not paths:
         return

@@ -75,7 +75,7 @@ def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
 def fetch(url: str, path: Path) -> None:
     """Download `url` to `path`. Raises `StepError`."""
     try:
-        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as response, path.open("wb") as file:  # noqa: S310 - ours
+        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as response, path.open("wb") as file:  # noqa: S310
             shutil.copyfileobj(response, file)
     except OSError as error:
         raise StepError(f"{url}: {error}") from None

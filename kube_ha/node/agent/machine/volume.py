@@ -17,8 +17,6 @@ PROBED_BYTES: Final = 1024 * 1024
 
 
 class Volume(Step):
-    """Step that mounts the volume at etcd's directory."""
-
     name = "volume"
 
     def applies(self, machine: Machine) -> bool:
@@ -35,7 +33,7 @@ class Volume(Step):
             _run("mkfs.ext4", "-q", "-L", "etcd", str(device))
         elif device_signatures != [FILE_SYSTEM]:
             raise StepError(
-                f"{device} holds {', '.join(device_signatures)}, but an etcd volume must be blank or hold {FILE_SYSTEM}."
+                f"{device} holds {', '.join(device_signatures)}; an etcd volume must be blank or hold {FILE_SYSTEM}."
                 " Nothing was written. Give the member another volume, or erase this one with wipefs"
             )
         target.mkdir(parents=True, exist_ok=True)
@@ -73,7 +71,7 @@ def mounted_from(target: Path) -> str | None:
 
 
 def _attach(context: Context) -> Path:
-    """Attach the volume and return its device. If the cloud API is unavailable, return the previously attached device."""
+    """Attach the volume and return its device. Fall back to the last device if the cloud API is down."""
     cache_file = context.paths.state / "device"
     try:
         device = context.cloud.attach_volume()
