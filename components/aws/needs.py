@@ -25,14 +25,11 @@ NODE_GIB: Final = 50
 """Disk size of an EKS node. Must equal `ROOT_GIB` in components/aws/managed/node_group.py."""
 
 SETTINGS: Final = {Role.MASTER: "machines.masterType", Role.MEMBER: "machines.memberType"}
-"""Role → name of the setting that selects its instance type."""
 NODES: Final = "nodes.type"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """Quantities of the AWS resources that a stack requires."""
-
     machines: Mapping[str, int]
     """Instance type → number of on-demand instances."""
     spot: Mapping[str, int] = field(default_factory=dict)
@@ -150,7 +147,6 @@ def first_choice(settings: Settings) -> dict[str, str]:
 
 
 def tier(settings: Settings) -> str | None:
-    """Return the EKS control plane tier, or None for a self-managed control plane."""
     managed = settings.control_plane is Management.MANAGED
     return PLANES[settings.cloud][settings.scenario].tier if managed else None
 

@@ -233,7 +233,6 @@ class Network(pulumi.ComponentResource):
 def reserve(
     name: str, zone: str, subnet_id: pulumi.Input[str], block: IPv4Network, opts: pulumi.ResourceOptions
 ) -> ec2.SubnetCidrReservation:
-    """Reserve an address block in a zone's private subnet for etcd members."""
     return ec2.SubnetCidrReservation(
         f"{name}-members-{zone}",
         subnet_id=subnet_id,

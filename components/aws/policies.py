@@ -102,9 +102,7 @@ class Machine:
     runs_controllers: bool
     """Whether the machine runs the cluster's controllers, including the cloud controller manager."""
     makes_volumes: bool
-    """Whether the machine creates persistent volumes."""
     makes_balancers: bool
-    """Whether the machine creates load balancers for Services."""
     scales_workers: bool
     """Whether the machine runs cluster-autoscaler."""
     route_table_arns: Sequence[Text]
@@ -154,7 +152,6 @@ def flow_log(group_arn: Text) -> dict[str, Any]:
 
 
 def machine(about: Machine) -> dict[str, Any]:
-    """Return the least-privilege policy for a control plane node or an etcd member."""
     return document(
         *objects(about),
         *secrets(about),
@@ -367,7 +364,6 @@ def pod_routes(about: Machine) -> list[Statement]:
 
 
 def tagged(about: Machine) -> dict[str, Any]:
-    """Return the condition that an EC2 resource has this cluster's tag."""
     return {"StringEquals": {f"aws:ResourceTag/{CLUSTER_TAG}": about.cluster}}
 
 
@@ -394,7 +390,6 @@ def key(partition: str, region: str, account: str) -> dict[str, Any]:
 
 
 def tls_only(bucket_arn: Text, *allowed: Statement) -> dict[str, Any]:
-    """Return a bucket policy that denies requests without TLS."""
     deny_plaintext = {
         "Effect": "Deny",
         "Principal": "*",
@@ -406,6 +401,5 @@ def tls_only(bucket_arn: Text, *allowed: Statement) -> dict[str, Any]:
 
 
 def published(bucket_arn: Text, keys: Sequence[str]) -> dict[str, Any]:
-    """Return a bucket policy that allows public read access to the given objects."""
     objects = [bucket_arn.apply(lambda arn, key=key: f"{arn}/{key}") for key in keys]
     return tls_only(bucket_arn, {**allow(["s3:GetObject"], objects), "Principal": "*"})

@@ -30,8 +30,6 @@ EKS_EXTENDED_HOUR: Final = 0.50
 
 @dataclass(frozen=True, kw_only=True)
 class Prices:
-    """Prices in one region."""
-
     machine: Mapping[str, float]
     """Instance type → hourly price with Linux."""
     gateway: float

@@ -78,11 +78,9 @@ def best(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Coll
 
 
 def lacking(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> list[str]:
-    """Return the zones that offer none of the instance types."""
     return [zone for zone in zones if not any(zone in offers[name] for name in names)]
 
 
 def missing(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str:
-    """Return the error text for candidate types of which none is offered in all zones."""
     zone_list = ", ".join(zone for zone in zones if zone not in offers[names[0]])
     return f"{zone_list} does not offer {' or '.join(names)}"

@@ -26,8 +26,6 @@ AKS gives these sizes a managed OS disk ("Storage options for applications in AK
 
 @dataclass(frozen=True, kw_only=True)
 class Pool:
-    """Size and placement of a node pool."""
-
     setting: str
     """Name of the setting that selects the VM size."""
     type: str
@@ -39,11 +37,8 @@ class Pool:
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """Azure resources that a stack requires."""
-
     pools: tuple[Pool, ...]
     tier: str
-    """AKS pricing tier."""
 
 
 def needs(settings: Settings, *, grown: bool = False) -> Needs:

@@ -8,8 +8,6 @@ import pulumi
 
 
 class Arguments(TypedDict):
-    """Keyword arguments that most resources of the Azure SDK take."""
-
     resource_group_name: pulumi.Input[str]
     location: str
     tags: Mapping[str, str]
@@ -17,8 +15,6 @@ class Arguments(TypedDict):
 
 @dataclass(frozen=True, kw_only=True)
 class Place:
-    """A resource group, with the region and tags of its resources."""
-
     resource_group: pulumi.Input[str]
     location: str
     tags: Mapping[str, str]

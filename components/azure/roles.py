@@ -86,6 +86,5 @@ def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) 
 
 
 def definition(scope: str, role: Role) -> str:
-    """Return the ID of a built-in role definition in the subscription of `scope`."""
     subscription = scope.split("/")[2]
     return f"/subscriptions/{subscription}/providers/Microsoft.Authorization/roleDefinitions/{role}"

@@ -25,8 +25,6 @@ class Machine:
 
 @dataclass(frozen=True, kw_only=True)
 class Needs:
-    """Google Cloud resources that a stack requires."""
-
     machines: Mapping[Machine, int]
     disk_gb: int
     largest_disk_gb: int

@@ -22,8 +22,6 @@ COREDNS_LABELS: Final = {"k8s-app": "kube-dns"}
 
 @dataclass(frozen=True, kw_only=True)
 class Identified:
-    """Service account and managed policy of an add-on that needs an IAM role."""
-
     service_account: str
     policy: str
 

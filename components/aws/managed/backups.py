@@ -33,8 +33,6 @@ class ClusterBackupsArgs:
 
 
 class ClusterBackups(pulumi.ComponentResource):
-    """Backup vault and backup plan for one EKS cluster."""
-
     vault_name: pulumi.Output[str]
     vault_arn: pulumi.Output[str]
 

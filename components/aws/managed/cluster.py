@@ -128,7 +128,6 @@ class Cluster(pulumi.ComponentResource):
         )
 
     def clients(self) -> pulumi.Output[str]:
-        """Create the security group of the private API endpoint, and return its ID."""
         args = self.args
         group = ec2.SecurityGroup(
             f"{self.name}-endpoint",

@@ -109,7 +109,6 @@ class ControlPlane(ControlPlaneOnAws):
         self.place = existing_network.Place(vpc_id=network.vpc_id, cidr=str(cidr), subnets=network.private_subnets)
 
     def make_cluster(self) -> None:
-        """Create the EKS cluster, its nodes and its add-ons in dependency order."""
         settings, subnets = self.settings, self.place.subnets
         self.cluster = Cluster(
             self.name,
@@ -199,7 +198,6 @@ class ControlPlane(ControlPlaneOnAws):
         )
 
     def observe(self) -> None:
-        """Create the alarms, and the zonal autoshift and DNS failover that use them."""
         monitoring = ClusterMonitoring(
             self.name,
             ClusterMonitoringArgs(

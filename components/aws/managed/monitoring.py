@@ -38,7 +38,6 @@ class ClusterMonitoringArgs:
     first_backup_tier: Tier
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """Email addresses to subscribe to the alarm topic."""
 
 
 class ClusterMonitoring(pulumi.ComponentResource):
@@ -143,7 +142,6 @@ def unschedulable(cluster: dict[str, Any]) -> Alarm:
 
 
 def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
-    """Return an alarm for a lost node that is not replaced."""
     return Alarm(
         namespace=INSIGHTS,
         metric="cluster_node_count",

@@ -21,7 +21,6 @@ POLICIES: Final = (
 )
 
 IMAGES: Final = {"amd64": "AL2023_x86_64_STANDARD", "arm64": "AL2023_ARM_64_STANDARD"}
-"""Architecture → EKS AMI type."""
 
 
 @dataclass(frozen=True, kw_only=True)

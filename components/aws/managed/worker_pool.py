@@ -15,8 +15,6 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 @dataclass(frozen=True, kw_only=True)
 class Standing:
-    """Current state of a deployed node group."""
-
     name: str
     group: str
     """Name of the worker group in the stack's settings."""
@@ -42,7 +40,6 @@ class WorkerPoolArgs:
     tags: Mapping[str, str]
     """The user's tags. A provider's default tags do not reach the instances that a node group launches."""
     needs: Sequence[pulumi.Resource]
-    """Resources that must exist before the first node."""
 
 
 class WorkerPool(pulumi.ComponentResource):

@@ -21,8 +21,6 @@ UNTAGGED: Final = s3.BucketObjectv2OverrideProviderArgs(
 
 @dataclass(frozen=True)
 class Upload:
-    """File that machines download from the bucket."""
-
     source: Path
     sha256: str
 

@@ -26,7 +26,6 @@ class Balancers:
 
     @property
     def target_groups(self) -> list[pulumi.Output[str]]:
-        """ARNs of the target groups that each control plane node joins."""
         return [
             balancer.target_group_arn
             for balancer in (self.private, self.public, self.application)

@@ -39,7 +39,6 @@ from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
 WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
-"""Host properties of an EC2 worker."""
 
 
 class ControlPlane(ControlPlaneOnAws, SelfManaged):
@@ -140,13 +139,11 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def addresses_of_members(self) -> Mapping[str, str]:
-        """Return etcd member name → reserved IP address."""
         if self.existing is not None:
             return addresses.members(self.existing.reserved, self.topology)
         return addresses.plan(self.settings.network.cidr, self.topology).members
 
     def make_stores(self) -> None:
-        """Create the KMS key, and the secrets and the bucket that it encrypts."""
         self.key = self.make_key()
         self.secrets = Secrets(
             self.name,
@@ -176,7 +173,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
     def make_network(self) -> None:
-        """Create the network, security groups, load balancers and DNS records."""
         settings, topology = self.settings, self.topology
         self.network = self.own_network() if self.existing is None else self.named_network(self.existing)
         self.security_groups = SecurityGroups(
@@ -328,7 +324,6 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.reached_at).apply(render)
 
     def worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
-        """Create a worker group in the private subnets of its zones."""
         name = f"{self.name}-workers-{group.name}"
         zones = group.zones or self.topology.zones
         master = self.types[Role.MASTER]

@@ -17,8 +17,6 @@ class IdentityArgs:
 
 
 class Identity(pulumi.ComponentResource):
-    """IAM role and the instance profile that gives it to machines."""
-
     instance_profile_arn: pulumi.Output[str]
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:

@@ -28,7 +28,6 @@ class LoadBalancerArgs:
     asks_agents: bool = False
     """Whether health checks go to the node's agent, which also runs the user's probe, instead of the API server."""
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that must exist before the load balancer gets its addresses."""
 
 
 class LoadBalancer(pulumi.ComponentResource):

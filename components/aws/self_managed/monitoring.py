@@ -38,7 +38,6 @@ class MonitoringArgs:
     snapshots_prefix: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     emails: Sequence[str] = ()
-    """Email addresses to subscribe to the alarm topic."""
 
 
 class Monitoring(pulumi.ComponentResource):
@@ -244,14 +243,12 @@ def of_agents(metric: str, cluster: str) -> list[list[Any]]:
 
 
 def in_service(groups: Sequence[MachineGroup]) -> list[list[Any]]:
-    """Return the dashboard series of in-service machines for each group."""
     return [
         ["AWS/AutoScaling", "GroupInServiceInstances", "AutoScalingGroupName", group.group_name] for group in groups
     ]
 
 
 def metrics_of_targets(balancer: LoadBalancer) -> list[list[Any]]:
-    """Return the dashboard series of healthy and unhealthy load balancer targets."""
     names = [
         "LoadBalancer",
         balancer.dimensions.apply(lambda dimensions: dimensions["LoadBalancer"]),

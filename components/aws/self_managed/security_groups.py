@@ -55,7 +55,6 @@ ETCD: Final = (CLIENT_PORT, METRICS_PORT)
 STATUS: Final = (AGENT_PORT, AGENT_PORT)
 HTTPS: Final = (443, 443)
 NODE_PORTS: Final = (30000, 32767)
-"""Default NodePort range of Kubernetes."""
 EVERY_PORT: Final = (0, 65535)
 BELOW_ETCD: Final = (53, CLIENT_PORT - 1)
 ABOVE_ETCD: Final = (METRICS_PORT, 65535)
@@ -75,7 +74,6 @@ class SecurityGroupsArgs:
     application: bool = False
     """Whether the stack also has an Application Load Balancer."""
     asks_agents: bool = False
-    """Whether the load balancer's health checks go to the agents."""
     endpoint: str | None = None
     """`host:port` of the user's own load balancer."""
     services: bool = False
@@ -96,7 +94,6 @@ class SecurityGroups(pulumi.ComponentResource):
     """ID of the etcd members' group. With stacked etcd it is the control plane nodes' group."""
     load_balancer: pulumi.Output[str] | None
     application: pulumi.Output[str] | None
-    """ID of the Application Load Balancer's group."""
     workers: pulumi.Output[str]
 
     def __init__(self, name: str, args: SecurityGroupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -129,7 +126,6 @@ class SecurityGroups(pulumi.ComponentResource):
         return balancer.id
 
     def lead(self, role: str, masters: ec2.SecurityGroup, port: tuple[int, int]) -> ec2.SecurityGroup:
-        """Create the security group of a load balancer that clients reach on `port`."""
         balancer = self.group(role)
         self.admit_clients(role, balancer, port)
         self.allow(f"{role}-masters", balancer, masters, API)

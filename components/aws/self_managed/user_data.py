@@ -47,11 +47,9 @@ class Provisions:
 
     @property
     def for_workers(self) -> Sequence[artifacts.Artifact]:
-        """Files that workers download."""
         return [file for file in self.files if file.name in FOR_WORKERS]
 
     def user_data(self, cluster: Cluster, identity: Identity) -> str:
-        """Return the cloud-init user data for a machine or a group of machines."""
         role_files = [machine_document.artifact(file) for file in self.files if identity.role in file.roles]
         source = cloud_init.AgentSource(
             bundle_key=self.agent.key,
@@ -108,5 +106,4 @@ def program(name: str) -> artifacts.Artifact:
 
 
 def uploads(files: Iterable[artifacts.Artifact]) -> Mapping[str, Upload]:
-    """Return object key → file."""
     return {file.key: Upload(file.source, file.sha256) for file in files}

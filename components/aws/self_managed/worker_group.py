@@ -146,7 +146,6 @@ class WorkerGroup(pulumi.ComponentResource):
         return {**self.args.tags, CLUSTER_TAG: self.args.cluster, "Name": self.name}
 
     def launched_tags(self, kind: str) -> Mapping[str, str]:
-        """Return the tags of a resource that is launched with an instance."""
         is_target = kind == "instance" and self.args.balanced
         return {**self.tags, **({kubernetes_tag(self.args.cluster): OWNED} if is_target else {})}
 

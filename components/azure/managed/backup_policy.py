@@ -13,7 +13,6 @@ TAG: Final = "Default"
 
 
 def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
-    """Return a policy with one schedule and one retention period."""
     snapshots = backup.DataStoreInfoBaseArgs(data_store_type="OperationalStore", object_type="DataStoreInfoBase")
     default_criteria = backup.TaggingCriteriaArgs(
         is_default=True, tagging_priority=99, tag_info=backup.RetentionTagArgs(tag_name=TAG)

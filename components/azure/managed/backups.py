@@ -129,7 +129,6 @@ class Backups(pulumi.ComponentResource):
         )
 
     def vault_may(self) -> list[authorization.RoleAssignment]:
-        """Allow the vault to read the cluster and the snapshots' resource group."""
         vault_principal = principal_of(self.vault, self.vault.identity)
         scopes = {"cluster": self.args.cluster.id, "snapshots": self.snapshots.id}
         return [
@@ -138,7 +137,6 @@ class Backups(pulumi.ComponentResource):
         ]
 
     def cluster_may(self) -> authorization.RoleAssignment:
-        """Allow the cluster to create disk snapshots."""
         return assign(
             f"{self.name}-cluster-keeps-snapshots",
             Role.CONTRIBUTOR,

@@ -12,13 +12,10 @@ from kube_ha.components.azure.roles import Role
 
 NAMESPACE: Final = "Microsoft.ContainerService/managedClusters"
 GLOBAL: Final = "global"
-"""Location of resources that belong to no region."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Alert:
-    """Definition of a metric alert."""
-
     metric: str
     above: float
     aggregation: str = "Maximum"

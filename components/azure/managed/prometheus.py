@@ -22,8 +22,6 @@ ZONE: Final = "label_topology_kubernetes_io_zone"
 
 @dataclass(frozen=True, kw_only=True)
 class Rule:
-    """Definition of a Prometheus alert rule."""
-
     name: str
     expression: str
     lasts: str

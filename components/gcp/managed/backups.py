@@ -39,8 +39,6 @@ NIGHT: Final = 3
 
 @dataclass(frozen=True, kw_only=True)
 class Store:
-    """Region and encryption key of a tier's backups."""
-
     region: str
     key_id: pulumi.Input[str]
 

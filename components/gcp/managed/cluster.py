@@ -207,5 +207,4 @@ def maintenance(levers: Levers) -> container.ClusterMaintenancePolicyArgs:
 
 
 def duration(time: timedelta) -> str:
-    """Format a duration for Google APIs, such as `3600s`."""
     return f"{int(time.total_seconds())}s"

@@ -40,8 +40,6 @@ OURS: Final = frozenset({"project", "region", "default_labels"})
 
 
 class ControlPlane(control_plane.ControlPlane):
-    """All resources of a GKE stack."""
-
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         provider = providers.callers_provider(opts, "gcp")
         with checking(name):

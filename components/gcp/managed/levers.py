@@ -23,7 +23,6 @@ class BackupTier:
     locked: bool = False
     """Whether backups are protected from deletion until `keep` has passed."""
     far: bool = False
-    """Whether backups are stored in another region."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -23,8 +23,6 @@ SYSTEM_LABEL: Final = "components.gke.io/gke-managed-components"
 
 @dataclass(frozen=True, kw_only=True)
 class Pool:
-    """Specification of a node pool."""
-
     use: str
     name: str | None = None
     """Name in Google Cloud. None lets Pulumi generate the name."""

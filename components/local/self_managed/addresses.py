@@ -52,7 +52,6 @@ class Addresses:
 
     @property
     def endpoint_address(self) -> str:
-        """Address at which clients reach the API."""
         return self.virtual.split("/")[0] if self.virtual else self.machines["master-1"]
 
 

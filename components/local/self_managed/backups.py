@@ -13,8 +13,6 @@ from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 @dataclass(frozen=True)
 class Upload:
-    """File that machines download from the bucket."""
-
     source: Path
     sha256: str
 
@@ -27,8 +25,6 @@ class BackupsArgs:
 
 
 class Backups(pulumi.ComponentResource):
-    """Protected bucket with the files that machines download."""
-
     bucket: pulumi.Output[str]
     url: pulumi.Output[str]
     uploads: Sequence[local.BucketObject]
