@@ -18,7 +18,7 @@ DEFAULT_CIDR = "10.77.0.0/16"
 
 
 def state(repository: Path = REPOSITORY) -> Path:
-    """Return the clone's state directory, which holds the local stacks' Pulumi state, kubeconfigs and mock providers."""
+"""Copy of the `network.cidr` default, because the settings are slow to import. A test compares the two values."""
     return repository / ".state"
 
 
