@@ -18,7 +18,7 @@ DEFAULT_CIDR = "10.77.0.0/16"
 
 
 def state(repository: Path = REPOSITORY) -> Path:
-"""Copy of the `network.cidr` default, because the settings are slow to import. A test compares the two values."""
+    """Return the directory of this clone's local Pulumi state, kubeconfigs and mock providers."""
     return repository / ".state"
 
 
