@@ -1,4 +1,4 @@
-"""`make bench`: what a control plane of this machine costs, as min, median and max of several runs."""
+"""`kube-ha bench`: measure a control plane's resource usage and timings as min, median and max of several runs."""
 
 from kube_ha.toolchain import interruption
 

@@ -1,5 +1,5 @@
-"""Command line: what a stack costs. A local one must be up; of one on a cloud only the program is measured, on
-mock providers.
+"""Benchmark a stack. A local stack must be running. For a cloud stack, only the Pulumi program is measured, with mock
+providers.
 """
 
 import argparse
@@ -20,17 +20,18 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.progress import complain, print_table, step
 
 REASONS = (EngineError, MissingToolError, RefusedError, CloudRefusalError, UnreachableError, StrangerError)
-"""Why nothing is measured."""
+"""Errors that are reported without a traceback."""
 SAMPLES = 5
 SAMPLE_SECONDS = 6.0
 SHOWN = 12
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Measure and print; the exit status."""
     parser = argparse.ArgumentParser(prog="python -m kube_ha.bench", description=__doc__)
-    parser.add_argument("--stack", default="local", help="a file stacks/Pulumi.<stack>.yaml; default: %(default)s")
-    parser.add_argument("--runs", type=count, default=3, help="how often each thing is measured; default: %(default)s")
+    parser.add_argument(
+        "--stack", default="local", help="stack name, as in stacks/Pulumi.<stack>.yaml (default: %(default)s)"
+    )
+    parser.add_argument("--runs", type=count, default=3, help="number of runs per measurement (default: %(default)s)")
     options = parser.parse_args(arguments)
     try:
         if options.stack in rehearsable():
@@ -46,38 +47,33 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def count(text: str) -> int:
-    """A number of runs.
-
-    Raises:
-        ArgumentTypeError: it is none, or less than one.
-    """
+    """Parse the number of runs. Raise ArgumentTypeError unless it is a positive integer."""
     if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"got {text!r}; a number from 1 on is needed")
+        raise argparse.ArgumentTypeError(f"expected a positive integer, got {text!r}")
     return int(text)
 
 
 def processes(views: Sequence[MachineView]) -> list[int]:
-    """Pids of all processes of the machines."""
     return [pid for view in views if view.init_pid for pid in [view.init_pid, *descendants(view.init_pid)]]
 
 
 def measured(engine: Engine, faults: Faults, runs: int) -> list[spread.Row]:
-    """The rows of the table. Memory first: what was just replaced has used less."""
-    with step("memory and processors"):
+    """Return the result rows for a local stack. Memory is measured first, because newly replaced machines use less."""
+    with step("memory and CPU"):
         views = replacement.wait(faults.machines, replacement.whole)
-        listed = (processes(views) for _ in range(SAMPLES))
-        used = [(usage.by_name(usage.memory, pids), usage.sample(pids, SAMPLE_SECONDS)) for pids in listed]
-    kept, spent = zip(*used, strict=True)
+        pid_lists = (processes(views) for _ in range(SAMPLES))
+        samples = [(usage.by_name(usage.memory, pids), usage.sample(pids, SAMPLE_SECONDS)) for pids in pid_lists]
+    memory_samples, cpu_samples = zip(*samples, strict=True)
     rows = [
-        *spread.rows_by_name("memory", kept, SHOWN, "MiB", usage.KIB_PER_MIB),
-        *spread.rows_by_name("of a processor", spent, SHOWN, "%", usage.THOUSANDTHS / 100),
+        *spread.rows_by_name("memory", memory_samples, SHOWN, "MiB", usage.KIB_PER_MIB),
+        *spread.rows_by_name("CPU", cpu_samples, SHOWN, "%", usage.THOUSANDTHS / 100),
     ]
     with step("pulumi preview"):
-        resources, own, bare = program.measure(engine, runs)
-    rows.append(spread.row(f"pulumi preview, {resources} resources", own, "s"))
-    rows.append(spread.row(f"pulumi preview, bare program with {resources}", bare, "s"))
+        resources, stack_seconds, baseline_seconds = program.measure(engine, runs)
+    rows.append(spread.row(f"pulumi preview, {resources} resources", stack_seconds, "s"))
+    rows.append(spread.row(f"pulumi preview, baseline program with {resources} resources", baseline_seconds, "s"))
     with step("replacing control plane nodes"):
-        rows.append(spread.row("control plane node killed until ready again", replacement.measure(faults, runs), "s"))
+        rows.append(spread.row("control plane node, from kill to ready", replacement.measure(faults, runs), "s"))
     return rows
 
 

@@ -1,6 +1,7 @@
-"""The cost of a cloud stack's program before anything is made: `pulumi preview` on mock providers.
+"""Measure `pulumi preview` of a new cloud stack on mock providers.
 
-Against a bare program that asks AWS the same and registers as many resources of the same types with the same inputs.
+The result is compared with a baseline program that makes the same AWS lookups and registers the same resources with the
+same inputs.
 """
 
 import json
@@ -37,80 +38,80 @@ for number, (kind, name, custom, inputs) in enumerate(json.load(open("resources.
 """
 ENGINES_OWN: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
 MORE_MEMBERS: Final = 7
-"""To see how the cost grows with the number of machines: prod-aws has 5."""
+"""Larger etcd size, used to show how the time grows with the number of machines. prod-aws has 5 members."""
 
 
 Described = tuple[str, str, bool, Mapping[str, Any]]
-"""Type, name, whether a provider makes it, and inputs of a resource."""
+"""A resource's type, name, whether it is a custom resource, and its inputs."""
 
 
 @dataclass(frozen=True)
 class Program:
-    """A folder with a program, and what the engine runs with there."""
+    """A Pulumi project directory and the environment that Pulumi runs with."""
 
     folder: Path
     env: Mapping[str, str]
 
     def preview(self, *options: str) -> tuple[list[dict[str, Any]], float]:
-        """Its steps, and the seconds that a preview takes."""
+        """Run a preview and return its steps and its duration in seconds."""
         command = [str(binary("pulumi")), "preview", "--json", "--non-interactive", *options]
-        printed, seconds = timed(command, self.folder, self.env)
-        return json.loads(printed)["steps"], seconds
+        output, seconds = timed(command, self.folder, self.env)
+        return json.loads(output)["steps"], seconds
 
     def begin(self, stack: str) -> None:
-        """A stack of this program."""
         command = [str(binary("pulumi")), "stack", "select", "--create", stack, "--non-interactive"]
         subprocess.run(command, cwd=self.folder, env=self.env, capture_output=True, check=True)
 
 
 def measured(stack: str, runs: int) -> list[spread.Row]:
-    """The rows of the table; own and bare program take turns, so that both see the same machine."""
-    with ExitStack() as until:
-        folder = until.enter_context(tempfile.TemporaryDirectory())
+    """Return the result rows. The programs run alternately, so that they see the same host load."""
+    with ExitStack() as exit_stack:
+        folder = exit_stack.enter_context(tempfile.TemporaryDirectory())
         project = Project(Path(folder) / "project", stack)
         settings = project.settings
-        cloud = until.enter_context(scene(project, settings))
+        cloud = exit_stack.enter_context(scene(project, settings))
         env = environment.whole(project.home, project.state, cloud.environment)
-        own = Program(project.folder, env)
-        own.begin(stack)
-        steps, _ = own.preview()
-        bare = bare_program(Path(folder) / "bare", env, steps)
-        judged = ("--policy-pack", str(project.program / "policy"))
-        took = [(own.preview()[1], own.preview(*judged)[1], bare.preview()[1]) for _ in range(runs)]
-        plain, with_policies, without = zip(*took, strict=True)
-        grown = grown_up(project, own) if settings.topology.external_etcd else []
+        program = Program(project.folder, env)
+        program.begin(stack)
+        steps, _ = program.preview()
+        baseline = bare_program(Path(folder) / "bare", env, steps)
+        policy_options = ("--policy-pack", str(project.program / "policy"))
+        durations = [
+            (program.preview()[1], program.preview(*policy_options)[1], baseline.preview()[1]) for _ in range(runs)
+        ]
+        program_seconds, with_policies, baseline_seconds = zip(*durations, strict=True)
+        larger_stack_rows = grown_up(project, program) if settings.topology.external_etcd else []
     return [
-        spread.row(f"pulumi preview of {stack}, {len(steps)} resources", plain, "s"),
-        spread.row("… judged by the policies", with_policies, "s"),
-        spread.row("bare program with the same resources", without, "s"),
-        spread.row("program / bare program", ratios(plain, without), ""),
-        spread.row("with the policies / without", ratios(with_policies, plain), ""),
-        *grown,
+        spread.row(f"pulumi preview of {stack}, {len(steps)} resources", program_seconds, "s"),
+        spread.row("… with policy checks", with_policies, "s"),
+        spread.row("baseline program with the same resources", baseline_seconds, "s"),
+        spread.row("program / baseline program", ratios(program_seconds, baseline_seconds), ""),
+        spread.row("with policy checks / without", ratios(with_policies, program_seconds), ""),
+        *larger_stack_rows,
     ]
 
 
 def grown_up(project: Project, own: Program) -> list[spread.Row]:
-    """The same with more machines."""
+    """Measure one preview with `MORE_MEMBERS` etcd members."""
     project.configure({"etcd": {"members": MORE_MEMBERS}})
-    more, longer = own.preview()
-    return [spread.row(f"pulumi preview with {MORE_MEMBERS} members, {len(more)} resources", [longer], "s")]
+    steps, seconds = own.preview()
+    return [spread.row(f"pulumi preview with {MORE_MEMBERS} members, {len(steps)} resources", [seconds], "s")]
 
 
 def ratios(own: Sequence[float], bare: Sequence[float]) -> list[float]:
-    """One per turn."""
-    return [one / other for one, other in zip(own, bare, strict=True)]
+    return [numerator / denominator for numerator, denominator in zip(own, bare, strict=True)]
 
 
 def bare_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[str, Any]]) -> Program:
-    """A program without functions, components or values that depend on each other, with the imports that it needs."""
+    """Write a baseline program with the same imports and resources, but no logic and no dependencies between values."""
     folder.mkdir()
-    found = [described(step["newState"]) for step in steps]
-    resources = [one for one in found if not one[0].startswith(ENGINES_OWN)]
+    all_resources = [described(step["newState"]) for step in steps]
+    resources = [resource for resource in all_resources if not resource[0].startswith(ENGINES_OWN)]
     (folder / "resources.json").write_text(json.dumps(resources))
-    classes = sorted({known for kind, _, custom, _ in resources if custom and (known := class_of(kind))})
+    classes = sorted({sdk_type for kind, _, custom, _ in resources if custom and (sdk_type := class_of(kind))})
     on_aws = any(kind.startswith("aws:") for kind, _, _, _ in resources)
-    asked = lookups(resources) if on_aws else []
-    (folder / "__main__.py").write_text(BARE.format(classes=classes, lookups=asked))
+    aws_lookups = lookups(resources) if on_aws else []
+    (folder / "__main__.py").write_text(BARE.format(classes=classes, lookups=aws_lookups))
     (folder / "Pulumi.yaml").write_text(PROJECT.format(virtualenv=REPOSITORY / ".venv"))
     (folder / "Pulumi.bare.yaml").write_text("config: {aws:region: eu-west-1}\n")
     program = Program(folder, env)
@@ -119,7 +120,7 @@ def bare_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[s
 
 
 def lookups(resources: Sequence[Described]) -> list[tuple[str, dict[str, Any]]]:
-    """The program's lookups in AWS, by token."""
+    """Return the token and arguments of each AWS lookup that the real program makes."""
     types = sorted({inputs["instanceType"] for _, _, _, inputs in resources if "instanceType" in inputs})
     return [
         ("aws:index/getCallerIdentity:getCallerIdentity", {}),
@@ -133,16 +134,15 @@ def lookups(resources: Sequence[Described]) -> list[tuple[str, dict[str, Any]]]:
 
 
 def described(state: Mapping[str, Any]) -> Described:
-    """A resource, as a preview's state has it."""
     inputs = {name: value for name, value in (state.get("inputs") or {}).items() if not name.startswith("__")}
     return state["type"], state["urn"].rsplit("::", 1)[1], bool(state.get("custom")), inputs
 
 
 def class_of(kind: str) -> tuple[str, str] | None:
-    """Module and name of the SDK's class for a type: `aws:ec2/vpc:Vpc` → `pulumi_aws.ec2`, `Vpc`; also without the
-    part after the slash, as Azure's types are.
+    """Return the SDK module and class for a type token: `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`.
 
-    A typed program has it, and with it comes its whole namespace: most of what a preview costs.
+    The part after the slash is optional, because Azure's tokens omit it. Importing a class loads its whole namespace,
+    which takes most of a preview's time.
     """
-    found = re.fullmatch(r"(aws|azure-native|gcp):(\w+)(?:/\w+)?:(\w+)", kind)
-    return (f"pulumi_{found[1].replace('-', '_')}.{found[2]}", found[3]) if found else None
+    match = re.fullmatch(r"(aws|azure-native|gcp):(\w+)(?:/\w+)?:(\w+)", kind)
+    return (f"pulumi_{match[1].replace('-', '_')}.{match[2]}", match[3]) if match else None

@@ -1,4 +1,4 @@
-"""The cost of the program itself: `pulumi preview` of a stack, against a bare program with as many resources."""
+"""Compare `pulumi preview` of a stack with a baseline program that has the same number of resources."""
 
 import json
 import subprocess
@@ -20,19 +20,19 @@ PROJECT = "name: bare\nruntime: {{name: python, options: {{virtualenv: {virtuale
 
 
 def measure(engine: Engine, runs: int) -> tuple[int, list[float], list[float]]:
-    """Number of resources, and the seconds that a preview of the stack and of the bare program take."""
+    """Return the resource count, and the preview durations in seconds of the stack and of the baseline program."""
     engine.select()
     arguments = [engine.pulumi, "preview", "--json", "--stack", engine.stack, "--non-interactive"]
     preview, _ = timed(arguments, engine.repository, engine.env)
-    # Its steps leave out what stays the same.
+    # Count resources from the summary, because the steps omit unchanged resources.
     resources = sum(json.loads(preview)["changeSummary"].values())
-    own = [timed(arguments, engine.repository, engine.env)[1] for _ in range(runs)]
+    durations = [timed(arguments, engine.repository, engine.env)[1] for _ in range(runs)]
     with tempfile.TemporaryDirectory() as folder:
-        return resources, own, bare(Path(folder), engine, resources, runs)
+        return resources, durations, bare(Path(folder), engine, resources, runs)
 
 
 def bare(folder: Path, engine: Engine, resources: int, runs: int) -> list[float]:
-    """Seconds of a preview of a program that does nothing but register resources."""
+    """Return the preview durations in seconds of a program that only registers resources."""
     (folder / "Pulumi.yaml").write_text(PROJECT.format(virtualenv=sys.prefix))
     (folder / "__main__.py").write_text(BARE.format(resources=resources - 1))
     (folder / "state").mkdir()
@@ -42,7 +42,7 @@ def bare(folder: Path, engine: Engine, resources: int, runs: int) -> list[float]
 
 
 def timed(command: list[str], cwd: Path, env: Mapping[str, str]) -> tuple[str, float]:
-    """A command's output, and its seconds."""
+    """Run a command and return its output and its duration in seconds."""
     started = time.monotonic()
-    done = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, check=True)
-    return done.stdout, time.monotonic() - started
+    result = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, check=True)
+    return result.stdout, time.monotonic() - started

@@ -1,4 +1,4 @@
-"""How long a killed master is away: from its death until its successor says that it is ready."""
+"""Measure the time from killing a control plane node until its replacement is ready."""
 
 import time
 from collections.abc import Callable, Sequence
@@ -14,10 +14,10 @@ PATIENCE_SECONDS = 300.0
 
 
 def measure(faults: Faults, runs: int) -> list[float]:
-    """Kill the stack's masters in turn; seconds until each was replaced and ready.
+    """Kill the control plane nodes in turn and return the seconds until each replacement was ready.
 
     Raises:
-        RefusedError: the stack was not whole before, or not again in time.
+        RefusedError: The machines did not become ready in time, before or after a kill.
     """
     views = wait(faults.machines, whole)
     masters = [view for view in views if view.role == "master"]
@@ -33,21 +33,25 @@ def measure(faults: Faults, runs: int) -> list[float]:
 
 
 def whole(views: Sequence[MachineView]) -> bool:
-    """Whether there are machines and all of them are ready."""
     return bool(views) and all(view.ready for view in views)
 
 
 def replaced(views: Sequence[MachineView], old: MachineView) -> bool:
-    """Whether a later incarnation of a machine is ready."""
+    """Return whether a replacement for the machine `old` is ready."""
     return any(view.machine == old.machine and view.incarnation > old.incarnation and view.ready for view in views)
 
 
 def wait(look: Callable[[], list[MachineView]], done: Callable[[list[MachineView]], bool]) -> list[MachineView]:
-    """Look until it is so; what was seen then."""
+    """Poll the machines until `condition` is true, and return their last state."""
     deadline = time.monotonic() + PATIENCE_SECONDS
     while not done(views := look()):
         if time.monotonic() > deadline:
-            said = "; ".join(f"{view.machine}: {view.phase} {view.message}".strip() for view in views if not view.ready)
-            raise RefusedError(f"not ready after {PATIENCE_SECONDS:.0f} s: {said or 'no machines; run make up first'}")
+            details = "; ".join(
+                f"{view.machine}: {view.phase} {view.message}".strip() for view in views if not view.ready
+            )
+            raise RefusedError(
+                f"machines are not ready after {PATIENCE_SECONDS:.0f} s:"
+                f" {details or 'no machines found. Run `kube-ha up` first'}"
+            )
         time.sleep(POLL_SECONDS)
     return views

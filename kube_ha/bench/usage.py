@@ -1,4 +1,4 @@
-"""The usage of an idle control plane, by process: memory and processor time."""
+"""Measure the memory and CPU usage of an idle control plane, by process name."""
 
 import os
 import re
@@ -13,12 +13,13 @@ KIB_PER_MIB: Final = 1024
 TICKS: Final = os.sysconf("SC_CLK_TCK")
 THOUSANDTHS: Final = 1000
 SPENT: Final = slice(11, 15)
-"""Of the fields after a process's name in /proc/<pid>/stat: its own time, user's and system's, and that of its children
-that have ended (proc_pid_stat(5)): of one that ended, its parent tells."""
+"""Fields utime, stime, cutime and cstime of /proc/<pid>/stat, counted after the process name (proc_pid_stat(5)). The
+last two hold the CPU time of children that have exited.
+"""
 
 
 def by_name(used: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC) -> Counter[str]:
-    """The result of `used` for each process's folder, by the process's name; one that ends meanwhile counts nothing."""
+    """Sum `measure` over the processes' /proc directories, by process name. Processes that have exited are skipped."""
     total: Counter[str] = Counter()
     for pid in pids:
         try:
@@ -29,20 +30,20 @@ def by_name(used: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC)
 
 
 def memory(process: Path) -> int:
-    """Its proportional set size in KiB, so that shared pages count once; 0 for a process without memory of its own."""
-    found = re.search(r"^Pss:\s+(\d+) kB$", (process / "smaps_rollup").read_text(), re.MULTILINE)
-    return int(found.group(1)) if found else 0
+    """Return the proportional set size in KiB, which counts shared pages once, or 0 if the process has none."""
+    match = re.search(r"^Pss:\s+(\d+) kB$", (process / "smaps_rollup").read_text(), re.MULTILINE)
+    return int(match.group(1)) if match else 0
 
 
 def ticks(process: Path) -> int:
-    """Its processor time."""
+    """Return the CPU time of a process in clock ticks."""
     return sum(map(int, (process / "stat").read_text().rsplit(")", 1)[1].split()[SPENT]))
 
 
 def sample(pids: Sequence[int], seconds: float) -> Counter[str]:
-    """Thousandths of one processor by the name of the process, in the next `seconds`."""
-    before, begun = by_name(ticks, pids), time.monotonic()
+    """Measure for `seconds` and return the CPU usage by process name, in millicores."""
+    before, started = by_name(ticks, pids), time.monotonic()
     time.sleep(seconds)
     spent = by_name(ticks, pids) - before
-    passed = TICKS * (time.monotonic() - begun)
-    return Counter({name: round(THOUSANDTHS * each / passed) for name, each in spent.items()})
+    elapsed_ticks = TICKS * (time.monotonic() - started)
+    return Counter({name: round(THOUSANDTHS * used_ticks / elapsed_ticks) for name, used_ticks in spent.items()})

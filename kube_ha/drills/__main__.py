@@ -1,4 +1,4 @@
-"""`python -m kube_ha.drills`: kill it, cut it, load it, and measure the client-visible outage."""
+"""`python -m kube_ha.drills`: inject faults into a cluster and measure the client-visible outage."""
 
 import sys
 from collections.abc import Iterator
@@ -28,19 +28,19 @@ from kube_ha.drills.summary import summarize
 from kube_ha.drills.table import table
 from kube_ha.drills.thresholds import floor
 
-app = App(name="python -m kube_ha.drills", help="Kill it, cut it, load it, and measure the client-visible outage.")
+app = App(name="python -m kube_ha.drills", help="Inject faults into a cluster and measure the client-visible outage.")
 WIDTH: Final = 200
-"""Columns of the table where output goes to a file, which has no width of its own."""
+"""Table width in columns when the output is not a terminal."""
 console = Console(highlight=False, width=None if sys.stdout.isatty() else WIDTH)
 
 REASONS: Final = (DrillError, InjectionError, UnhealthyError, ApiError)
-"""Why nothing more can be drilled."""
+"""Errors that stop the drills and are reported without a traceback."""
 REFUSED: Final = 2
-"""Exit code when nothing was drilled, or nothing can be said."""
+"""Exit code when no drill ran or the result is inconclusive."""
 COMPARED: Final = (
     "master-kill", "leader-kill", "balancer-kill", "master-cut", "leader-cut", "balancer-silent", "zone-cut",
 )  # fmt: skip
-"""Faults that are compared where none is named: each kind of machine, killed and cut, and a zone."""
+"""Default faults of `reference`: kills and network cuts for each machine role, and a zone cut."""
 
 Faults = Annotated[tuple[str, ...], Parameter(negative=())]
 Often = Annotated[int, Parameter(validator=Number(gte=1))]
@@ -48,11 +48,11 @@ Often = Annotated[int, Parameter(validator=Number(gte=1))]
 
 @app.command(name="list")
 def list_faults() -> None:
-    """Print the faults that can be drilled, and the negative controls."""
+    """List the available faults and negative controls."""
     for fault in faults.load().values():
         console.print(f"[bold]{fault.name:26}[/] {fault.title}", soft_wrap=True)
-    for one in control.load().values():
-        console.print(f"[bold]{one.name:26}[/] [dim]control:[/] {one.title}", soft_wrap=True)
+    for negative_control in control.load().values():
+        console.print(f"[bold]{negative_control.name:26}[/] [dim]control:[/] {negative_control.title}", soft_wrap=True)
 
 
 @app.command
@@ -69,46 +69,44 @@ def run(
     inventory: Path | None = None,
     harm: str | None = None,
 ) -> None:
-    """Drill a cluster and judge it. Exit code 0: every floor held; 1: not; 2: nothing can be said, or not of all.
+    """Run fault drills on a cluster. Exit code 0: all SLOs were met. 1: an SLO was violated. 2: inconclusive.
 
     Parameters
     ----------
     kubeconfig
-        Credentials that may write ConfigMaps and read nodes and pods.
+        Kubeconfig with permission to write ConfigMaps and to read nodes and pods.
     stack
-        The stack whose machines are hit.
+        Stack to inject the faults into.
     fault
-        Name of a fault, again for each; all when there is none.
+        Fault to run. Can be repeated. Default: all faults except the long ones.
     repeat
-        How many runs each fault should have, those included that `output` has of this stack and program already.
+        Number of runs per fault. Runs of the same stack and program that are already in `output` count.
     load_file
-        A load declaration that runs beside the probe.
+        YAML file that declares background load to run together with the probe.
     times
-        How many times as fast as the load is declared.
+        Multiplier for the request rate of the background load.
     pace
-        How many times less often clients ask, 1 to 5: for a machine that is too busy otherwise. Outages are measured
-        that much less exactly.
+        Divide the probe's request rate by this factor (1 to 5) on a busy host. Outages are measured less precisely.
     output
-        Folder for records and the report; a campaign that was ended goes on where it stopped when it is given the same
-        again. .state/drills/TIME when not given.
+        Directory for records and the report. Reuse a directory to resume its drills. Default: .state/drills/TIME.
     inventory
-        A cluster of a cloud instead of a stack of the local one: a file that says cloud, region and cluster.
+        File with the cloud, region and name of a cloud cluster to test instead of a local stack.
     harm
-        Name of the inventory's cluster: without it nothing there is touched.
+        Name of the inventory's cluster. Required as confirmation before faults are injected into that cluster.
     """
-    where, stopped, short = output or _fresh(), True, list[str]()
-    with _explained(where):
-        wanted = faults.chosen(fault, faults.load())
+    output_dir, stopped, incomplete = output or _fresh(), True, list[str]()
+    with _explained(output_dir):
+        selected = faults.chosen(fault, faults.load())
         declaration = load.times(load.load(load_file), times) if load_file else None
-        with campaign(kubeconfig, place(stack, inventory, harm), declaration, _tell, pace) as work:
+        with campaign(kubeconfig, place(stack, inventory, harm), declaration, _tell, pace) as session:
             if fault:
-                work.insist(wanted)
-            short = work.repeat(wanted, repeat, where)
+                session.insist(selected)
+            incomplete = session.repeat(selected, repeat, output_dir)
         stopped = False
-    found = _conclude(where)
-    if short:
-        console.print(f"[red]given up with fewer than {repeat} valid runs: {', '.join(short)}")
-    sys.exit(found or (REFUSED if stopped or short else 0))
+    exit_code = _conclude(output_dir)
+    if incomplete:
+        console.print(f"[red]stopped with fewer than {repeat} valid runs of: {', '.join(incomplete)}")
+    sys.exit(exit_code or (REFUSED if stopped or incomplete else 0))
 
 
 @app.command
@@ -116,107 +114,112 @@ def controls(
     *, kubeconfig: Path, stack: str = "local", name: Annotated[str | None, Parameter(name="--control")] = None,
     output: Path | None = None,
 ) -> None:  # fmt: skip
-    """Make the cluster bad on purpose, in one way after another: each must be found out. Exit code 1: one was not.
+    """Check that the drills detect deliberately misconfigured clusters. Exit code 1: a problem was not detected.
 
     Parameters
     ----------
     kubeconfig
-        As for `run`.
+        Kubeconfig with permission to write ConfigMaps and to read nodes and pods.
     stack
-        The stack whose machines are made bad, and ours again afterwards.
+        Stack to misconfigure. Its configuration is restored afterwards.
     name
-        The control; all when there is none.
+        Negative control to run. Default: all.
     output
-        Folder for records; .state/drills/TIME when not given.
+        Directory for records. Default: .state/drills/TIME.
     """
-    where, overlooked, stopped = output or _fresh(), [], True
-    with _explained(where):
+    output_dir, undetected, stopped = output or _fresh(), [], True
+    with _explained(output_dir):
         declared = control.load()
         if name and name not in declared:
-            raise DrillError(f"control: {name!r} is unknown; one of {', '.join(declared)}.")
-        with campaign(kubeconfig, Place(stack), None, _tell) as work:
-            limit = floor(scenario(work.cluster.machines))
-            for one in [declared[name]] if name else declared.values():
-                for fault in work.possible([one.fault]):
-                    console.print(f"[bold]{one.name}[/]: {one.title}")
-                    drilled = work.run(fault, store.folder(where, one.name), alteration=one.alteration)
-                    work.alterer.undo()
-                    summary = summarize(fault, [drilled.run], limit)
-                    why = control.missed(one, drilled.run, summary.verdict)
-                    overlooked += [why] if why else []
-                    found = control.measure(drilled.run, one.found.what)
-                    said = why or f"{one.name}: found out, {summary.verdict}; {one.found.what} {found:.1f}"
-                    console.print(f"[{'red' if why else 'green'}]{escape(said)}", soft_wrap=True)
+            raise DrillError(f"unknown control {name!r}. Expected one of: {', '.join(declared)}.")
+        with campaign(kubeconfig, Place(stack), None, _tell) as session:
+            limit = floor(scenario(session.cluster.machines))
+            for negative_control in [declared[name]] if name else declared.values():
+                for fault in session.possible([negative_control.fault]):
+                    console.print(f"[bold]{negative_control.name}[/]: {negative_control.title}")
+                    result = session.run(
+                        fault, store.folder(output_dir, negative_control.name), alteration=negative_control.alteration
+                    )
+                    session.alterer.undo()
+                    summary = summarize(fault, [result.run], limit)
+                    problem = control.missed(negative_control, result.run, summary.verdict)
+                    undetected += [problem] if problem else []
+                    measured = control.measure(result.run, negative_control.found.what)
+                    message = (
+                        problem
+                        or f"{negative_control.name}: detected, {summary.verdict}; {negative_control.found.what} {measured:.1f}"
+                    )
+                    console.print(f"[{'red' if problem else 'green'}]{escape(message)}", soft_wrap=True)
         stopped = False
-    sys.exit(1 if overlooked else REFUSED if stopped else 0)
+    sys.exit(1 if undetected else REFUSED if stopped else 0)
 
 
 @app.command
 def reference(
     *, kubeconfig: Path, stack: str = "local", fault: Faults = (), repeat: Often = 3, output: Path | None = None
 ) -> None:
-    """Drill ours and, in turn, the same machines with what kubeadm's documents have; print both and the ratios.
+    """Compare kube-ha's configuration with the one from the kubeadm documentation, on the same machines.
 
     Parameters
     ----------
     kubeconfig
-        As for `run`.
+        Kubeconfig with permission to write ConfigMaps and to read nodes and pods.
     stack
-        The stack whose machines are altered, and ours again afterwards.
+        Stack to reconfigure. Its configuration is restored afterwards.
     fault
-        Name of a fault, again for each; one of each kind when there is none.
+        Fault to run. Can be repeated. Default: one fault of each kind.
     repeat
-        How often each fault is drilled on each.
+        Number of runs per fault and configuration.
     output
-        Folder for records; .state/drills/TIME when not given.
+        Directory for records. Default: .state/drills/TIME.
     """
-    where = output or _fresh()
-    wanted, stopped = [], True
-    with _explained(where):
-        wanted = faults.chosen(fault or COMPARED, faults.load())
-        with campaign(kubeconfig, Place(stack), None, _tell) as work:
+    output_dir = output or _fresh()
+    selected, stopped = [], True
+    with _explained(output_dir):
+        selected = faults.chosen(fault or COMPARED, faults.load())
+        with campaign(kubeconfig, Place(stack), None, _tell) as session:
             for number in range(1, repeat + 1):
-                # The other one first in every second round: what one leaves behind must not always hit the same.
+                # Alternate the order in each round, so that after-effects do not always hit the same configuration.
                 for kind in ("ours", "usual") if number % 2 else ("usual", "ours"):
-                    _round(work, kind, wanted, number, where)
+                    _round(session, kind, selected, number, output_dir)
         stopped = False
-    found = [store.load(where / kind) for kind in ("ours", "usual")]
-    console.print(comparison.table(list(comparison.compare(wanted, *found))))
+    results = [store.load(output_dir / kind) for kind in ("ours", "usual")]
+    console.print(comparison.table(list(comparison.compare(selected, *results))))
     sys.exit(REFUSED if stopped else 0)
 
 
 @app.command(name="report")
 def report_again(folder: Path) -> None:
-    """Judge what is in an output folder again, and write its report anew, as a page and as Markdown.
+    """Evaluate saved runs again and rewrite the HTML and Markdown reports.
 
-    Exit codes are those of `run`.
+    The exit codes are the same as for `run`.
 
     Parameters
     ----------
     folder
-        The `output` folder of `run`.
+        The `output` directory of `run`.
     """
     with _explained(folder):
-        finished = [one for runs in store.load(folder).values() for one in runs]
+        finished = [stored for runs in store.load(folder).values() for stored in runs]
         if not finished:
-            raise StoreError(f"{folder}: no finished drill is there; an output folder of `run` is needed")
-        for drilled in finished:
-            store.save(judged_again(drilled))
+            raise StoreError(f"no finished drill found in {folder}. Pass the output directory of `run`")
+        for result in finished:
+            store.save(judged_again(result))
         sys.exit(_conclude(folder))
 
 
 @app.command
 def kube_burner(load_file: Path, folder: Path, *, seconds: float = 120) -> None:
-    """Write a load declaration as the configuration of kube-burner: in the folder, `kube-burner init -c NAME.yml`.
+    """Convert a load declaration to a kube-burner configuration, for use with `kube-burner init -c NAME.yml`.
 
     Parameters
     ----------
     load_file
-        The declaration, e.g. kube_ha/drills/loads/configmaps.yaml.
+        The load declaration, such as kube_ha/drills/loads/configmaps.yaml.
     folder
-        Folder for the configuration, with a template of each kind of object beside it; made if it is not there.
+        Directory for the configuration and the object templates. It is created if needed.
     seconds
-        How long kube-burner deletes objects and makes them anew.
+        How long kube-burner deletes and recreates objects.
     """
     with _explained(folder):
         files = load.kube_burner(load.load(load_file), seconds)
@@ -227,11 +230,11 @@ def kube_burner(load_file: Path, folder: Path, *, seconds: float = 120) -> None:
 
 
 def _round(work: Campaign, kind: str, wanted: list[faults.Fault], number: int, where: Path) -> None:
-    for one in work.possible(wanted):
-        console.print(f"[bold]{one.name}[/] {number}, {kind}: {one.title}")
+    for fault in work.possible(wanted):
+        console.print(f"[bold]{fault.name}[/] {number}, {kind}: {fault.title}")
         work.refresh()
         alteration = USUAL if kind == "usual" else None
-        work.run(one, store.folder(where / kind, one.name), alteration=alteration)
+        work.run(fault, store.folder(where / kind, fault.name), alteration=alteration)
     work.alterer.undo()
 
 
@@ -241,12 +244,12 @@ def _fresh() -> Path:
 
 @contextmanager
 def _explained(where: Path) -> Iterator[None]:
-    """Say why nothing more was drilled, instead of a traceback; go on where there is something to judge."""
+    """Print expected errors without a traceback. Exit unless there are finished runs to report on."""
     try:
         yield
         return
     except KeyboardInterrupt:
-        console.print("[red]ended by Ctrl-C; everything is undone, and what was finished is kept.")
+        console.print("[red]interrupted by Ctrl-C. All faults are reverted, and finished runs are kept.")
     except StoreError as error:
         console.print(f"[red]{escape(str(error))}", soft_wrap=True)
         sys.exit(REFUSED)
@@ -257,25 +260,25 @@ def _explained(where: Path) -> Iterator[None]:
 
 
 def _conclude(where: Path) -> int:
-    """Print and write what came of the runs that are comparable; the exit code."""
-    declared, found = faults.load(), store.comparable(store.load(where))
-    if not found:
-        console.print("[red]nothing was drilled.")
+    """Print the results of the comparable runs, write the reports, and return the exit code."""
+    declared, results = faults.load(), store.comparable(store.load(where))
+    if not results:
+        console.print("[red]no drill was run.")
         return REFUSED
-    newest = max((runs[-1] for runs in found.values()), key=lambda one: one.at)
+    newest = max((runs[-1] for runs in results.values()), key=lambda stored: stored.at)
     limit = floor(newest.scenario)
-    summaries = [summarize(declared[name], [one.run for one in runs], limit) for name, runs in found.items()]
+    summaries = [summarize(declared[name], [stored.run for stored in runs], limit) for name, runs in results.items()]
     page = where / "report.html"
-    page.write_text(pages.page(found, summaries, newest.conditions.stack, newest.scenario, limit), encoding="utf-8")
+    page.write_text(pages.page(results, summaries, newest.conditions.stack, newest.scenario, limit), encoding="utf-8")
     (where / "report.md").write_text(markdown.page(summaries), encoding="utf-8")
     console.print(table(summaries, console.width))
     for summary in summaries:
         for finding in summary.findings:
             console.print(f"{summary.fault.name}: {finding.verdict}: {finding.text}", soft_wrap=True, markup=False)
-    for name, runs in found.items():
-        for text in raised.told([raised.after(one.run.marks[0].at, one.trace.alerts) for one in runs]):
+    for name, runs in results.items():
+        for text in raised.told([raised.after(stored.run.marks[0].at, stored.trace.alerts) for stored in runs]):
             console.print(f"{name}: alert {text}", soft_wrap=True, markup=False)
-    console.print(f"report: {page}, and as Markdown report.md beside it", soft_wrap=True)
+    console.print(f"report: {page} (Markdown version: report.md in the same directory)", soft_wrap=True)
     verdicts = {summary.verdict for summary in summaries}
     return 1 if Verdict.FAILED in verdicts else REFUSED if Verdict.VOID in verdicts or not verdicts else 0
 

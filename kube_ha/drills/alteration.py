@@ -1,6 +1,6 @@
-"""Clusters made other than ours on purpose: bad ones that the suite must find out, and the usual one to compare with.
+"""Deliberate configuration changes for drills: negative controls, and the kubeadm reference setup.
 
-Pure: from what a machine has to what it gets instead.
+This module only computes the changed configuration. It performs no I/O.
 """
 
 import json
@@ -19,62 +19,62 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import etcd
 
 FOLDER: Final = usual.CHECK_FILE.rsplit("/", 1)[0]
-"""On the machine; gone with it, as the overrides are: a machine that is replaced is ours again."""
+"""Directory for changed files. Like the overrides, it is not persistent, so a replaced machine is unaltered."""
 OVERRIDES: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
-"""systemd's folder for unit overrides that last until the machine ends."""
+"""Glob pattern of the systemd drop-ins that drills create. They last until the machine stops."""
 
 
 class Balancer(StrEnum):
-    """A changed load balancer."""
+    """A load balancer configuration variant."""
 
     OURS = "ours"
     TCP_CHECK = "tcp-check"
-    """A master counts as ready when its port accepts connections."""
+    """The health check only tests that the API server's port accepts connections."""
     ONE_MASTER = "one-master"
-    """Only the first master is behind the endpoint."""
+    """Only the first control plane node is behind the endpoint."""
     USUAL = "usual"
-    """HAProxy and Keepalived as in kubeadm's documents (`kube_ha.drills.usual`)."""
+    """HAProxy and Keepalived as in the kubeadm documentation."""
 
 
 class Alteration(BaseModel):
-    """A configuration that differs from ours."""
+    """A deviation from kube-ha's configuration."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     etcd: dict[str, Any] = {}
-    """Options of etcd's configuration file, over ours."""
+    """Options to override in etcd's configuration file."""
     balancer: Balancer = Balancer.OURS
     every_member: bool = False
-    """Whether API servers know all members by themselves, and use no passthrough."""
+    """Whether API servers connect to all etcd members directly instead of using the local etcd proxy."""
 
 
 USUAL: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
-"""The usual setup: the load balancers of kubeadm's documents, and all members in --etcd-servers."""
+"""The reference setup: load balancers as in the kubeadm documentation, and all members in --etcd-servers."""
 
 
 @dataclass(frozen=True)
 class Override:
-    """A unit that runs with another configuration file."""
+    """A replacement configuration file for a systemd unit."""
 
     unit: str
     ours: str
-    """Path of the file that it has."""
+    """Path of the unit's normal configuration file."""
     content: str
-    """Of the file that it gets."""
+    """Content of the replacement file."""
 
     @property
     def path(self) -> str:
-        """The path of the changed file."""
+        """Path of the replacement file."""
         return f"{FOLDER}/{self.unit}.conf"
 
     @property
     def drop_in(self) -> str:
-        """The path of the unit's drop-in."""
+        """Path of the unit's drop-in file."""
         return OVERRIDES.replace("*", self.unit)
 
 
 def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], str]) -> Iterator[Override]:
-    """The units of a machine that get another file; `read` says what is in a file of the machine."""
+    """Yield the overrides that the alteration needs on a machine. `read` returns the content of a file on the machine."""
     if alteration.etcd and machine.carries_member:
         path = str(etcd.Files(Paths().etcd_configuration).configuration)
         yield Override(etcd.UNIT, path, json.dumps(json.loads(read(path)) | alteration.etcd, indent=1))
@@ -89,7 +89,7 @@ def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], st
 
 
 def port_checked(configuration: str) -> str:
-    """A balancer's configuration whose health check asks no more than whether the port accepts connections."""
+    """Return the HAProxy configuration with a TCP health check instead of the HTTP check."""
     lines = [
         line for line in configuration.splitlines() if not line.strip().startswith(("option httpchk", "http-check"))
     ]
@@ -97,7 +97,7 @@ def port_checked(configuration: str) -> str:
 
 
 def first_only(configuration: str) -> str:
-    """A balancer's configuration that has only its first server, checked or not."""
+    """Return the HAProxy configuration with only the first checked server and the first unchecked server."""
     seen: set[bool] = set()
     lines = []
     for line in configuration.splitlines():
@@ -111,13 +111,13 @@ def first_only(configuration: str) -> str:
 
 
 def drop_in(unit: str, override: Override) -> str:
-    """The drop-in that makes a unit, given its text, run with the changed file."""
+    """Return a drop-in that starts a unit with the replacement file. `unit` is the text of the unit file."""
     command = re.search(r"^ExecStart=(.*)$", unit.replace("\\\n", ""), re.MULTILINE)
     if command is None or override.ours not in command[1]:
-        raise ValueError(f"{override.unit}: its ExecStart does not name {override.ours}:\n{unit}")
+        raise ValueError(f"ExecStart of {override.unit} does not refer to {override.ours}:\n{unit}")
     return f"[Service]\nExecStart=\nExecStart={command[1].replace(override.ours, override.path)}\n"
 
 
 def members(machine: Machine) -> str:
-    """All members' client URLs, as an API server takes them."""
+    """Return the client URLs of all etcd members, formatted for --etcd-servers."""
     return ",".join(etcd.client_url(member.address) for member in machine.etcd.members)

@@ -1,4 +1,4 @@
-"""Making a running cluster other than ours for a while, one machine after another, and ours again."""
+"""Apply an alteration to a running cluster, one machine at a time, and revert it."""
 
 import re
 import time
@@ -19,72 +19,77 @@ from kube_ha.waiting import comes_true, remaining
 MANIFEST: Final = f"/{MANIFESTS}/{API_SERVER}.yaml"
 SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
 PATIENCE: Final = 120.0
-"""Seconds for a cluster to recover after one machine was altered: an API server that ends serves on for some."""
+"""Seconds to wait for recovery after a machine is altered. A terminating API server keeps serving for a while."""
 POLL_SECONDS: Final = 0.5
 SETTLE_SECONDS: Final = 1.0
-"""A restarting service may still look healthy."""
+"""Delay before the first health check, because a restarting service may still look healthy."""
 
 
 class Alterer:
-    """Alters the machines of a cluster. Every call may raise:
+    """Applies and reverts alterations on the machines of a cluster.
 
-    InjectionError: a machine does not do what it is told.
-    UnhealthyError: no full redundancy after a machine was changed; the others are as they were.
+    Raises:
+        InjectionError: A command on a machine failed.
+        UnhealthyError: Full redundancy did not return after a change. The remaining machines are not changed.
     """
 
     def __init__(self, cluster: Cluster, injector: Injector, tell: Callable[[str], None]) -> None:
         self._cluster, self._injector, self._tell = cluster, injector, tell
 
     def apply(self, wanted: Alteration) -> None:
-        """Make every machine other that is not so yet: ours at first, and those that a fault replaced."""
+        """Alter every machine that is not altered yet, including machines that were replaced after a fault."""
         for name in self._names():
             machine = self._document(name)
             if self._override(machine, wanted) | self._name_members(machine, wanted):
-                self._tell(f"{machine.name} is altered")
+                self._tell(f"altered the configuration of {machine.name}")
                 self._wait()
         for member in (machine.name for machine in self._cluster.machines if machine.member):
-            # So that what a power failure loses is what is acknowledged from now on, whatever was there before.
+            # Flush earlier writes, so that a power failure can lose only writes acknowledged from now on.
             self._injector.run(member, "sync")
 
     def undo(self) -> None:
-        """Make every machine ours again, whatever was other about it."""
+        """Restore kube-ha's configuration on every machine."""
         for name in self._names():
             try:
-                found = self._injector.run(name, "sh", "-c", f"ls {OVERRIDES} 2>/dev/null || true").split()
+                drop_ins = self._injector.run(name, "sh", "-c", f"ls {OVERRIDES} 2>/dev/null || true").split()
             except InjectionError:
-                # It does not run now, and what was other about it is gone with it.
+                # The machine is not running, and alterations do not survive its replacement.
                 continue
-            units = [PurePosixPath(path).parent.name.removesuffix(".d") for path in found]
-            for path, unit in zip(found, units, strict=True):
+            units = [PurePosixPath(path).parent.name.removesuffix(".d") for path in drop_ins]
+            for path, unit in zip(drop_ins, units, strict=True):
                 self._injector.run(name, "rm", path)
                 self._restart(name, unit)
             if bool(units) | self._name_servers(name, ENDPOINT):
-                self._tell(f"{name} is ours again")
+                self._tell(f"restored the configuration of {name}")
                 self._wait()
 
     def _names(self) -> list[str]:
         return [machine.name for machine in self._cluster.machines]
 
     def _document(self, name: str) -> Machine:
-        """A machine's document. A group shares one document; which of its machines it is each learns from the cloud."""
+        """Return a machine's document. Machines of a group share one document, so fill in the name, zone and address."""
         shared = Machine.model_validate_json(self._read(name, str(MACHINE_FILE)))
-        found = next(machine for machine in self._cluster.machines if machine.name == name)
-        return shared.model_copy(update={"name": name, "zone": found.zone, "address": found.address})
+        cluster_machine = next(machine for machine in self._cluster.machines if machine.name == name)
+        return shared.model_copy(
+            update={"name": name, "zone": cluster_machine.zone, "address": cluster_machine.address}
+        )
 
     def _override(self, machine: Machine, wanted: Alteration) -> bool:
         name, changed = machine.name, False
         if wanted.balancer is not Balancer.OURS and machine.balancing and machine.balancing.proxy is not Proxy.HAPROXY:
-            raise InjectionError(f"{name} runs {machine.balancing.proxy}; only HAProxy's configuration can be altered")
+            raise InjectionError(
+                f"cannot alter {name}: it runs {machine.balancing.proxy}, but only HAProxy is supported"
+            )
         if machine.balancing and wanted.balancer is Balancer.USUAL:
             self._write(name, usual.CHECK_FILE, usual.CHECK)
         overrides: list[Override] = list(alteration.overrides(wanted, machine, lambda path: self._read(name, path)))
-        for one in overrides:
-            if self._succeeds(name, "test", "-e", one.drop_in):
+        for override in overrides:
+            if self._succeeds(name, "test", "-e", override.drop_in):
                 continue
-            unit = self._injector.run(name, "systemctl", "cat", one.unit)
-            self._write(name, one.path, one.content)
-            self._write(name, one.drop_in, alteration.drop_in(unit, one))
-            self._restart(name, one.unit)
+            unit = self._injector.run(name, "systemctl", "cat", override.unit)
+            self._write(name, override.path, override.content)
+            self._write(name, override.drop_in, alteration.drop_in(unit, override))
+            self._restart(name, override.unit)
             changed = True
         return changed
 
@@ -92,20 +97,20 @@ class Alterer:
         return wanted.every_member and self._name_servers(machine.name, alteration.members(machine))
 
     def _name_servers(self, name: str, servers: str) -> bool:
-        """Have the API server started with these --etcd-servers, if it is not, and wait until that one runs."""
+        """Set the API server's --etcd-servers and wait for the restart. Return whether anything changed."""
         if not self._succeeds(name, "test", "-e", MANIFEST):
             return False
         manifest = self._read(name, MANIFEST)
-        fresh = SERVERS.sub(f"--etcd-servers={servers}", manifest)
-        if fresh == manifest:
+        updated = SERVERS.sub(f"--etcd-servers={servers}", manifest)
+        if updated == manifest:
             return False
-        # Moved into its place from another folder: the kubelet must never see half of it, nor a second manifest.
-        aside = f"{PurePosixPath(MANIFEST).parent.parent}/kube-ha-drill.yaml"
-        self._write(name, aside, fresh)
-        self._injector.run(name, "mv", aside, MANIFEST)
+        # Write in another directory and then move, so that the kubelet never sees a partial or duplicate manifest.
+        temporary_path = f"{PurePosixPath(MANIFEST).parent.parent}/kube-ha-drill.yaml"
+        self._write(name, temporary_path, updated)
+        self._injector.run(name, "mv", temporary_path, MANIFEST)
         command = f"^{API_SERVER} .*--etcd-servers={servers}( |$)"
         if not comes_true(lambda: self._succeeds(name, "pgrep", "--full", command), PATIENCE, POLL_SECONDS):
-            raise UnhealthyError(f"{name}: no API server with --etcd-servers={servers} after {PATIENCE:g} s")
+            raise UnhealthyError(f"no API server with --etcd-servers={servers} started on {name} within {PATIENCE:g} s")
         return True
 
     def _restart(self, name: str, unit: str) -> None:
@@ -127,5 +132,5 @@ class Alterer:
 
     def _wait(self) -> None:
         time.sleep(SETTLE_SECONDS)
-        if missing := remaining(self._cluster.missing, PATIENCE, POLL_SECONDS):
-            raise UnhealthyError("no full redundancy after a change: " + "; ".join(missing))
+        if problems := remaining(self._cluster.missing, PATIENCE, POLL_SECONDS):
+            raise UnhealthyError("no full redundancy after a change: " + "; ".join(problems))

@@ -1,4 +1,4 @@
-"""A small synchronous client of the Kubernetes API, for what a drill does before and after it measures."""
+"""A small synchronous Kubernetes API client for setting up and checking drills."""
 
 import http.client
 import json
@@ -7,26 +7,26 @@ from typing import Any, Final
 from kube_ha.drills.kubeconfig import Access
 
 TIMEOUT: Final = 15.0
-"""Seconds; etcd's own limit for a request, during an election, is 7."""
+"""Request timeout in seconds. During an election, etcd's own request timeout is 7 s."""
 
 
 class ApiError(Exception):
-    """The API did not answer, or answered other than asked; the message names the request."""
+    """An API request failed or got no response. The message names the request."""
 
     def __init__(self, message: str, status: int | None = None) -> None:
         super().__init__(message)
         self.status = status
-        """HTTP status; None when there was no answer."""
+        """HTTP status, or None if there was no response."""
 
     @property
     def retriable(self) -> bool:
-        """Whether asking again may help: the server was silent, busy or failing."""
+        """Whether a retry may succeed: there was no response, or the status was 429 or 5xx."""
         status = self.status or http.client.SERVICE_UNAVAILABLE
         return status >= http.client.INTERNAL_SERVER_ERROR or status == http.client.TOO_MANY_REQUESTS
 
 
 class Api:
-    """Requests to one API server, or to the endpoint."""
+    """A client for one API server or for the cluster endpoint."""
 
     def __init__(
         self, access: Access, *, host: str | None = None, port: int | None = None, timeout: float = TIMEOUT
@@ -36,10 +36,10 @@ class Api:
         self._tls = access.tls()
 
     def call(self, method: str, path: str, body: Any = None, *, timeout: float | None = None) -> Any:
-        """The answer's JSON (text where it is none) on a connection of its own.
+        """Send a request on a new connection. Return the decoded JSON response, or the text if it is not JSON.
 
         Raises:
-            ApiError: no answer within the timeout, or a status outside 2xx.
+            ApiError: There was no response within the timeout, or the status is not 2xx.
         """
         headers = dict(self._headers)
         if body is not None:
@@ -60,11 +60,7 @@ class Api:
         return json.loads(content) if content.startswith(("{", "[")) else content
 
     def ensure(self, path: str, body: Any) -> None:
-        """Create an object unless it is there.
-
-        Raises:
-            ApiError: neither created nor there.
-        """
+        """Create an object unless it already exists. Raise ApiError on any other failure."""
         try:
             self.call("POST", path, body)
         except ApiError as error:

@@ -1,8 +1,8 @@
-"""The application of drills that hit workers: a web server on each of them, as people deploy one.
+"""The test application for drills that target workers: a Deployment with one web server pod per worker.
 
-It runs the image that the cluster's DNS has, which no cluster lacks: CoreDNS' plugin `health` answers over plain HTTP,
-and goes on for some seconds when its pod ends, as an application should. Clients reach it by a node port of one control
-plane node, whose kube-proxy chooses a pod for each connection, as every node's does for pods.
+The pods run the CoreDNS image, because every cluster has it. The CoreDNS `health` plugin responds over plain HTTP and
+keeps serving for a few seconds during termination, like a well-behaved application. Clients connect to a node port on
+one control plane node, where kube-proxy chooses a pod for each connection.
 """
 
 import http.client
@@ -38,27 +38,26 @@ COLLECTIONS: Final = {
 }
 PODS: Final = f"/api/v1/namespaces/{NAMESPACE}/pods"
 START_SECONDS: Final = 120.0
-"""Its image may have to be fetched."""
+"""Startup timeout. It includes time to pull the image."""
 POLL_SECONDS: Final = 0.5
 SETTLED: Final = 20
-"""Answers in a row after which the control plane node knows all pods, and no old one."""
+"""Consecutive successful responses that show that kube-proxy routes to the new pods and no old ones."""
 
 
 @dataclass(frozen=True)
 class Application:
-    """One that runs."""
+    """Address and node port of the running application."""
 
     address: str
     port: int
-    """The port for clients."""
 
 
 NOWHERE: Final = Application("", 0)
-"""Before there is one."""
+"""Placeholder for an application that is not deployed."""
 
 
 def objects(image: str, pods: int) -> list[dict[str, Any]]:
-    """The deployed objects: so many pods, on as many nodes as there are, of which a drain may take one at a time."""
+    """Return the application's objects. The pods are spread across nodes, and a drain may evict one pod at a time."""
     metadata = {"name": NAME, "labels": LABELS}
     selector = {"matchLabels": LABELS}
     spread = {
@@ -74,7 +73,7 @@ def objects(image: str, pods: int) -> list[dict[str, Any]]:
         "readinessProbe": {"httpGet": {"path": HEALTH, "port": PORT}, "periodSeconds": 1},
         "securityContext": {
             "allowPrivilegeEscalation": False,
-            # The program's file asks for this one, and would not start without it.
+            # The CoreDNS binary has this file capability and does not start without it.
             "capabilities": {"add": ["NET_BIND_SERVICE"], "drop": ["ALL"]},
             "readOnlyRootFilesystem": True,
         },
@@ -104,19 +103,19 @@ def objects(image: str, pods: int) -> list[dict[str, Any]]:
 
 @contextmanager
 def deployed(cluster: Cluster, tell: Callable[[str], None]) -> Iterator[Application]:
-    """Have the application for as long as the block lasts.
+    """Deploy the application for the duration of the block.
 
     Raises:
-        UnhealthyError: it does not come up.
-        ApiError: the API refused an object.
+        UnhealthyError: The application did not become ready.
+        ApiError: The API rejected an object.
     """
     remove(cluster.api)
-    tell("deploying an application, one pod for each worker")
+    tell("deploying the test application with one pod per worker")
     try:
         image = cluster.api.call("GET", DNS)["spec"]["template"]["spec"]["containers"][0]["image"]
-        for one in objects(image, len(cluster.of("worker"))):
-            made = cluster.api.call("POST", COLLECTIONS[one["kind"]], one)
-        application = Application(entry(cluster.machines).address, made["spec"]["ports"][0]["nodePort"])
+        for manifest in objects(image, len(cluster.of("worker"))):
+            created = cluster.api.call("POST", COLLECTIONS[manifest["kind"]], manifest)
+        application = Application(entry(cluster.machines).address, created["spec"]["ports"][0]["nodePort"])
         _await(cluster, application)
         yield application
     finally:
@@ -124,11 +123,7 @@ def deployed(cluster: Cluster, tell: Callable[[str], None]) -> Iterator[Applicat
 
 
 def remove(api: Api) -> None:
-    """Delete the application; harmless when there is none.
-
-    Raises:
-        ApiError: the API refused.
-    """
+    """Delete the application if it exists. Raise ApiError if a request fails."""
     for collection in COLLECTIONS.values():
         try:
             api.call("DELETE", f"{collection}/{NAME}")
@@ -138,20 +133,20 @@ def remove(api: Api) -> None:
 
 
 def missing(cluster: Cluster) -> list[str]:
-    """The unhealthy workers and pods of the application, in words."""
+    """Return descriptions of the unhealthy workers and application pods."""
     workers = cluster.of("worker")
     try:
-        up = ready(cluster.api.call("GET", "/api/v1/nodes")["items"])
+        ready_nodes = ready(cluster.api.call("GET", "/api/v1/nodes")["items"])
         pods = cluster.api.call("GET", f"{PODS}?labelSelector={LABEL}%3D{NAME}")["items"]
     except ApiError as error:
-        return [f"the endpoint does not answer: {error}"]
+        return [f"the API endpoint does not respond: {error}"]
     running = [pod["metadata"]["name"] for pod in pods if "deletionTimestamp" not in pod["metadata"]]
     with ThreadPoolExecutor(max_workers=len(running) + 1) as pool:
-        # The pod itself: what the API says of one on a dead node is old.
-        answering = sum(pool.map(lambda name: _answers(cluster.api, name), running))
-    problems = [f"node {worker.name} is not Ready" for worker in workers if worker.name not in up]
-    if answering < len(workers):
-        problems.append(f"{answering} of {len(workers)} pods of the application answer")
+        # Query each pod directly, because the API reports stale status for pods on a failed node.
+        responding = sum(pool.map(lambda name: _answers(cluster.api, name), running))
+    problems = [f"node {worker.name} is not Ready" for worker in workers if worker.name not in ready_nodes]
+    if responding < len(workers):
+        problems.append(f"only {responding} of {len(workers)} application pods respond")
     return problems
 
 
@@ -164,13 +159,13 @@ def _answers(api: Api, pod: str) -> bool:
 
 
 def _await(cluster: Cluster, application: Application) -> None:
-    until, answers = time.monotonic() + START_SECONDS, 0
+    deadline, successes = time.monotonic() + START_SECONDS, 0
     if problems := remaining(lambda: missing(cluster), START_SECONDS, POLL_SECONDS):
-        raise UnhealthyError(f"the drill's application did not start in {START_SECONDS:g} s: {problems[0]}")
-    while answers < SETTLED:
-        page = get(application.address, application.port, HEALTH)
-        answers = answers + 1 if page and page.status == http.client.OK else 0
-        if time.monotonic() > until:
+        raise UnhealthyError(f"the test application did not start within {START_SECONDS:g} s: {problems[0]}")
+    while successes < SETTLED:
+        response = get(application.address, application.port, HEALTH)
+        successes = successes + 1 if response and response.status == http.client.OK else 0
+        if time.monotonic() > deadline:
             raise UnhealthyError(
-                f"the drill's application is not reached at {application.address}:{application.port}, its node port"
+                f"cannot reach the test application on its node port {application.address}:{application.port}"
             )

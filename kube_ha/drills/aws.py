@@ -1,9 +1,8 @@
-"""Faults of a cluster on AWS, made by EC2's API from outside: instances are stopped, zones are cut by a network ACL.
+"""Inject faults into an AWS cluster through the EC2 API: stop instances, and cut off zones with a network ACL.
 
-What is harmed is marked with the tag `kube-ha:drill` before anything is done to it, and the marks say how it was: so
-everything can be undone by whoever comes after a drill that crashed. Nothing is touched that does not carry the
-cluster's tag. Leader and health are seen as on every cluster, so the drill runs where the members' port 2381 and the
-masters' 6443 can be reached.
+Resources are tagged with `kube-ha:drill` and their previous state before they are changed, so a later process can
+revert the faults of a drill that crashed. Only resources with the cluster's tag are changed. The drill must run on a
+host that can reach port 2381 of the etcd members and port 6443 of the control plane nodes.
 """
 
 import time
@@ -29,32 +28,28 @@ ROLE_TAG: Final = "kube-ha:role"
 THERE: Final = ("pending", "running", "stopping", "stopped")
 ZONES: Final = frozenset({Aim.ZONE_OF_LEADER, Aim.ZONE_OF_BALANCER})
 STOP_SECONDS: Final = 600.0
-"""An instance that is stopping cannot be started yet; one whose system does not answer takes minutes."""
+"""Time to wait for an instance to stop before it can be started. An unresponsive instance takes minutes."""
 POLL_SECONDS: Final = 2.0
 NOT_NOW: Final = frozenset({"IncorrectInstanceState", "InvalidInstanceID.NotFound"})
-"""The instance is still stopping, or its group is ending it and starts another in its place."""
+"""Error codes for an instance that is still stopping, or that its Auto Scaling group is replacing."""
 
 
 def connect(region: str, cluster: str, config: Path) -> "AwsInjector":
-    """The injector of a cluster, with the credentials of the environment.
+    """Return an injector that uses the AWS credentials from the environment.
 
     Raises:
-        DrillError: the names of masters cannot be asked for.
+        DrillError: The kubeconfig, which is needed to look up node names, is invalid.
     """
     api = Api(kubeconfig.load(config))
     return AwsInjector(boto3.client("ec2", region_name=region), cluster, lambda: nodes(api))
 
 
 def nodes(api: Api) -> Mapping[str, str]:
-    """Address → name of the cluster's Nodes.
-
-    Raises:
-        InjectionError: the API does not answer.
-    """
+    """Return node names by internal IP address. Raise InjectionError if the request fails."""
     try:
         items = api.call("GET", "/api/v1/nodes")["items"]
     except ApiError as error:
-        raise InjectionError(f"Nodes, by which control plane nodes are named: {error}") from error
+        raise InjectionError(f"cannot list Nodes to find the names of the control plane nodes: {error}") from error
     return {
         entry["address"]: node["metadata"]["name"]
         for node in items
@@ -64,7 +59,7 @@ def nodes(api: Api) -> Mapping[str, str]:
 
 
 class AwsInjector:
-    """The instances of one cluster. `ec2` is boto3's client, `named` says the Nodes' names by address."""
+    """Fault injector for one AWS cluster. `ec2` is a boto3 client, and `node_names` returns node names by address."""
 
     inside = False
     recovery_seconds = 900.0
@@ -73,145 +68,156 @@ class AwsInjector:
     def __init__(self, ec2: Any, cluster: str, named: Callable[[], Mapping[str, str]]) -> None:
         self._ec2, self._cluster, self._named = ec2, cluster, named
         self._instances: dict[str, str] = {}
-        """Machine → instance."""
+        """Instance IDs by machine name."""
 
     def machines(self) -> Sequence[Machine]:
-        """See `Injector`."""
-        found = sorted(self._described(), key=lambda instance: str(instance["LaunchTime"]))
-        if not found:
+        instances = sorted(self._described(), key=lambda instance: str(instance["LaunchTime"]))
+        if not instances:
             raise InjectionError(
-                f"no instance carries the tag {CLUSTER_TAG}={self._cluster}; there are: {self._seen()}"
+                f"no instance has the tag {CLUSTER_TAG}={self._cluster}. Clusters found: {self._seen()}"
             )
-        named = self._named()
-        names = {instance["InstanceId"]: self._name(instance, named) for instance in found}
-        # A machine that is being replaced is two instances for a while: the later one counts.
-        by_name = {names[instance["InstanceId"]]: instance for instance in found}
+        node_names = self._named()
+        names = {instance["InstanceId"]: self._name(instance, node_names) for instance in instances}
+        # During a replacement, a machine briefly has two instances. Use the newer instance.
+        by_name = {names[instance["InstanceId"]]: instance for instance in instances}
         self._instances = {name: instance["InstanceId"] for name, instance in by_name.items()}
-        external = any(tags(instance)[ROLE_TAG] == "member" for instance in found)
+        external = any(tags(instance)[ROLE_TAG] == "member" for instance in instances)
         return [_machine(name, instance, "member" if external else "master") for name, instance in by_name.items()]
 
     def program(self) -> str:
-        """See `Injector`."""
-        with _explained("user data of instances"):
-            answers = [
+        with _explained("read the user data of the instances"):
+            responses = [
                 self._ec2.describe_instance_attribute(InstanceId=instance["InstanceId"], Attribute="userData")
                 for instance in self._described()
             ]
-        return program(b64decode(answer["UserData"].get("Value", "")).decode() for answer in answers)
+        return program(b64decode(response["UserData"].get("Value", "")).decode() for response in responses)
 
     def incarnation(self, machine: str) -> str:
-        """See `Injector`."""
-        # While one takes another's place they cannot all be named.
+        # During a replacement, some instances may have no name yet.
         with suppress(InjectionError):
             self.machines()
         return self._instances.get(machine, "")
 
     def unable(self, step: Inject) -> str | None:
-        """See `Injector`."""
         match step:
             case Kill() | PowerOff() | Roll() | Drain() | Define():
                 return None
             case Cut(how="silent", target=target) if target in ZONES:
                 return None
             case Cut():
-                return "needs a cut that a network ACL does not make: that of a zone, as silence"
+                return (
+                    "needs a kind of network cut that AWS drills do not support (a network ACL can only cut off"
+                    " a zone silently)"
+                )
             case _:
-                return "needs a hand inside machines, which EC2's API does not give"
+                return "needs to run commands on machines, which the EC2 API does not support"
 
     def kill(self, machine: str) -> None:
-        """See `Injector`. Without the system's shutdown: what was not synced is lost."""
+        """Stop the instance without an OS shutdown, so that unsynced data is lost."""
         self._stop(machine, at_once=True)
 
     def power_off(self, machine: str) -> None:
-        """See `Injector`."""
         self._stop(machine, at_once=False)
 
     def cut(self, target: str, how: str) -> None:
-        """See `Injector`."""
         if how != "silent":
-            raise InjectionError(f"cut {target} ({how}): a network ACL cuts silently only")
+            raise InjectionError(f"cannot cut {target} ({how}): a network ACL supports only silent cuts")
         with _explained(f"cut {target}"):
             aws_cut.cut(self._ec2, self._cluster, target)
 
     def signal(self, machine: str, program: str, signal: str) -> None:
-        """See `Injector`."""
         raise self._impossible(f"SIG{signal} to {program}", machine)
 
     def wipe(self, machine: str) -> None:
-        """See `Injector`."""
         raise self._impossible("wipe", machine)
 
     def fill(self, machine: str) -> None:
-        """See `Injector`."""
         raise self._impossible("fill", machine)
 
     def slow(self, machine: str, what: str) -> None:
-        """See `Injector`."""
         raise self._impossible(f"slow {what}", machine)
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
-        """See `Injector`."""
         raise self._impossible(" ".join(command), machine)
 
     def heal(self) -> None:
-        """See `Injector`. Instances that their groups have not replaced yet are started again."""
-        with _explained(f"undo what was done to {self._cluster}"):
+        """Remove network cuts, and restart the stopped instances that their groups have not replaced yet."""
+        with _explained(f"revert the faults in {self._cluster}"):
             aws_cut.heal(self._ec2, self._cluster)
             self._start_again()
 
     def _stop(self, machine: str, *, at_once: bool) -> None:
         if machine not in self._instances:
-            raise InjectionError(f"{machine} of cluster {self._cluster} is none of {', '.join(self._instances)}.")
+            raise InjectionError(
+                f"machine {machine} not found in cluster {self._cluster}. Expected one of:"
+                f" {', '.join(self._instances)}."
+            )
         instance = self._instances[machine]
         with _explained(f"stop {machine}"):
             self._ec2.create_tags(Resources=[instance], Tags=[{"Key": DRILL_TAG, "Value": self._cluster}])
             self._ec2.stop_instances(InstanceIds=[instance], SkipOsShutdown=at_once)
 
     def _start_again(self) -> None:
-        until = time.monotonic() + STOP_SECONDS
-        while harmed := self._described(**{f"tag:{DRILL_TAG}": self._cluster}):
-            waiting = [instance["InstanceId"] for instance in harmed if not self._started(instance)]
-            if waiting and time.monotonic() > until:
-                raise InjectionError(f"neither ended nor started in {STOP_SECONDS:g} s: {', '.join(waiting)}")
+        deadline = time.monotonic() + STOP_SECONDS
+        while stopped := self._described(**{f"tag:{DRILL_TAG}": self._cluster}):
+            waiting = [instance["InstanceId"] for instance in stopped if not self._started(instance)]
+            if waiting and time.monotonic() > deadline:
+                raise InjectionError(
+                    f"instances were neither terminated nor restarted within {STOP_SECONDS:g} s: {', '.join(waiting)}"
+                )
             time.sleep(POLL_SECONDS if waiting else 0)
 
     def _started(self, instance: Mapping[str, Any]) -> bool:
-        """Start an instance that was stopped, and take the mark off; not while it stops, or its group ends it."""
-        identity = instance["InstanceId"]
+        """Start a stopped instance and remove its drill tag. Return False if it is still stopping or terminating."""
+        instance_id = instance["InstanceId"]
         try:
-            self._ec2.start_instances(InstanceIds=[identity])
+            self._ec2.start_instances(InstanceIds=[instance_id])
         except ClientError as error:
             if error.response["Error"]["Code"] not in NOT_NOW:
                 raise
             return False
-        self._ec2.delete_tags(Resources=[identity], Tags=[{"Key": DRILL_TAG}])
+        self._ec2.delete_tags(Resources=[instance_id], Tags=[{"Key": DRILL_TAG}])
         return True
 
     def _described(self, **more: str) -> list[dict[str, Any]]:
-        """The cluster's machines that are not ended."""
-        wanted = filters({f"tag:{CLUSTER_TAG}": self._cluster, **more})
+        """Return the cluster's instances, except terminated and terminating instances."""
+        tag_filters = filters({f"tag:{CLUSTER_TAG}": self._cluster, **more})
         states = {"Name": "instance-state-name", "Values": list(THERE)}
         roles = {"Name": "tag-key", "Values": [ROLE_TAG]}
-        with _explained(f"instances of {self._cluster}"):
-            pages = self._ec2.get_paginator("describe_instances").paginate(Filters=[*wanted, states, roles])
-            return [one for page in pages for reservation in page["Reservations"] for one in reservation["Instances"]]
+        with _explained(f"list the instances of {self._cluster}"):
+            pages = self._ec2.get_paginator("describe_instances").paginate(Filters=[*tag_filters, states, roles])
+            return [
+                instance
+                for page in pages
+                for reservation in page["Reservations"]
+                for instance in reservation["Instances"]
+            ]
 
     def _name(self, instance: Mapping[str, Any], named: Mapping[str, str]) -> str:
         address = node_address(instance["NetworkInterfaces"][0])
-        own, node = tags(instance).get(MACHINE_TAG), named.get(address)
-        if own and own in named.values() and node != own:
-            raise InjectionError(f"Node {own} is not at {address} as {own} is: the kubeconfig is of another cluster.")
-        if not (name := own or node):
-            raise InjectionError(f"instance {instance['InstanceId']} has no name, and no Node is at {address}.")
+        tagged_name, node = tags(instance).get(MACHINE_TAG), named.get(address)
+        if tagged_name and tagged_name in named.values() and node != tagged_name:
+            raise InjectionError(
+                f"Node {tagged_name} does not have the address of instance {tagged_name} ({address}). The kubeconfig is for"
+                " another cluster."
+            )
+        if not (name := tagged_name or node):
+            raise InjectionError(
+                f"instance {instance['InstanceId']} has no machine tag, and no Node has its address {address}."
+            )
         return name
 
     def _seen(self) -> str:
-        pages = self._ec2.describe_instances(Filters=[{"Name": "tag-key", "Values": [CLUSTER_TAG]}])["Reservations"]
-        found = {tags(instance)[CLUSTER_TAG] for one in pages for instance in one["Instances"]}
-        return ", ".join(sorted(found)) or "none"
+        reservations = self._ec2.describe_instances(Filters=[{"Name": "tag-key", "Values": [CLUSTER_TAG]}])[
+            "Reservations"
+        ]
+        clusters = {
+            tags(instance)[CLUSTER_TAG] for reservation in reservations for instance in reservation["Instances"]
+        }
+        return ", ".join(sorted(clusters)) or "none"
 
     def _impossible(self, what: str, machine: str) -> InjectionError:
-        return InjectionError(f"{what}, on {machine}: EC2's API gives no hand inside machines")
+        return InjectionError(f"cannot run '{what}' on {machine}: the EC2 API cannot run commands on machines")
 
 
 def _machine(name: str, instance: Mapping[str, Any], carriers: str) -> Machine:
@@ -225,4 +231,4 @@ def _explained(what: str) -> Iterator[None]:
     try:
         yield
     except (ClientError, BotoCoreError) as error:
-        raise InjectionError(f"{what}: {error}") from error
+        raise InjectionError(f"cannot {what}: {error}") from error

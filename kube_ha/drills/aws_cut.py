@@ -1,7 +1,7 @@
-"""A zone of a cluster on AWS that is cut: its subnets get a network ACL that lets nothing through.
+"""Cut off an AWS zone by attaching a deny-all network ACL to the cluster's subnets.
 
-Network ACLs know no connections, so that packets of those that are open vanish too. Traffic within a subnet gets
-through. The ACL's tags say what each subnet had before; it is made with them, before any subnet gets it.
+Network ACLs are stateless, so packets of open connections are dropped too. Traffic within a subnet is not affected. The
+ACL is created with tags that record each subnet's previous ACL, before it is attached to any subnet.
 """
 
 from collections.abc import Mapping
@@ -12,43 +12,58 @@ from kube_ha.node.agent.clouds.aws import CLUSTER_TAG
 from kube_ha.node.agent.clouds.aws_routes import filters
 
 DRILL_TAG: Final = "kube-ha:drill"
-"""On what a drill harmed or made; its value is the cluster."""
+"""Tag on resources that a drill changed or created. The value is the cluster name."""
 WAS_TAG: Final = "kube-ha:drill-was/"
-"""With a subnet's id: the network ACL that the subnet had."""
+"""Tag prefix, followed by a subnet ID. The value is the subnet's previous network ACL."""
 
 
 def cut(ec2: Any, cluster: str, zone: str) -> None:
-    """Cut all subnets of the cluster's own in a zone; `ec2` is boto3's client.
+    """Cut off all of the cluster's subnets in a zone. `ec2` is a boto3 client.
 
     Raises:
-        InjectionError: there are none, or a cut is there already.
+        InjectionError: The cluster has no subnet in the zone, or a zone is already cut off.
     """
     if _cuts(ec2, cluster):
-        raise InjectionError(f"cut {zone}: a zone of {cluster} is cut already; heal it first")
+        raise InjectionError(f"cannot cut {zone}: a zone of {cluster} is already cut off. Heal it first")
     subnets = ec2.describe_subnets(Filters=filters({f"tag:{CLUSTER_TAG}": cluster, "availability-zone": zone}))
-    wanted = [subnet["SubnetId"] for subnet in subnets["Subnets"]]
-    if not wanted:
-        raise InjectionError(f"cut {zone}: no subnet there carries {CLUSTER_TAG}={cluster}, and others' are not cut")
-    had = ec2.describe_network_acls(Filters=[{"Name": "association.subnet-id", "Values": wanted}])["NetworkAcls"]
-    entries = [entry for acl in had for entry in acl["Associations"] if entry["SubnetId"] in wanted]
-    marks = {DRILL_TAG: cluster} | {f"{WAS_TAG}{entry['SubnetId']}": entry["NetworkAclId"] for entry in entries}
-    tagged = [{"ResourceType": "network-acl", "Tags": [{"Key": key, "Value": value} for key, value in marks.items()]}]
-    # One that nothing was added to lets nothing through, in either direction.
-    made = ec2.create_network_acl(VpcId=subnets["Subnets"][0]["VpcId"], TagSpecifications=tagged)["NetworkAcl"]
-    for entry in entries:
-        _give(ec2, entry, made["NetworkAclId"])
+    subnet_ids = [subnet["SubnetId"] for subnet in subnets["Subnets"]]
+    if not subnet_ids:
+        raise InjectionError(
+            f"cannot cut {zone}: no subnet in this zone has the tag {CLUSTER_TAG}={cluster}. Other subnets are"
+            " never cut"
+        )
+    previous_acls = ec2.describe_network_acls(Filters=[{"Name": "association.subnet-id", "Values": subnet_ids}])[
+        "NetworkAcls"
+    ]
+    associations = [
+        association
+        for acl in previous_acls
+        for association in acl["Associations"]
+        if association["SubnetId"] in subnet_ids
+    ]
+    acl_tags = {DRILL_TAG: cluster} | {
+        f"{WAS_TAG}{association['SubnetId']}": association["NetworkAclId"] for association in associations
+    }
+    tag_specifications = [
+        {"ResourceType": "network-acl", "Tags": [{"Key": key, "Value": value} for key, value in acl_tags.items()]}
+    ]
+    # A network ACL without rules denies all traffic in both directions.
+    deny_all = ec2.create_network_acl(VpcId=subnets["Subnets"][0]["VpcId"], TagSpecifications=tag_specifications)[
+        "NetworkAcl"
+    ]
+    for association in associations:
+        _give(ec2, association, deny_all["NetworkAclId"])
 
 
 def heal(ec2: Any, cluster: str) -> None:
-    """Give every subnet of a cut the network ACL that it had, and remove the cut's."""
+    """Restore each subnet's previous network ACL and delete the drill's ACL."""
     for acl in _cuts(ec2, cluster):
-        for entry in acl["Associations"]:
-            _give(ec2, entry, tags(acl)[f"{WAS_TAG}{entry['SubnetId']}"])
+        for association in acl["Associations"]:
+            _give(ec2, association, tags(acl)[f"{WAS_TAG}{association['SubnetId']}"])
         ec2.delete_network_acl(NetworkAclId=acl["NetworkAclId"])
 
 
 def tags(thing: Mapping[str, Any]) -> dict[str, str]:
-    """EC2's tags as a mapping."""
     return {tag["Key"]: tag["Value"] for tag in thing.get("Tags", ())}
 
 

@@ -1,4 +1,4 @@
-"""The frame of every command that drills: the cluster has no leftover faults before it, or after."""
+"""A session of drills on one cluster. Leftover faults are reverted before and after the session."""
 
 import random
 import signal
@@ -27,7 +27,7 @@ from kube_ha.drills.place import Place
 
 @dataclass(frozen=True)
 class Campaign:
-    """A cluster that may be drilled."""
+    """A series of drills on one cluster."""
 
     cluster: Cluster
     alterer: Alterer
@@ -35,123 +35,121 @@ class Campaign:
     tell: Callable[[str], None]
 
     def run(self, fault: Fault, folder: Path, *, alteration: Alteration | None = None) -> Drilled:
-        """Drill a fault once, on a cluster with the alteration; what came of it is in `folder`.
+        """Run one drill, with an optional alteration, and save the result in `folder`.
 
         Raises:
-            DrillError, InjectionError, UnhealthyError, ApiError: see `Drill.run` and `Alterer`.
+            DrillError, InjectionError, UnhealthyError, ApiError: See `Drill.run` and `Alterer`.
         """
         if alteration:
             self.alterer.apply(alteration)
-        drilled = self.drill.run(fault, folder)
-        store.save(drilled)
-        return drilled
+        result = self.drill.run(fault, folder)
+        store.save(result)
+        return result
 
     def repeat(self, wanted: Sequence[Fault], times: int, output: Path) -> list[str]:
-        """Drill until each fault has so many runs in `output` under these conditions, the fewest first.
+        """Run drills until each fault has `times` valid runs in `output`, starting with the fault that has the fewest.
 
-        Runs of earlier campaigns count. One that breaks off is said and done again later. The faults that were given
-        up with fewer runs are returned by name.
+        Earlier runs under the same conditions count. An aborted run is logged and retried later. Return the names of
+        the faults that did not get enough valid runs.
 
         Raises:
             StoreError: `output` cannot be read or written.
-            UnhealthyError, InjectionError: the cluster does not reach full redundancy, or may not be written to.
+            UnhealthyError, InjectionError: The cluster does not reach full redundancy, or write access is denied.
         """
-        possible = {one.name: one for one in self.possible(wanted)}
-        sound: Counter[str] = Counter()
-        for drilled, runs in store.load(output).items():
-            if drilled in possible:
-                now = self.drill.conditions(possible[drilled])
-                sound[drilled] = sum(one.conditions == now and not is_void(one.run) for one in runs)
+        possible = {item.name: item for item in self.possible(wanted)}
+        valid: Counter[str] = Counter()
+        for fault_name, runs in store.load(output).items():
+            if fault_name in possible:
+                current_conditions = self.drill.conditions(possible[fault_name])
+                valid[fault_name] = sum(
+                    item.conditions == current_conditions and not is_void(item.run) for item in runs
+                )
         wasted: Counter[str] = Counter()
-        while name := due(list(possible), sound, wasted, times):
+        while name := due(list(possible), valid, wasted, times):
             self.refresh()
-            self.tell(f"{name} {sound[name] + 1}/{times}: {possible[name].title}")
-            counts = sound if self._sound(possible[name], store.folder(output, name)) else wasted
+            self.tell(f"{name} {valid[name] + 1}/{times}: {possible[name].title}")
+            counts = valid if self._sound(possible[name], store.folder(output, name)) else wasted
             counts[name] += 1
-        return [name for name in possible if sound[name] < times]
+        return [name for name in possible if valid[name] < times]
 
     def insist(self, wanted: Sequence[Fault]) -> None:
-        """Have this cluster be one that can have all of these faults.
-
-        Raises:
-            DrillError: it cannot have one of them.
-        """
+        """Raise DrillError unless the cluster supports all of these faults."""
         view = self.cluster.view()
         for fault in wanted:
-            if why := self._lacking(fault, view):
-                raise DrillError(f"{fault.name}: cannot be drilled here, it {why}.")
+            if reason := self._lacking(fault, view):
+                raise DrillError(f"cannot run {fault.name} on this cluster: the fault {reason}.")
 
     def _sound(self, fault: Fault, folder: Path) -> bool:
-        """Whether a run came to its end and says something."""
+        """Run a drill and return whether it finished with a conclusive result."""
         try:
-            drilled = self.run(fault, folder)
+            result = self.run(fault, folder)
         except UnreadyError:
-            # The next fault would find the same.
+            # Every other drill would fail for the same reason.
             raise
         except (DrillError, InjectionError, UnhealthyError, ApiError) as error:
-            self.tell(f"{fault.name}: broken off: {error}")
-            # It may have been the undoing that failed.
+            self.tell(f"{fault.name}: aborted: {error}")
+            # Heal again, in case the error came from healing.
             self.drill.injector.heal()
             return False
-        return not is_void(drilled.run)
+        return not is_void(result.run)
 
     def refresh(self) -> None:
-        """Have a cluster without after-effects of earlier drills.
+        """Gracefully replace the control plane nodes whose containers restarted often in earlier drills.
 
-        kubelet waits longer before each restart of a container, and forgets after ten minutes. A cluster that is hit
-        once has none of what many drills in a row make of that, so a machine that has is replaced gracefully.
+        The kubelet's restart back-off grows with each restart and resets only after ten minutes. The back-off from many
+        consecutive drills would distort the measurement of a single fault.
 
         Raises:
-            UnhealthyError, InjectionError: see `repeat`.
+            UnhealthyError, InjectionError: See `repeat`.
         """
         for name in self.cluster.worn():
             self.tell(f"replacing {name}, whose containers were restarted too often")
             self.drill.replace(name)
 
     def possible(self, wanted: Sequence[Fault]) -> Iterator[Fault]:
-        """Those faults that this cluster can have; of the others it is said why not."""
+        """Yield the faults that the cluster supports. Log the reason for each skipped fault."""
         view = self.cluster.view()
         for fault in wanted:
-            if why := self._lacking(fault, view):
-                self.tell(f"{fault.name}: left out, it {why}")
+            if reason := self._lacking(fault, view):
+                self.tell(f"{fault.name}: skipped because it {reason}")
             else:
                 yield fault
 
     def _lacking(self, fault: Fault, view: View) -> str | None:
-        """Why this cluster, or the way in which it is harmed, cannot have a fault; None when it can."""
-        unable = (self.drill.injector.unable(step) for step in fault.steps if isinstance(step, Inject))
-        return faults.lacking(fault, view) or next((why for why in unable if why), None)
+        """Return why the cluster or its injector does not support a fault, or None if it is supported."""
+        reasons = (self.drill.injector.unable(step) for step in fault.steps if isinstance(step, Inject))
+        return faults.lacking(fault, view) or next((reason for reason in reasons if reason), None)
 
 
 def due(wanted: Sequence[str], sound: Mapping[str, int], wasted: Mapping[str, int], repeat: int) -> str | None:
-    """Which fault is drilled next: the one with the fewest runs that still lacks some; None when all have theirs.
+    """Return the unfinished fault with the fewest runs, or None if no fault needs more runs.
 
     Args:
-        wanted: faults by name; of those with as many runs, the first is due.
-        sound: how many runs a fault has that count, from earlier campaigns too.
-        wasted: how many runs of this campaign did not count, void or broken off. A fault that had as many of these as
-            it should have of the others is given up: what it needs is not there today.
-        repeat: how many runs each fault should have.
+        names: Fault names. Ties are resolved in this order.
+        valid: Number of valid runs per fault, including earlier sessions.
+        wasted: Number of inconclusive or aborted runs per fault in this session. A fault with `repeat` such runs is not
+            tried again.
+        repeat: Required number of valid runs per fault.
     """
-    lacking = [name for name in wanted if sound.get(name, 0) < repeat and wasted.get(name, 0) < repeat]
-    return min(lacking, key=lambda name: sound.get(name, 0) + wasted.get(name, 0), default=None)
+    unfinished = [name for name in wanted if sound.get(name, 0) < repeat and wasted.get(name, 0) < repeat]
+    return min(unfinished, key=lambda name: sound.get(name, 0) + wasted.get(name, 0), default=None)
 
 
 @contextmanager
 def campaign(
     kubeconfig: Path, place: Place, declaration: Declaration | None, tell: Callable[[str], None], pace: int = 1
 ) -> Iterator[Campaign]:
-    """A campaign on a cluster; at its end, also on Ctrl-C, everything is undone.
+    """Yield a drill session. Revert all faults and alterations afterwards, also on Ctrl-C.
 
     Raises:
-        DrillError, InjectionError, ApiError, UnhealthyError: there is nothing that can be drilled.
+        DrillError, InjectionError, ApiError, UnhealthyError: The cluster cannot be used for drills.
     """
-    for one in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(one, _ended)
+    for handled_signal in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(handled_signal, _ended)
     injector = place.injector(kubeconfig)
     cluster = Cluster(kubeconfig, injector)
     alterer = Alterer(cluster, injector, tell)
-    # Leftovers of an earlier drill would be measured as ours.
+    # Leftovers from an earlier drill would distort the measurements.
     injector.heal()
     leftovers.clear(cluster.api)
     alterer.undo()
@@ -164,9 +162,9 @@ def campaign(
 
 
 def _ended(number: int, _: object) -> None:
-    """Once is enough: whoever is impatient must not interrupt the undoing as well."""
-    for one in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(one, signal.SIG_IGN)
+    """Exit on the first signal and ignore further signals, so that cleanup is not interrupted."""
+    for handled_signal in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(handled_signal, signal.SIG_IGN)
     if number == signal.SIGINT:
         raise KeyboardInterrupt
     sys.exit(128 + number)

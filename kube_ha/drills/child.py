@@ -1,4 +1,4 @@
-"""Processes of a drill: started with one line of instructions, ended by the end of their standard input."""
+"""Child processes of a drill. Each reads one line of instructions and exits when its standard input closes."""
 
 import subprocess
 import sys
@@ -14,20 +14,19 @@ GOODBYE_SECONDS: Final = 30.0
 
 @dataclass
 class Child:
-    """The result of a process that has ended."""
+    """The result of a child process, available after it exits."""
 
     said: str = ""
-    """Its standard output."""
 
 
 @contextmanager
 def child(module: str, line: str) -> Iterator[Child]:
-    """Run a module of this package for as long as the block lasts.
+    """Run a Python module for the duration of the block.
 
-    In a session of its own, so that Ctrl-C reaches the drill alone, which then ends it gracefully.
+    The process has its own session, so Ctrl-C reaches only the drill, which then stops the process gracefully.
 
     Raises:
-        DrillError: it ended with an error.
+        DrillError: The process exited with an error.
     """
     process = subprocess.Popen(
         [sys.executable, "-m", module],
@@ -36,7 +35,7 @@ def child(module: str, line: str) -> Iterator[Child]:
         text=True,
         start_new_session=True,
     )
-    assert process.stdin  # noqa: S101  # a pipe was asked for
+    assert process.stdin  # noqa: S101
     result = Child()
     try:
         process.stdin.write(line)
@@ -45,4 +44,4 @@ def child(module: str, line: str) -> Iterator[Child]:
     finally:
         result.said, _ = process.communicate(timeout=GOODBYE_SECONDS)
     if process.returncode:
-        raise DrillError(f"python -m {module} ended with exit code {process.returncode}")
+        raise DrillError(f"python -m {module} exited with status {process.returncode}")

@@ -1,4 +1,4 @@
-"""The cluster as a drill sees it from outside: who leads, and what is missing."""
+"""Observe a cluster from outside: find the etcd leader and check for full redundancy."""
 
 import gzip
 import http.client
@@ -21,45 +21,45 @@ from kube_ha.node.kubernetes import ebs, local_storage, metrics_server
 
 API_PORT: Final = 6443
 BESIDE: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
-"""Apps beside the control plane, which serves without them."""
+"""Add-ons that the health check ignores, because the control plane works without them."""
 SYSTEM_PODS: Final = "/api/v1/namespaces/kube-system/pods"
 TIER: Final = "control-plane"
-"""Label `tier` of kubeadm's static pods."""
+"""Value of the `tier` label on kubeadm's static pods."""
 ETCD_METRICS_PORT: Final = 2381
 WORN_RESTARTS: Final = 3
-"""After so many restarts of a container within ten minutes kubelet waits for 40 s and longer before the next."""
+"""After this many container restarts within ten minutes, the kubelet's back-off is 40 s or more."""
 PATIENCE: Final = 1.0
-"""Seconds for one answer when asked whether all is well: a machine that takes longer is not."""
+"""Health check timeout in seconds. A slower machine counts as unhealthy."""
 
 
 class UnhealthyError(Exception):
-    """The cluster is not one that a fault may be tried on; the message lists why."""
+    """The cluster is not healthy enough for a drill. The message lists the problems."""
 
 
 class UnreadyError(UnhealthyError):
-    """The cluster cannot be drilled as it is; nothing was done to it."""
+    """The cluster cannot be used for a drill in its current state. No fault was injected."""
 
 
 @dataclass(frozen=True)
 class Page:
-    """A machine's answer over plain HTTP."""
+    """A plain HTTP response from a machine."""
 
     status: int
     content: str
 
 
 def leads(metrics: str) -> bool:
-    """Whether a member leads, by its metrics page."""
+    """Return whether an etcd member's metrics show that it is the leader."""
     return "etcd_server_is_leader 1" in metrics.splitlines()
 
 
 def failed_checks(answer: str) -> str:
-    """Which checks failed, by what a member's /readyz answers when it is not ready."""
+    """Return the failed checks in an etcd member's /readyz response."""
     return "; ".join(line.removeprefix("[-]") for line in answer.splitlines() if line.startswith("[-]"))
 
 
 def stands_by(metrics: str) -> bool:
-    """Whether a balancer could take the address, by its agent's metrics page."""
+    """Return whether the agent's metrics show that a load balancer can take over the virtual IP."""
     return f"kube_ha_{STANDS_BY} 1" in metrics.splitlines()
 
 
@@ -70,20 +70,20 @@ def missing(
     pods: Sequence[Mapping[str, Any]],
     balancers: Mapping[str, bool],
 ) -> list[str]:
-    """The parts missing for full redundancy, in words; empty when none is.
+    """Return the problems that prevent full redundancy.
 
-    `members` and `masters` are all that there should be, with what is wrong with their /readyz (None: nothing);
-    `balancers` all, with whether they serve and stand by.
+    `members` and `masters` map every expected machine to its /readyz error, or to None if it is ready. `balancers` maps
+    every load balancer to whether it is serving and can take over the virtual IP.
     """
-    problems = [f"etcd member {name}: {wrong}" for name, wrong in members.items() if wrong]
+    problems = [f"etcd member {name}: {readyz_error}" for name, readyz_error in members.items() if readyz_error]
     problems += [
-        f"load balancer {name} does not serve, or could not take the address"
-        for name, well in balancers.items()
-        if not well
+        f"load balancer {name} is not serving or cannot take over the virtual IP"
+        for name, healthy in balancers.items()
+        if not healthy
     ]
-    problems += [f"control plane node {name}: {wrong}" for name, wrong in masters.items() if wrong]
-    up = ready(nodes)
-    problems += [f"node {name} is not Ready" for name in masters if name not in up]
+    problems += [f"control plane node {name}: {readyz_error}" for name, readyz_error in masters.items() if readyz_error]
+    ready_nodes = ready(nodes)
+    problems += [f"node {name} is not Ready" for name in masters if name not in ready_nodes]
     for pod in pods:
         if _of_a_worker(pod, masters) or pod["metadata"].get("labels", {}).get("k8s-app") in BESIDE:
             continue
@@ -98,25 +98,24 @@ def missing(
 
 
 def ready(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
-    """Names of the nodes that are Ready."""
     return {node["metadata"]["name"] for node in nodes if _condition(node, "Ready")}
 
 
 def _of_a_worker(pod: Mapping[str, Any], masters: Collection[str]) -> bool:
-    """Whether a pod belongs to a worker, as kube-proxy's do to each node: it says nothing of the control plane."""
+    """Return whether a pod is a DaemonSet pod on a worker. Such pods do not affect control plane health."""
     owners = {owner["kind"] for owner in pod["metadata"].get("ownerReferences", [])}
     return "DaemonSet" in owners and pod["spec"].get("nodeName") not in masters
 
 
 def worn(pods: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Nodes on which a container of the control plane was restarted so often that its next restart waits for long."""
-    found = {
+    """Return the nodes where a control plane container has restarted often enough to have a long back-off."""
+    node_names = {
         str(pod["spec"]["nodeName"])
         for pod in pods
         for status in pod.get("status", {}).get("containerStatuses", [])
         if status.get("restartCount", 0) >= WORN_RESTARTS and pod["metadata"].get("labels", {}).get("tier") == TIER
     }
-    return sorted(found)
+    return sorted(node_names)
 
 
 def _condition(thing: Mapping[str, Any], kind: str) -> bool:
@@ -125,14 +124,14 @@ def _condition(thing: Mapping[str, Any], kind: str) -> bool:
 
 
 def scenario(machines: Sequence[Machine]) -> str:
-    """The scenario that a cluster of these machines is of: it says which floors hold."""
+    """Infer the scenario from the machines. The scenario determines which SLOs apply."""
     if any(machine.role == "member" for machine in machines):
         return "critical"
     return "development" if sum(machine.role == "master" for machine in machines) == 1 else "production"
 
 
 class Cluster:
-    """A running cluster."""
+    """A running cluster under test."""
 
     def __init__(self, config: Path, injector: Injector) -> None:
         self.access = kubeconfig.load(config)
@@ -143,71 +142,70 @@ class Cluster:
         self._leader: Machine | None = None
 
     def of(self, role: str) -> list[Machine]:
-        """Machines of a role."""
         return [machine for machine in self.machines if machine.role == role]
 
     def leader(self) -> str | None:
-        """Machine of the etcd leader; None while there is none or it is not to be reached."""
-        # Its metrics take a member 8 ms of a core (measured): the last leader alone is asked, as long as it leads.
-        # Two threads ask: what one has found must not become None under the other.
+        """Return the name of the etcd leader's machine, or None if there is no reachable leader."""
+        # Serving metrics costs a member 8 ms of CPU, so query only the last known leader while it still leads. Use a
+        # local variable, because another thread may set `self._leader` to None.
         leader = self._leader
         if leader is None or not _leads(leader):
-            carriers = self._carriers()
-            leading = self._pool.map(_leads, carriers)
-            leader = next((machine for machine, leads in zip(carriers, leading, strict=True) if leads), None)
+            members = self._carriers()
+            leading = self._pool.map(_leads, members)
+            leader = next((machine for machine, leads in zip(members, leading, strict=True) if leads), None)
             self._leader = leader
         return None if leader is None else leader.name
 
     def view(self) -> View:
-        """The cluster as targets are chosen from it."""
+        """Return the current state that fault targets are chosen from."""
         return View(self.machines, self.leader(), self._active_balancer())
 
     def missing(self) -> list[str]:
-        """The parts missing for full redundancy, in words."""
+        """Return the problems that prevent full redundancy."""
         self._find_again()
         members, masters, balancers = self._carriers(), self.of("master"), self.of("balancer")
-        unwell = self._pool.map(lambda machine: _unready(machine.address), members)
+        member_errors = self._pool.map(lambda machine: _unready(machine.address), members)
         serving = self._pool.map(lambda machine: _balances(machine.address), balancers)
-        wrong = self._pool.map(lambda machine: self._readyz(machine.address), masters)
+        master_errors = self._pool.map(lambda machine: self._readyz(machine.address), masters)
         try:
             nodes = self.api.call("GET", "/api/v1/nodes")["items"]
             pods = self.api.call("GET", SYSTEM_PODS)["items"]
         except ApiError as error:
-            return [f"the endpoint does not answer: {error}"]
+            return [f"the API endpoint does not respond: {error}"]
         return missing(
-            {machine.name: problem for machine, problem in zip(members, unwell, strict=True)},
-            {machine.name: problem for machine, problem in zip(masters, wrong, strict=True)},
+            {machine.name: problem for machine, problem in zip(members, member_errors, strict=True)},
+            {machine.name: problem for machine, problem in zip(masters, master_errors, strict=True)},
             nodes,
             pods,
             {machine.name: serves for machine, serves in zip(balancers, serving, strict=True)},
         )
 
     def worn(self) -> list[str]:
-        """Masters on which a container was restarted so often that its next restart waits for long.
+        """Return the control plane nodes where a container has a long restart back-off.
 
         Raises:
-            InjectionError: the API does not answer.
+            InjectionError: The API request failed.
         """
         try:
-            found = worn(self.api.call("GET", SYSTEM_PODS)["items"])
+            node_names = worn(self.api.call("GET", SYSTEM_PODS)["items"])
         except ApiError as error:
-            raise InjectionError(f"how often containers were restarted: {error}") from error
-        return [machine.name for machine in self.of("master") if machine.name in found]
+            raise InjectionError(f"cannot read container restart counts: {error}") from error
+        return [machine.name for machine in self.of("master") if machine.name in node_names]
 
     def _carriers(self) -> list[Machine]:
         return [machine for machine in self.machines if machine.member]
 
     def _find_again(self) -> None:
-        """Refresh the machines: a replaced one may have another address. None is forgotten meanwhile."""
+        """Refresh the machines, because a replacement may have a new address. Keep machines that are not listed now."""
         with suppress(InjectionError):
-            now = {machine.name: machine for machine in self._injector.machines()}
-            self.machines = tuple(({machine.name: machine for machine in self.machines} | now).values())
+            current = {machine.name: machine for machine in self._injector.machines()}
+            self.machines = tuple(({machine.name: machine for machine in self.machines} | current).values())
 
     def counted(self) -> dict[str, Counts]:
-        """The request counters of each API server that answers."""
+        """Return the request counters of each API server that responds."""
         masters = self.of("master")
-        found = self._pool.map(lambda machine: self._counts(machine.address), masters)
-        return {machine.name: one for machine, one in zip(masters, found, strict=True) if one}
+        results = self._pool.map(lambda machine: self._counts(machine.address), masters)
+        return {machine.name: counters for machine, counters in zip(masters, results, strict=True) if counters}
 
     def _counts(self, address: str) -> Counts | None:
         try:
@@ -223,7 +221,7 @@ class Cluster:
         return None
 
     def _active_balancer(self) -> str | None:
-        """The balancer that has the endpoint's address."""
+        """Return the name of the load balancer that holds the virtual IP, or None."""
         for machine in self.of("balancer"):
             try:
                 addresses = self._injector.run(machine.name, "ip", "-4", "-oneline", "address", "show")
@@ -235,38 +233,42 @@ class Cluster:
 
 
 def _leads(machine: Machine) -> bool:
-    page = get(machine.address, ETCD_METRICS_PORT, "/metrics")
-    return page is not None and leads(page.content)
+    response = get(machine.address, ETCD_METRICS_PORT, "/metrics")
+    return response is not None and leads(response.content)
 
 
 def _balances(address: str) -> bool:
-    """Whether a balancer serves, and would take the address from the other one: it serves half a second earlier."""
+    """Return whether a load balancer is serving and can take over the virtual IP, which is possible 0.5 s later."""
     try:
         socket.create_connection((address, API_PORT), timeout=PATIENCE).close()
     except OSError:
         return False
-    page = get(address, AGENT_PORT, "/metrics")
-    return page is not None and stands_by(page.content)
+    response = get(address, AGENT_PORT, "/metrics")
+    return response is not None and stands_by(response.content)
 
 
 def _unready(address: str) -> str | None:
-    """Why a member is not ready. A ready one is a voter that reads what a quorum has agreed on."""
-    page = get(address, ETCD_METRICS_PORT, "/readyz")
-    if page is None:
-        return "does not answer"
-    return None if page.status == http.client.OK else failed_checks(page.content) or f"answers {page.status}"
+    """Return why an etcd member is not ready, or None. A ready member is a voter that serves linearizable reads."""
+    response = get(address, ETCD_METRICS_PORT, "/readyz")
+    if response is None:
+        return "does not respond"
+    return (
+        None
+        if response.status == http.client.OK
+        else failed_checks(response.content) or f"responds with status {response.status}"
+    )
 
 
 def get(address: str, port: int, path: str) -> Page | None:
-    """A page; None when there is no answer."""
+    """Send an HTTP GET request. Return None if there is no response."""
     connection = http.client.HTTPConnection(address, port, timeout=PATIENCE)
     try:
-        # 15 kB of etcd's metrics instead of 200: over a link of 2 Mbit/s these took a second, of each second.
+        # gzip reduces etcd's metrics from 200 kB to 15 kB. Uncompressed, polling would saturate a 2 Mbit/s link.
         connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
-        answer = connection.getresponse()
-        content = answer.read()
-        packed = answer.headers["Content-Encoding"] == "gzip"
-        return Page(answer.status, (gzip.decompress(content) if packed else content).decode())
+        response = connection.getresponse()
+        content = response.read()
+        compressed = response.headers["Content-Encoding"] == "gzip"
+        return Page(response.status, (gzip.decompress(content) if compressed else content).decode())
     except (OSError, http.client.HTTPException):
         return None
     finally:

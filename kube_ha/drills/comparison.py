@@ -1,4 +1,4 @@
-"""The client-visible outages of two clusters under the same faults, and their ratios. Pure."""
+"""Compare the client-visible outages of kube-ha and the kubeadm reference setup under the same faults."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,12 +11,12 @@ from kube_ha.drills.fault import Fault
 from kube_ha.drills.summary import Row, summarize
 
 RESOLUTION: Final = 0.1
-"""Seconds between two requests of a stream: what is shorter was not seen, and nothing is divided by less."""
+"""Seconds between two requests of a stream. Shorter outages are not measurable, so ratios use this as a minimum."""
 
 
 @dataclass(frozen=True)
 class Compared:
-    """A mark of a fault on both clusters."""
+    """The results of both setups for one fault or heal event."""
 
     fault: str
     ours: Row
@@ -24,52 +24,57 @@ class Compared:
 
     @property
     def last_failure(self) -> float:
-        """How many times as long new requests failed on the usual one, medians."""
+        """Ratio of the median times to the last failed new request: reference setup to kube-ha."""
         return ratio(self.usual.last_failure.middle, self.ours.last_failure.middle)
 
     @property
     def longest_gap(self) -> float:
-        """How many times as long the longest gap of writes was on the usual one, medians."""
+        """Ratio of the median longest write gaps: reference setup to kube-ha."""
         return ratio(self.usual.longest_gap.middle, self.ours.longest_gap.middle)
 
 
 def ratio(usual: float, ours: float) -> float:
-    """How many times ours goes into the usual, both in seconds."""
+    """Return `reference / kube_ha` for two durations in seconds, each raised to at least `RESOLUTION`."""
     return max(usual, RESOLUTION) / max(ours, RESOLUTION)
 
 
 def compare(
     faults: Sequence[Fault], ours: Mapping[str, Sequence[Drilled]], usual: Mapping[str, Sequence[Drilled]]
 ) -> Iterator[Compared]:
-    """All marks of the faults that were drilled on both."""
+    """Yield a comparison for each event of the faults that ran on both setups."""
     for fault in faults:
         if fault.name in ours and fault.name in usual:
-            rows = [summarize(fault, [one.run for one in found[fault.name]], None).rows for found in (ours, usual)]
-            for mine, theirs in zip(*rows, strict=True):
-                yield Compared(fault.name, mine, theirs)
+            rows = [
+                summarize(fault, [stored.run for stored in results[fault.name]], None).rows for results in (ours, usual)
+            ]
+            for kube_ha_row, reference_row in zip(*rows, strict=True):
+                yield Compared(fault.name, kube_ha_row, reference_row)
 
 
 def table(compared: Sequence[Compared]) -> Table:
-    """Both clusters side by side."""
-    made = Table(title="Ours, and kubeadm's documents: seconds as min / median / p95 / max, and ratios of medians")
+    """Return a table that shows both setups side by side."""
+    result = Table(
+        title="kube-ha (first line) and kubeadm reference (second line): seconds as min / median / p95 / max, ratios"
+        " of medians"
+    )
     for column in (
         "fault",
         "mark",
         "last failed new request",
         "ratio",
-        "longest gap of writes",
+        "longest write gap",
         "ratio",
-        "failed, new",
+        "failed new requests",
     ):
-        made.add_column(column, overflow="fold")
-    for one in compared:
-        made.add_row(
-            one.fault,
-            one.ours.label,
-            f"{one.ours.last_failure}\n{one.usual.last_failure}",
-            f"{one.last_failure:.1f}",
-            f"{one.ours.longest_gap}\n{one.usual.longest_gap}",
-            f"{one.longest_gap:.1f}",
-            f"{dict(one.ours.failed)['new']:.1%}\n{dict(one.usual.failed)['new']:.1%}",
+        result.add_column(column, overflow="fold")
+    for comparison in compared:
+        result.add_row(
+            comparison.fault,
+            comparison.ours.label,
+            f"{comparison.ours.last_failure}\n{comparison.usual.last_failure}",
+            f"{comparison.last_failure:.1f}",
+            f"{comparison.ours.longest_gap}\n{comparison.usual.longest_gap}",
+            f"{comparison.longest_gap:.1f}",
+            f"{dict(comparison.ours.failed)['new']:.1%}\n{dict(comparison.usual.failed)['new']:.1%}",
         )
-    return made
+    return result

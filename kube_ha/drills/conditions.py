@@ -1,4 +1,4 @@
-"""Under which conditions a run was made: only runs of the same ones are counted together. Pure."""
+"""The conditions of a run. Only runs with equal conditions are aggregated."""
 
 import hashlib
 import json
@@ -14,34 +14,35 @@ from kube_ha.drills.probe import Stream
 from kube_ha.node.boot.machine import MACHINE_FILE
 
 DIGITS: Final = 12
-"""Of SHA-256 in hex: enough that two programs of one project never share them."""
+"""Length of the truncated SHA-256 in hex digits. This is enough to avoid collisions within one project."""
 
 
 @dataclass(frozen=True)
 class Conditions:
-    """Two runs of a fault are repeats of each other if these are equal."""
+    """Values that must be equal for two runs of a fault to count as repeats."""
 
     stack: str
     program: str
-    """Hash of what the machines boot from, the agent's among it."""
+    """Hash of the machines' user data, which includes the agent's hash."""
     fault: str
-    """Hash of the fault's steps, without what is expected of them."""
+    """Hash of the fault's steps, without their expectations."""
     load: str
-    """Hash of the probe's streams and of the load beside it."""
+    """Hash of the probe's streams and the background load."""
 
 
 def conditions(
     stack: str, program: str, fault: Fault, streams: Iterable[Stream], load: Declaration | None
 ) -> Conditions:
-    """The conditions of a run."""
     steps = [step.model_dump(mode="json", exclude={"expect"}) for step in fault.steps]
-    # Addresses change with the stack's network; how often is asked for what does not.
-    asked = [{**asdict(stream), "host": "", "port": 0} for stream in streams]
-    return Conditions(stack, program, _hash(steps), _hash([asked, load.model_dump(mode="json") if load else None]))
+    # Leave out addresses, which depend on the stack's network. Only request types and rates matter.
+    stream_specs = [{**asdict(stream), "host": "", "port": 0} for stream in streams]
+    return Conditions(
+        stack, program, _hash(steps), _hash([stream_specs, load.model_dump(mode="json") if load else None])
+    )
 
 
 def program(user_data: Iterable[str]) -> str:
-    """Hash of what machines boot from, whatever the cluster's random identity, which every `make up` chooses anew."""
+    """Hash the machines' user data, ignoring the random cluster UID, which differs for each new cluster."""
     return _hash(sorted(_without_identity(text) for text in user_data))
 
 

@@ -1,4 +1,4 @@
-"""Negative controls: clusters made bad on purpose, each of which the suite must find out, for its own reason."""
+"""Negative controls: deliberately misconfigured clusters that the drills must detect by a specific symptom."""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -15,17 +15,17 @@ DECLARATIONS: Final = Path(__file__).parent / "controls"
 
 
 class Symptom(StrEnum):
-    """The symptom by which a bad cluster is detected."""
+    """A measurement that reveals a misconfigured cluster."""
 
     LOST_WRITES = "lost-writes"
     LAST_FAILURE = "last-failure"
-    """Seconds after the fault at which a new request through the endpoint still failed, though others did not."""
+    """Seconds from the fault to the last failed new request through the endpoint, even if other requests succeeded."""
     LONGEST_GAP = "longest-gap"
-    """Seconds without an acknowledged write of new connections through the endpoint."""
+    """Longest time in seconds without an acknowledged write on new connections through the endpoint."""
 
 
 class Sign(BaseModel):
-    """A symptom, and how strong it must be."""
+    """A symptom and its minimum expected value."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -34,7 +34,7 @@ class Sign(BaseModel):
 
 
 class Control(Declared):
-    """A bad cluster, and what finds it out."""
+    """A misconfiguration, the fault that exposes it, and the expected symptom."""
 
     alteration: Alteration
     found: Sign
@@ -42,12 +42,12 @@ class Control(Declared):
 
 
 def load(folder: Path = DECLARATIONS) -> Mapping[str, Control]:
-    """All declared controls by name; see `Declared.load`."""
+    """Return all declared controls by name. See `Declared.load`."""
     return Control.load(folder)
 
 
 def measure(run: Run, symptom: Symptom) -> float:
-    """How strong a symptom is in a run, after its first mark."""
+    """Return the value of a symptom after the run's first mark."""
     if symptom is Symptom.LOST_WRITES:
         return len(set().union(*run.durability.lost.values()))
     windows = [run.windows("endpoint", "new", operation)[0] for operation in ("create", "read")]
@@ -57,13 +57,13 @@ def measure(run: Run, symptom: Symptom) -> float:
 
 
 def missed(control: Control, run: Run, verdict: Verdict) -> str | None:
-    """Why the suite did not find this bad cluster out; None when it did."""
+    """Return why the drill did not detect the misconfiguration, or None if it did."""
     if verdict in {Verdict.PASSED, Verdict.VOID}:
-        return f"{control.name}: the verdict is {verdict!s}, on a cluster that is bad"
-    found = measure(run, control.found.what)
-    if found < control.found.at_least:
+        return f"{control.name}: not detected. The verdict on the misconfigured cluster is {verdict!s}"
+    value = measure(run, control.found.what)
+    if value < control.found.at_least:
         return (
-            f"{control.name}: {verdict!s}, but not for its own reason: {control.found.what} is {found:.1f},"
-            f" {control.found.at_least:g} or more was to be found"
+            f"{control.name}: the verdict is {verdict!s}, but not for the expected reason:"
+            f" {control.found.what} is {value:.1f}, expected at least {control.found.at_least:g}"
         )
     return None

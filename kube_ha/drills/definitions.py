@@ -1,5 +1,7 @@
-"""Many CustomResourceDefinitions at once, as an installer of operators makes them: each API server opens a watch for
-every one, and reads all of them anew when its connections to etcd end."""
+"""Create many CustomResourceDefinitions at once, as operator installers do.
+
+Each API server opens a watch for every definition, and lists all of them again when its etcd connections close.
+"""
 
 import time
 from functools import partial
@@ -14,25 +16,25 @@ OURS: Final = f"{COLLECTION}?labelSelector={LABEL}"
 GROUPS: Final = 40
 
 PATIENCE_SECONDS: Final = 60.0
-"""For one request: slow is allowed."""
+"""Timeout for one request. Slow responses are expected."""
 FORGET_SECONDS: Final = 900.0
-"""Without progress: deleting them all can take an overloaded cluster longer."""
+"""Timeout without progress. Deleting all definitions can take longer on an overloaded cluster."""
 RETRY_SECONDS: Final = 2.0
 
 
 def define(api: Api, count: int) -> None:
-    """Make them, one after another, each until it is there.
+    """Create `count` definitions in sequence, with retries.
 
     Raises:
-        ApiError: one was refused, or not made within a minute.
+        ApiError: A definition was rejected or was not created within a minute.
     """
     for number in range(count):
-        make = partial(api.ensure, COLLECTION, definition(number))
-        retried(make, ApiError, lambda error: error.retriable, PATIENCE_SECONDS, pause=0)
+        create = partial(api.ensure, COLLECTION, definition(number))
+        retried(create, ApiError, lambda error: error.retriable, PATIENCE_SECONDS, pause=0)
 
 
 def definition(number: int) -> dict[str, Any]:
-    """The smallest that there is."""
+    """Return a minimal CustomResourceDefinition."""
     group = f"group{number % GROUPS}.drill.kube-ha.dev"
     plural, kind = f"things{number}", f"Thing{number}"
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
@@ -50,22 +52,24 @@ def definition(number: int) -> dict[str, Any]:
 
 
 def forget(api: Api) -> None:
-    """Delete what drills defined, and wait until it is gone; harmless when there is nothing.
+    """Delete all definitions that drills created and wait until they are gone.
 
     Raises:
-        ApiError: the API refused, or the first of them stays for a quarter of an hour.
+        ApiError: The API rejected a request, or deletion made no progress for 15 minutes.
     """
-    first, until = "", time.monotonic() + FORGET_SECONDS
+    first, deadline = "", time.monotonic() + FORGET_SECONDS
     while True:
         try:
-            if not (left := api.call("GET", f"{OURS}&limit=1")["items"]):
+            if not (remaining := api.call("GET", f"{OURS}&limit=1")["items"]):
                 return
-            if (name := left[0]["metadata"]["name"]) != first:
-                first, until = name, time.monotonic() + FORGET_SECONDS
+            if (name := remaining[0]["metadata"]["name"]) != first:
+                first, deadline = name, time.monotonic() + FORGET_SECONDS
             api.call("DELETE", OURS, timeout=PATIENCE_SECONDS)
         except ApiError as error:
-            if not error.retriable or time.monotonic() > until:
+            if not error.retriable or time.monotonic() > deadline:
                 raise
-        if time.monotonic() > until:
-            raise ApiError(f"CustomResourceDefinitions with the label {LABEL} are not gone after {FORGET_SECONDS:g} s")
+        if time.monotonic() > deadline:
+            raise ApiError(
+                f"CustomResourceDefinitions with the label {LABEL} were not deleted within {FORGET_SECONDS:g} s"
+            )
         time.sleep(RETRY_SECONDS)

@@ -1,4 +1,4 @@
-"""Faults of a local machine's disk: power that fails before a sync, and a disk that has become slow."""
+"""Disk faults for local machines: power loss before a sync, and a slow disk."""
 
 import errno
 import fcntl
@@ -12,30 +12,33 @@ from kube_ha.drills.injector import InjectionError
 from kube_ha.local.provider.cgroups import PARENT
 
 SHUTDOWN: Final = 0x8004587D
-"""FS_IOC_SHUTDOWN of the kernel's uapi, which ext4 and XFS have for crash tests."""
+"""The FS_IOC_SHUTDOWN ioctl, which ext4 and XFS provide for crash tests."""
 WITHOUT_FLUSH: Final = 2
-"""FS_SHUTDOWN_FLAGS_NOLOGFLUSH: neither data nor journal goes to the disk any more."""
+"""FS_SHUTDOWN_FLAGS_NOLOGFLUSH: flush neither data nor the journal."""
 
 THROTTLE: Final = "blkio.throttle.write_iops_device"
 HIERARCHY: Final = Path("/sys/fs/cgroup/blkio")
 SLOW_WRITES: Final = 20
-"""Writes a second of a slow disk: one sync of etcd's log takes about 0.2 s (measured), where 0.01 s are wanted."""
+"""Writes per second of a slow disk. One etcd WAL sync then takes about 0.2 s instead of the recommended 0.01 s."""
 UNIFIED: Final = Path("/sys/fs/cgroup")
 """The cgroup v2 hierarchy, on a host that has no v1 hierarchy."""
 WRITES_PER_SYNC: Final = 4
-"""Writes that one sync of etcd's log waits for on cgroup v1, going by `SLOW_WRITES`. On v2 the kernel's journal thread
-cannot be limited, so the limit is divided by this number: a single write then takes as long as that sync."""
+"""Number of writes per etcd WAL sync, as measured on cgroup v1 with `SLOW_WRITES`.
+
+cgroup v2 cannot throttle the kernel's journal thread. The limit is therefore divided by this number, so that a single
+write takes as long as a sync on v1.
+"""
 LOOP: Final = 7
-"""Major number of loop devices, which the local cloud's volumes are."""
+"""Major device number of loop devices, which back the local cloud's volumes."""
 GONE: Final = frozenset({errno.ENODEV, errno.ENOENT})
-"""The kernel's errors for the cgroup of a pod that has ended meanwhile."""
+"""Error numbers for the cgroup of a pod that has exited."""
 
 
 def lose_unsynced(mount: Path) -> None:
-    """End a volume's file system as a power failure would: what was not synced is gone.
+    """Shut down a volume's file system like a power failure, so that unsynced data is lost.
 
-    Killing the processes alone would prove nothing, since the kernel keeps what they wrote and writes it out later.
-    Nothing happens where no volume is mounted.
+    Killing the processes is not enough, because the kernel would still flush their writes. Do nothing if no volume is
+    mounted.
     """
     folder = os.open(mount, os.O_RDONLY | os.O_DIRECTORY)
     try:
@@ -46,23 +49,25 @@ def lose_unsynced(mount: Path) -> None:
 
 
 def throttle(mount: Path, pid: int, writes: int) -> None:
-    """Limit the writes a second to the volume at `mount`, for all processes of the machine whose init is `pid`.
+    """Limit writes per second to the volume at `mount` for all processes of the machine whose init is `pid`.
 
     Raises:
-        InjectionError: this kernel cannot limit writes, or no volume is mounted.
+        InjectionError: The kernel cannot limit writes, or no volume is mounted.
     """
     device = mount.stat().st_dev
     if os.major(device) != LOOP:
-        raise InjectionError(f"{mount} is not a volume of its own")
-    number = f"{os.major(device)}:{os.minor(device)}"
+        raise InjectionError(f"cannot slow down {mount}: it is not a separate volume")
+    device_number = f"{os.major(device)}:{os.minor(device)}"
     if (HIERARCHY / THROTTLE).exists():
         # A v1 limit does not cover subgroups. The kernel writes the journal in the root group.
         for group in (HIERARCHY, *_groups(pid)):
-            (group / THROTTLE).write_text(f"{number} {writes}")
+            (group / THROTTLE).write_text(f"{device_number} {writes}")
     elif (limit := _machine_group(pid) / "io.max").exists():
-        limit.write_text(f"{number} wiops={max(2, writes // WRITES_PER_SYNC)}")
+        limit.write_text(f"{device_number} wiops={max(2, writes // WRITES_PER_SYNC)}")
     else:
-        raise InjectionError(f"neither {HIERARCHY / THROTTLE} nor {limit} exists: this kernel cannot slow a disk down")
+        raise InjectionError(
+            f"this kernel cannot throttle disk writes: neither {HIERARCHY / THROTTLE} nor {limit} exists"
+        )
 
 
 def unthrottle() -> None:
@@ -93,6 +98,6 @@ def _unthrottle(file: Path, unlimited: str) -> None:
 
 def _groups(pid: int) -> Iterator[Path]:
     lines = Path(f"/proc/{pid}/cgroup").read_text().splitlines()
-    mine = next(path for _, names, path in (line.split(":", 2) for line in lines) if "blkio" in names.split(","))
-    for folder, _, _ in os.walk(HIERARCHY / mine.lstrip("/")):
+    cgroup_path = next(path for _, names, path in (line.split(":", 2) for line in lines) if "blkio" in names.split(","))
+    for folder, _, _ in os.walk(HIERARCHY / cgroup_path.lstrip("/")):
         yield Path(folder)

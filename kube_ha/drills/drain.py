@@ -1,4 +1,4 @@
-"""Draining a node as kubectl does: cordon it, then evict what may move, respecting every PodDisruptionBudget."""
+"""Drain a node like kubectl: cordon it, then evict its pods while respecting PodDisruptionBudgets."""
 
 import http.client
 import time
@@ -9,43 +9,38 @@ from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.injector import InjectionError
 
 CORDONED: Final = "kube-ha.dev/drill-cordoned"
-"""Annotation of nodes that a drill made unschedulable, so that no other is ever made schedulable again."""
+"""Annotation on nodes that a drill cordoned. Drills never uncordon other nodes."""
 EVICTION_SECONDS: Final = 60.0
 RETRY_SECONDS: Final = 1.0
 
 
 def drain(api: Api, node: str) -> None:
-    """Cordon a node and evict its pods, except static ones and those of DaemonSets.
+    """Cordon a node and evict its pods, except static pods and DaemonSet pods.
 
     Raises:
-        ApiError: the API refused.
-        InjectionError: a pod was not evicted within a minute: its budget does not allow it.
+        ApiError: The API rejected a request.
+        InjectionError: A PodDisruptionBudget blocked an eviction for a minute.
     """
     api.call(
         "PATCH",
         f"/api/v1/nodes/{node}",
         {"metadata": {"annotations": {CORDONED: "true"}}, "spec": {"unschedulable": True}},
     )
-    until = time.monotonic() + EVICTION_SECONDS
+    deadline = time.monotonic() + EVICTION_SECONDS
     pods = api.call("GET", f"/api/v1/pods?fieldSelector=spec.nodeName={node}")["items"]
     for pod in filter(moves, pods):
-        _evict(api, pod["metadata"]["namespace"], pod["metadata"]["name"], until)
+        _evict(api, pod["metadata"]["namespace"], pod["metadata"]["name"], deadline)
 
 
 def uncordon(api: Api) -> None:
-    """Make the nodes schedulable that a drill made unschedulable.
-
-    Raises:
-        ApiError: the API refused.
-    """
+    """Uncordon the nodes that a drill cordoned. Raise ApiError if a request fails."""
     for node in api.call("GET", "/api/v1/nodes")["items"]:
         if CORDONED in node["metadata"].get("annotations", {}):
-            change = {"metadata": {"annotations": {CORDONED: None}}, "spec": {"unschedulable": None}}
-            api.call("PATCH", f"/api/v1/nodes/{node['metadata']['name']}", change)
+            patch = {"metadata": {"annotations": {CORDONED: None}}, "spec": {"unschedulable": None}}
+            api.call("PATCH", f"/api/v1/nodes/{node['metadata']['name']}", patch)
 
 
 def moves(pod: Mapping[str, Any]) -> bool:
-    """Whether a drain evicts a pod."""
     metadata = pod["metadata"]
     static = "kubernetes.io/config.mirror" in metadata.get("annotations", {})
     return not static and all(owner["kind"] != "DaemonSet" for owner in metadata.get("ownerReferences", ()))

@@ -1,4 +1,4 @@
-"""One drill: probe, inject the fault, undo it, wait for full redundancy, and read everything back."""
+"""Run one drill: start the probe, inject the fault, heal, wait for full redundancy, and verify the written data."""
 
 import json
 import random
@@ -46,73 +46,70 @@ from kube_ha.waiting import comes_true, remaining
 
 BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
-"""How long the probe goes on after full redundancy is restored."""
+"""How long the probe continues after full redundancy is restored."""
 START_SECONDS: Final = 30.0
-"""A process that has written nothing after this has failed, and says so when it is ended."""
+"""Time for a child process to create its output file. If it does not, its error is reported when it is stopped."""
 START_POLL_SECONDS: Final = 0.02
 POLL_SECONDS: Final = 0.5
 NOTICE_SECONDS: Final = 1.0
-"""A target may still look healthy just after the fault."""
+"""Delay before the first health check, because a target may still look healthy just after the fault."""
 LEADER_SECONDS: Final = 1.0
 STOPPING_SECONDS: Final = 120.0
-"""A cloud's API answers before its machine stops, and until then the cluster looks healthy."""
+"""Time to wait for a machine to stop. A cloud API returns earlier, while the cluster still looks healthy."""
 BESIDE_PACE: Final = 4.0
-"""How many times longer the API's clients wait between requests where those of an application are measured."""
+"""Factor by which API request intervals are lengthened when a drill measures application clients."""
 
 
 @dataclass
 class Trace:
-    """The drill's actions and observations, beside the records. Times are monotonic seconds."""
+    """The drill's actions and observations, apart from the request records. Times are monotonic seconds."""
 
     start: float = 0.0
     end: float = 0.0
     marks: list[Mark] = field(default_factory=list)
     targets: list[str] = field(default_factory=list)
     leaders: list[tuple[float, str | None]] = field(default_factory=list)
-    """etcd's leaders, each with its start, as seen from outside about once a second."""
+    """Each etcd leader and the time when it was first seen. The leader is polled about once per second."""
     alerts: list[raised.Raised] = field(default_factory=list)
     redundancy_seconds: float | None = None
     probe_cpu: float = 0.0
-    """Share of one core that the probe took."""
+    """CPU usage of the probe, as a fraction of one core."""
     probe_late: float = 0.0
-    """Seconds by which the probe was later with a request than it meant to be, at most."""
+    """The probe's largest delay behind its schedule, in seconds."""
     taken: float = 0.0
-    """Share of this machine's processors that was taken before the fault."""
+    """CPU utilization of the host before the fault, from 0 to 1."""
 
 
 @dataclass(frozen=True)
 class Drilled:
-    """A finished drill."""
-
     run: Run
     trace: Trace
     records: Path
     conditions: Conditions
     at: float
-    """When it was finished, in seconds of Unix time."""
+    """Finish time as a Unix timestamp."""
     scenario: str = "production"
-    """Of the cluster: it says which floors hold."""
+    """The cluster's scenario, which determines the SLOs that apply."""
 
 
 def judged_again(drilled: Drilled) -> Drilled:
-    """The same drill, with the client-visible outage counted from its records as the verdict counts it now.
+    """Return the result with its outages and latencies recomputed from the saved records.
 
     Raises:
-        OSError: its records cannot be read.
+        OSError: The records cannot be read.
     """
-    felt, latencies = _clients(record.read(drilled.records), drilled.trace)
-    return replace(drilled, run=replace(drilled.run, felt=felt, latency=latencies))
+    stream_results, latencies = _clients(record.read(drilled.records), drilled.trace)
+    return replace(drilled, run=replace(drilled.run, felt=stream_results, latency=latencies))
 
 
 def _clients(found: Iterable[Record], trace: Trace) -> tuple[tuple[Felt, ...], Mapping[str, Latency]]:
-    """The client-visible outages and latencies of the drill."""
-    during = [one for one in found if one.intended < trace.end]
+    during = [request for request in found if request.intended < trace.end]
     return tuple(verdict.felt(during, trace.marks, trace.end)), latency.latencies(during, trace.marks[0].at)
 
 
 @dataclass(frozen=True)
 class Drill:
-    """How faults are drilled on a cluster."""
+    """Runs drills on one cluster."""
 
     stack: str
     cluster: Cluster
@@ -121,21 +118,21 @@ class Drill:
     load: Declaration | None
     rng: random.Random
     tell: Callable[[str], None]
-    """Progress, for people."""
+    """Callback for progress messages."""
     pace: int = 1
-    """How many times less often clients ask."""
+    """Factor by which the probe's request intervals are lengthened."""
 
     def run(self, fault: Fault, folder: Path) -> Drilled:
-        """Drill `fault` once; records go to `folder`.
+        """Run `fault` once and write the records to `folder`.
 
         Raises:
-            UnreadyError: the cluster had no full redundancy, or may not be written to; nothing was done to it.
-            DrillError, InjectionError: a step could not be done; what was done before is undone.
+            UnreadyError: The cluster lacks full redundancy, or write access is denied. No fault was injected.
+            DrillError, InjectionError: A step failed. Earlier steps are reverted.
         """
         self._require_whole()
-        under = self.conditions(fault)
+        run_conditions = self.conditions(fault)
         registers.prepare(self.cluster.api)
-        counted = self.cluster.counted()
+        counters_before = self.cluster.counted()
         trace, records, load = Trace(), folder / "records.jsonl", folder / "load.jsonl"
         for old in (records, load):
             old.unlink(missing_ok=True)
@@ -148,16 +145,17 @@ class Drill:
                 stack.enter_context(self._loading(load, self.load))
             stack.enter_context(heartbeat(LEADER_SECONDS, partial(self._watch, trace)))
             trace.start, ticks = time.monotonic(), Ticks.now()
-            self._pass(BASELINE_SECONDS, "no fault yet")
+            self._pass(BASELINE_SECONDS, "measuring the baseline")
             trace.taken = Ticks.now().taken_since(ticks)
             try:
                 for step in fault.steps:
                     self._take(step, fault, trace)
                 self._settle(trace, fault)
                 trace.end = time.monotonic()
-                # The last requests get the time to be answered.
+                # Give the last requests time to finish.
                 time.sleep(TIMEOUTS[Connection.NEW])
-                # Both cores take a second or two for it, which clients would notice. A last heal step needs no second.
+                # Heal after the measurement, because the CPU load of healing would affect clients. Skip this if the
+                # last step already healed.
                 if not isinstance(fault.steps[-1], faults.Heal):
                     self._heal(fault)
             except BaseException:
@@ -165,36 +163,36 @@ class Drill:
                 raise
         usage = json.loads(prober.said)
         trace.probe_cpu, trace.probe_late = usage["cpu"], usage["late_seconds"]
-        served = server_latency.served(counted, self.cluster.counted())
+        served = server_latency.served(counters_before, self.cluster.counted())
         run = self._result(trace, records, load, served)
-        return Drilled(run, trace, records, under, time.time(), scenario(self.cluster.machines))
+        return Drilled(run, trace, records, run_conditions, time.time(), scenario(self.cluster.machines))
 
     def conditions(self, fault: Fault) -> Conditions:
-        """The conditions under which a run of this fault would be made now.
+        """Return the conditions that a run of this fault would have now.
 
         Raises:
-            InjectionError: what the machines run cannot be found out.
+            InjectionError: The machines' user data cannot be determined.
         """
         streams = self._streams(fault, application.NOWHERE)
         return conditions(self.stack, self.injector.program(), fault, streams, self.load)
 
     def replace(self, machine: str) -> None:
-        """Shut a machine down gracefully, and wait for its successor and for full redundancy.
+        """Shut down a machine gracefully, then wait for its replacement and for full redundancy.
 
         Raises:
-            UnhealthyError: it does not come to that.
-            InjectionError: it cannot be shut down, or not be asked for.
+            UnhealthyError: The replacement or full redundancy did not arrive in time.
+            InjectionError: The machine cannot be shut down or queried.
         """
         before, seconds = self.injector.incarnation(machine), self.injector.recovery_seconds
         self.injector.power_off(machine)
-        # A machine that is only about to stop still looks healthy.
+        # Wait for the replacement first, because a machine that is about to stop still looks healthy.
         if not comes_true(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
-            raise UnhealthyError(f"{machine} was shut down and is not replaced")
-        if missing := self.wait_whole():
-            raise UnhealthyError(f"no full redundancy after {machine} was shut down: " + "; ".join(missing))
+            raise UnhealthyError(f"{machine} was shut down but was not replaced")
+        if problems := self.wait_whole():
+            raise UnhealthyError(f"no full redundancy after {machine} was shut down: " + "; ".join(problems))
 
     def wait_whole(self, *, with_application: bool = False) -> list[str]:
-        """The parts still missing at the deadline; empty as soon as full redundancy is restored."""
+        """Wait for full redundancy. Return the problems that remain at the timeout, or an empty list."""
         return remaining(
             lambda: self.cluster.missing() or (application.missing(self.cluster) if with_application else []),
             self.injector.recovery_seconds,
@@ -202,12 +200,12 @@ class Drill:
         )
 
     def _require_whole(self) -> None:
-        missing = self.cluster.missing()
-        if missing:
-            self.tell("waiting for full redundancy: " + "; ".join(missing))
-            missing = self.wait_whole()
-        if missing:
-            raise UnreadyError("no full redundancy before the drill: " + "; ".join(missing))
+        problems = self.cluster.missing()
+        if problems:
+            self.tell("waiting for full redundancy: " + "; ".join(problems))
+            problems = self.wait_whole()
+        if problems:
+            raise UnreadyError("no full redundancy before the drill: " + "; ".join(problems))
 
     def _pass(self, seconds: float, why: str) -> None:
         self.tell(f"{why}, {seconds:g} s")
@@ -226,8 +224,8 @@ class Drill:
             case _:
                 targets = faults.aim(step.target, self.cluster.view(), self.rng)
                 trace.targets.append(" and ".join(targets))
-                harm = partial(strike, step, targets, self.injector, self.cluster.api)
-                self._mark(trace, MarkKind.FAULT, words(step, targets), harm)
+                action = partial(strike, step, targets, self.injector, self.cluster.api)
+                self._mark(trace, MarkKind.FAULT, words(step, targets), action)
 
     def _heal(self, fault: Fault) -> None:
         self.injector.heal()
@@ -252,32 +250,36 @@ class Drill:
         self._pass(TAIL_SECONDS, "full redundancy restored")
 
     def _result(self, trace: Trace, records: Path, load: Path, served: tuple[Served, ...]) -> Run:
-        self.tell("reading back what was acknowledged")
+        self.tell("verifying acknowledged writes")
         with records.open("a", encoding="utf-8") as output:
             output.writelines(final.line() for final in registers.final_reads(self.cluster))
-        found = list(record.read(records))
-        felt, latencies = _clients(found, trace)
-        histories = linearizability.histories(found)
+        all_records = list(record.read(records))
+        stream_results, latencies = _clients(all_records, trace)
+        histories = linearizability.histories(all_records)
         broken = (name for name, history in histories.items() if not linearizability.linearizable(history))
-        durability = read_back(found, self.cluster, self.injector)
+        durability = read_back(all_records, self.cluster, self.injector)
         try:
             registers.clear(self.cluster.api)
         except ApiError as error:
-            self.tell(f"ConfigMaps stay in namespace {probe.NAMESPACE} until the next drill: {error}")
-        missing = self._still_whole(trace)
-        first = trace.marks[0].at
-        share = generator.achieved(load.read_text(encoding="utf-8").splitlines(), first) if self.load else None
+            self.tell(
+                f"cannot delete the ConfigMaps in namespace {probe.NAMESPACE}. The next drill will delete them: {error}"
+            )
+        problems = self._still_whole(trace)
+        first_mark = trace.marks[0].at
+        load_share = (
+            generator.achieved(load.read_text(encoding="utf-8").splitlines(), first_mark) if self.load else None
+        )
         return Run(
             targets=tuple(trace.targets),
             marks=tuple(trace.marks),
-            baseline_seconds=first - trace.start,
-            felt=felt,
+            baseline_seconds=first_mark - trace.start,
+            felt=stream_results,
             latency=latencies,
             durability=durability,
             broken_registers=tuple(sorted(broken)),
             redundancy_seconds=trace.redundancy_seconds,
-            missing=tuple(missing),
-            load_share=share,
+            missing=tuple(problems),
+            load_share=load_share,
             probe_late=trace.probe_late,
             taken=trace.taken,
             load_qps=self.load.qps if self.load else 0,
@@ -285,25 +287,25 @@ class Drill:
         )
 
     def _still_whole(self, trace: Trace) -> list[str]:
-        """The parts missing at the end; one that left again after its return gets a new deadline.
+        """Return the final redundancy problems. Wait once more if redundancy was restored and then lost again.
 
-        A controller manager ends some seconds after the heal when it has lost its lease during the fault.
+        A controller manager that lost its lease during the fault exits a few seconds after the heal.
         """
-        missing = self.cluster.missing()
-        if missing and trace.redundancy_seconds is not None:
-            self.tell("redundancy was lost: " + "; ".join(missing))
-            missing = self.wait_whole()
-            trace.redundancy_seconds = None if missing else time.monotonic() - trace.marks[-1].at
-        return missing
+        problems = self.cluster.missing()
+        if problems and trace.redundancy_seconds is not None:
+            self.tell("redundancy was lost: " + "; ".join(problems))
+            problems = self.wait_whole()
+            trace.redundancy_seconds = None if problems else time.monotonic() - trace.marks[-1].at
+        return problems
 
     def _streams(self, fault: Fault, deployed: application.Application) -> tuple[probe.Stream, ...]:
         access, pace = self.cluster.access, self.injector.probe_pace * self.pace
         endpoint = (access.host, access.port)
         if fault.clients == APPLICATION:
-            # The API's clients are there to see that nothing is lost.
-            beside = probe.streams(endpoint, {}, pace * BESIDE_PACE)
+            # Keep slower API streams to verify that no writes are lost.
+            api_streams = probe.streams(endpoint, {}, pace * BESIDE_PACE)
             return (
-                *(stream for stream in beside if stream.connection is not Connection.PATIENT),
+                *(stream for stream in api_streams if stream.connection is not Connection.PATIENT),
                 *probe.of_application(deployed.address, deployed.port, pace),
             )
         masters = {machine.name: (machine.address, API_PORT) for machine in self.cluster.of("master")}
@@ -337,5 +339,5 @@ class Drill:
 
 
 def _wait_for(output: Path) -> None:
-    """Until a process has started its work, which begins with its file: until then nothing is measured."""
+    """Wait until a child process creates its output file. Nothing is measured before that."""
     comes_true(output.exists, START_SECONDS, START_POLL_SECONDS)

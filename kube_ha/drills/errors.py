@@ -1,4 +1,4 @@
-"""Why a drill cannot go on, in words and on one line."""
+"""The error type of drills, and one-line formatting of validation errors."""
 
 from typing import Any
 
@@ -6,13 +6,13 @@ from pydantic import ValidationError
 
 
 class DrillError(Exception):
-    """A file, option or fault cannot be used, or a process of the drill failed; names it, and what is wrong."""
+    """A file, option or fault is invalid, or a child process of the drill failed."""
 
 
 def words(error: Exception) -> str:
-    """Each problem that pydantic found, with its key and what it got; of another error, what it says."""
+    """Format an error on one line. For a pydantic error, list each problem with its key and value."""
     if isinstance(error, ValidationError):
-        return "; ".join(_problem(one) for one in error.errors())
+        return "; ".join(_problem(problem) for problem in error.errors())
     return " ".join(str(error).split())
 
 
@@ -22,7 +22,7 @@ def _problem(one: Any) -> str:
         case "missing":
             return f"{key}: missing"
         case "extra_forbidden":
-            return f"{key}: no such key"
+            return f"{key}: unknown key"
         case _ if isinstance(one["input"], dict | list):
             return f"{key}: {message}" if key else message
     return f"{key}: got {one['input']!r}; {message}" if key else f"got {one['input']!r}; {message}"

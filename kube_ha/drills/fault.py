@@ -1,4 +1,4 @@
-"""A fault: a declaration of steps in YAML, and the choice of what they hit."""
+"""Fault declarations, which are lists of steps in YAML, and the selection of their targets."""
 
 import random
 from collections.abc import Callable, Mapping, Sequence
@@ -18,19 +18,19 @@ DECLARATIONS: Final = Path(__file__).parent / "faults"
 
 
 class Aim(StrEnum):
-    """A step's target, chosen when the step is reached."""
+    """A target selector. It is resolved when the step runs."""
 
     MASTER = "master"
     FIRST_MASTER = "first-master"
-    """The first by name: the one that is left where all others are taken out of the balancers."""
+    """The first control plane node by name. It is the only backend in the `one-master` control."""
     ETCD_LEADER = "etcd-leader"
     ETCD_FOLLOWER = "etcd-follower"
     TWO_MEMBERS = "two-members"
-    """Members in two different zones, the leader among them."""
+    """The leader and one member in another zone."""
     MAJORITY = "majority-of-members"
-    """The leader among them."""
+    """A majority of the members, including the leader."""
     MASTERS = "masters"
-    """All of them."""
+    """All control plane nodes."""
     ACTIVE_BALANCER = "active-balancer"
     STANDBY_BALANCER = "standby-balancer"
     BALANCER_AND_MASTER = "active-balancer-and-master"
@@ -39,67 +39,65 @@ class Aim(StrEnum):
     MACHINES_IN_ZONE_OF_LEADER = "machines-in-zone-of-etcd-leader"
     WORKER = "worker"
     ZONE_OF_WORKER = "zone-of-worker"
-    """Not the one through which clients reach the application (`entry`)."""
+    """A zone with a worker, other than the zone of the clients' entry node (see `entry_node`)."""
     EVERYTHING = "everything"
 
 
 WORKERS: Final = frozenset({Aim.WORKER, Aim.ZONE_OF_WORKER})
-"""Targets that run applications: an application's clients measure such a fault."""
+"""Targets that run applications. Faults with these targets are measured with application clients."""
 
 
 class Step(BaseModel):
-    """Base of all steps."""
-
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class Inject(Step):
-    """A step that does harm, and so starts a window that is judged."""
+    """A step that injects a fault and starts a measurement window."""
 
     target: Aim
     expect: Target | None = None
-    """Instead of the default target for faults."""
+    """Goal that replaces the default goal for faults."""
 
 
 class Kill(Inject):
-    """The machine ends as if its power was cut."""
+    """Stop the machine as if it lost power."""
 
     do: Literal["kill"]
 
 
 class PowerOff(Inject):
-    """The machine shuts down gracefully."""
+    """Shut down the machine gracefully."""
 
     do: Literal["power-off"]
 
 
 class Cut(Inject):
-    """The network of a machine or a zone goes: as link down, as silent drop, or in one direction."""
+    """Cut off a machine or zone: take the link down, drop packets silently, or drop them in one direction."""
 
     do: Literal["cut"]
     how: Literal["link", "silent", "one-way"]
 
 
 class Isolate(Inject):
-    """The etcd member is cut from the other members only; its clients still reach it."""
+    """Cut off an etcd member from the other members. Clients can still reach it."""
 
     do: Literal["isolate"]
 
 
 class Drain(Inject):
-    """The node is cordoned, and its pods are evicted."""
+    """Cordon the node and evict its pods."""
 
     do: Literal["drain"]
 
 
 class Roll(Inject):
-    """The machines are shut down gracefully one after another, each once full redundancy is restored."""
+    """Shut down machines gracefully, one at a time. Wait for full redundancy after each machine."""
 
     do: Literal["roll"]
 
 
 class Signal(Inject):
-    """A signal to one program of the machine."""
+    """Send a signal to one program on the machine."""
 
     do: Literal["signal"]
     program: Literal["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "haproxy", "keepalived"]
@@ -107,45 +105,44 @@ class Signal(Inject):
 
 
 class Wipe(Inject):
-    """The member's data is lost together with its machine."""
+    """Destroy the machine together with its etcd data."""
 
     do: Literal["wipe"]
 
 
 class Fill(Inject):
-    """The disk of the member's data is full."""
+    """Fill the etcd data disk."""
 
     do: Literal["fill"]
 
 
 class Slow(Inject):
-    """The machine's network link, or the disk of the member's data, becomes slow."""
+    """Slow down the machine's network link or its etcd data disk."""
 
     do: Literal["slow"]
     what: Literal["link", "disk"]
 
 
 class Define(Inject):
-    """So many CustomResourceDefinitions are made: work for every API server, and for etcd."""
+    """Create `count` CustomResourceDefinitions to put load on every API server and on etcd."""
 
     do: Literal["define"]
     count: int = Field(gt=0)
 
 
 class Heal(Step):
-    """Undo every cut, continue every stopped program, free every filled disk, let pods on every drained node, delete
-    what was defined, and give every slow link and disk its speed back."""
+    """Revert all faults: network cuts, paused programs, full disks, drained nodes, created CRDs and throttling."""
 
     do: Literal["heal"]
     expect: Target | None = None
 
 
 class Wait(Step):
-    """Let time pass.
+    """Wait for a fixed time.
 
-    Cuts last 7 s: longer than the 6 s after which kernels end what nobody has acknowledged, and shorter than the 8 to
-    10 s after which controller managers and schedulers that are cut off have lost their leases and end; that is what
-    a first cut of 20 s before a second one shows.
+    Most network cuts last 7 s. This is longer than the 6 s after which the kernel closes unacknowledged connections,
+    and shorter than the 8 to 10 s after which an isolated controller manager or scheduler loses its lease and exits.
+    The 20 s cut in `second-fault` covers the lost lease.
     """
 
     do: Literal["wait"]
@@ -159,7 +156,7 @@ AnyStep = Annotated[
 
 
 class Needs(BaseModel):
-    """The least cluster that can have this fault."""
+    """The minimum cluster size for a fault."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -170,7 +167,7 @@ class Needs(BaseModel):
 
 
 class Declared(BaseModel):
-    """A declaration from a file in a folder."""
+    """A named declaration that is loaded from a YAML file."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -179,123 +176,122 @@ class Declared(BaseModel):
 
     @classmethod
     def load(cls, folder: Path) -> Mapping[str, Self]:
-        """All of a folder by name, in the order of their files.
+        """Return all declarations in a directory by name, ordered by file name.
 
         Raises:
-            DrillError: a declaration is wrong; names the file and the key.
+            DrillError: A declaration is invalid. The message names the file and the key.
         """
-        found: dict[str, Self] = {}
+        declarations: dict[str, Self] = {}
         for path in sorted(folder.glob("*.yaml")):
             try:
-                one = cls.model_validate(read_yaml(path))
+                declaration = cls.model_validate(read_yaml(path))
             except UnreadableError as error:
                 raise DrillError(str(error)) from error
             except ValidationError as error:
                 raise DrillError(f"{path.name}: {words(error)}") from error
-            if one.name in found:
-                raise DrillError(f"{path.name}: name: another file has {one.name} already; give each its own")
-            found[one.name] = one
-        return found
+            if declaration.name in declarations:
+                raise DrillError(
+                    f"{path.name}: name: {declaration.name} is already used by another file. Choose a unique name"
+                )
+            declarations[declaration.name] = declaration
+        return declarations
 
 
 class Fault(Declared):
-    """A fault's steps, and the cluster that it needs."""
+    """A fault's steps and the minimum cluster size that it needs."""
 
     needs: Needs = Needs()
     outage: bool = False
-    """Everything is hit, so an outage is expected: only durability and the return are judged."""
+    """Whether an outage is expected. If so, only durability and recovery are evaluated."""
     named: bool = False
-    """It takes so long that it is drilled only where somebody names it."""
+    """Whether the fault runs only when it is selected by name, because it takes a long time."""
     steps: tuple[AnyStep, ...]
-    """After the last one the drill heals, and waits for full redundancy."""
+    """Steps to run in order. After the last step, the drill heals and waits for full redundancy."""
 
     @property
     def clients(self) -> str:
-        """Whose clients say what it does: the API's, or those of an application on the workers that it hits."""
-        hits = {step.target for step in self.steps if isinstance(step, Inject)}
-        return APPLICATION if hits & WORKERS else ENDPOINT
+        """The clients that measure this fault: `APPLICATION` if it targets workers, otherwise `ENDPOINT`."""
+        targets = {step.target for step in self.steps if isinstance(step, Inject)}
+        return APPLICATION if targets & WORKERS else ENDPOINT
 
 
 @dataclass(frozen=True)
 class Machine:
-    """A machine of the cluster, as faults see it."""
+    """A cluster machine that a fault can target."""
 
     name: str
     role: str
-    """master, member, balancer or worker."""
+    """One of master, member, balancer or worker."""
     zone: str
     address: str
     member: bool
-    """Whether it carries an etcd member of the same name."""
+    """Whether the machine runs an etcd member. The member has the machine's name."""
 
 
 @dataclass(frozen=True)
 class View:
-    """The cluster at the moment at which a step is reached."""
+    """The state of the cluster at the moment when a step runs."""
 
     machines: Sequence[Machine]
     leader: str | None
-    """Machine of the etcd leader."""
+    """Name of the etcd leader's machine."""
     active_balancer: str | None
 
     def named(self, name: str) -> Machine:
-        """The machine of that name."""
         return next(machine for machine in self.machines if machine.name == name)
 
     def of(self, role: str) -> list[Machine]:
-        """Machines of a role."""
         return [machine for machine in self.machines if machine.role == role]
 
     @property
     def members(self) -> list[Machine]:
-        """Machines that carry a member."""
         return [machine for machine in self.machines if machine.member]
 
 
 def load(folder: Path = DECLARATIONS) -> Mapping[str, Fault]:
-    """All declared faults by name; see `Declared.load`."""
+    """Return all declared faults by name. See `Declared.load`."""
     return Fault.load(folder)
 
 
 def chosen(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
-    """The faults of these names; where there is none, all but those that have to be named.
+    """Return the faults with these names. Without names, return all faults that do not require explicit selection.
 
     Raises:
-        DrillError: a name is not declared.
+        DrillError: A name is unknown.
     """
     for name in names:
         if name not in declared:
-            raise DrillError(f"fault: {name!r} is unknown; one of {', '.join(declared)}.")
+            raise DrillError(f"unknown fault {name!r}. Expected one of: {', '.join(declared)}.")
     return [declared[name] for name in names] or [fault for fault in declared.values() if not fault.named]
 
 
 def lacking(fault: Fault, view: View) -> str | None:
-    """Why this cluster cannot have this fault; None when it can."""
-    for what, least, have in (
+    """Return why the cluster is too small for a fault, or None if it is large enough."""
+    for description, minimum, available in (
         ("control plane nodes", fault.needs.masters, view.of("master")),
         ("etcd members", fault.needs.members, view.members),
         ("load balancers", fault.needs.balancers, view.of("balancer")),
         ("workers", fault.needs.workers, view.of("worker")),
     ):
-        if len(have) < least:
-            return f"needs {least} {what}, the cluster has {len(have)}"
+        if len(available) < minimum:
+            return f"needs {minimum} {description}, but the cluster has {len(available)}"
     return None
 
 
 def entry(machines: Sequence[Machine]) -> Machine:
-    """The control plane node through which clients reach the application: the last by name."""
+    """Return the control plane node through which clients reach the test application: the last node by name."""
     return max((machine for machine in machines if machine.role == "master"), key=lambda machine: machine.name)
 
 
 def aim(target: Aim, view: View, rng: random.Random) -> tuple[str, ...]:
-    """Names of the machines, or of the one zone, that a target means now.
+    """Return the names of the machines, or of the single zone, that a target selects now.
 
     Raises:
-        DrillError: there is nothing of the kind now, e.g. no etcd leader.
+        DrillError: Nothing matches, for example because there is no etcd leader.
     """
     names = _AIMS[target](view, rng)
     if not names:
-        raise DrillError(f"target {target}: the cluster has none now (leader {view.leader}).")
+        raise DrillError(f"nothing matches target {target} at the moment (etcd leader: {view.leader}).")
     return names
 
 
@@ -319,10 +315,10 @@ def _majority(view: View) -> tuple[str, ...]:
 
 
 def _zone_of_worker(view: View, rng: random.Random) -> tuple[str, ...]:
-    """One that holds workers, and not the clients' way to them."""
-    kept = entry(view.machines).zone
-    away = [worker for worker in view.of("worker") if worker.zone != kept]
-    return (rng.choice(away).zone,) if away else ()
+    """Choose a zone that has workers and does not contain the clients' entry node."""
+    entry_zone = entry(view.machines).zone
+    candidates = [worker for worker in view.of("worker") if worker.zone != entry_zone]
+    return (rng.choice(candidates).zone,) if candidates else ()
 
 
 def _balancer_and_master(view: View, rng: random.Random) -> tuple[str, ...]:

@@ -1,6 +1,6 @@
-"""The load generator: sends the requests of a load declaration at its rate, and writes down what became of them.
+"""The load generator. It sends the requests of a load declaration at the declared rate and records the outcomes.
 
-A process of its own (`python -m kube_ha.drills.generator`), like the probe; it runs until standard input ends.
+Like the probe, it is a separate process (`python -m kube_ha.drills.generator`) that runs until standard input closes.
 """
 
 import asyncio
@@ -19,27 +19,27 @@ TIMEOUT: Final = 5.0
 
 
 def due(elapsed: float, sent: int, qps: int, burst: int) -> tuple[int, int]:
-    """How many requests to send now, and how many are given up because they are later than a burst makes good."""
+    """Return how many requests to send now, and how many to drop because the backlog exceeds `burst`."""
     behind = int(elapsed * qps) - sent
     return min(behind, burst), max(0, behind - burst)
 
 
 def achieved(lines: Iterable[str], until: float) -> float | None:
-    """Share of the intended requests that were acknowledged, of those that ended before `until`; None: there are none.
+    """Return the fraction of requests that were acknowledged, among the requests that ended before `until`.
 
-    An abandoned request counts as intended.
+    Dropped requests count as failed. Return None if there were no requests.
     """
     intended = acknowledged = 0
     for line in lines:
-        at, count, good = json.loads(line)
+        at, count, succeeded = json.loads(line)
         if at < until:
             intended += count
-            acknowledged += good
+            acknowledged += succeeded
     return acknowledged / intended if intended else None
 
 
 class Generator:
-    """Sends a load's requests over kept connections."""
+    """Sends the requests of a load over persistent connections."""
 
     def __init__(self, access: kubeconfig.Access, declaration: Declaration, output: TextIO) -> None:
         self._access, self._declaration, self._output = access, declaration, output
@@ -47,51 +47,51 @@ class Generator:
         self._open: set[asyncio.Task[None]] = set()
 
     async def run(self) -> None:
-        """Send for ever."""
+        """Send requests until the task is cancelled."""
         begin, sent = time.monotonic(), 0
         stream = requests(self._declaration)
         while True:
-            now, late = due(time.monotonic() - begin, sent, self._declaration.qps, self._declaration.burst)
-            if late:
-                self._write(late, 0)
-            for _ in range(now):
+            to_send, dropped = due(time.monotonic() - begin, sent, self._declaration.qps, self._declaration.burst)
+            if dropped:
+                self._write(dropped, 0)
+            for _ in range(to_send):
                 task = asyncio.create_task(self._send(next(stream)))
                 self._open.add(task)
                 task.add_done_callback(self._open.discard)
-            sent += now + late
+            sent += to_send + dropped
             await asyncio.sleep(1 / self._declaration.qps)
 
     async def _send(self, one: Request) -> None:
         message = request(one.method, one.path, self._access.host, self._access.headers(), one.body)
-        wire = None
+        connection = None
         try:
             async with asyncio.timeout(TIMEOUT):
-                wire = await self._pool.take()
-                answer = await wire.exchange(message)
+                connection = await self._pool.take()
+                response = await connection.exchange(message)
         except (OSError, EOFError, ConnectError, TimeoutError):
-            if wire:
-                wire.abort()
+            if connection:
+                connection.abort()
             self._write(1, 0)
             return
-        if answer.keep:
-            self._pool.give_back(wire)
-        # A request that a fault made fail is not repeated, so its object may be there already, or be gone.
-        self._write(1, int(answer.status < 300 or answer.status in {404, 409}))
+        if response.keep:
+            self._pool.give_back(connection)
+        # Count 404 and 409 as success. Failed requests are not retried, so an object may already exist or be missing.
+        self._write(1, int(response.status < 300 or response.status in {404, 409}))
 
     def _write(self, count: int, good: int) -> None:
         self._output.write(json.dumps([time.monotonic(), count, good]) + "\n")
 
 
 async def run(config: Path, declaration: Declaration, output: Path) -> None:
-    """Generate load until standard input ends."""
+    """Generate load until standard input closes."""
     with output.open("w", encoding="utf-8", buffering=1) as lines:
-        work = asyncio.create_task(Generator(kubeconfig.load(config), declaration, lines).run())
+        task = asyncio.create_task(Generator(kubeconfig.load(config), declaration, lines).run())
         await asyncio.to_thread(sys.stdin.read)
-        work.cancel()
+        task.cancel()
 
 
 def main() -> None:
-    """Read what to do as one JSON line: kubeconfig, declaration, output."""
+    """Read the plan from standard input as one JSON line with `kubeconfig`, `declaration` and `output`, and run it."""
     plan = json.loads(sys.stdin.readline())
     declaration = Declaration.model_validate(plan["declaration"])
     asyncio.run(run(Path(plan["kubeconfig"]), declaration, Path(plan["output"])))

@@ -1,6 +1,6 @@
-"""The guard: a process that undoes every fault when the drill that started it is gone without having said so.
+"""A watchdog process that reverts all faults if the drill process is killed.
 
-A drill undoes its faults itself, also on Ctrl-C; the guard is for a drill that is killed.
+A drill normally reverts its own faults, also on Ctrl-C.
 """
 
 import subprocess
@@ -20,15 +20,15 @@ from kube_ha.drills.place import Place
 
 DONE: Final = "done"
 PATIENCE: Final = 60.0
-"""Seconds: what was just healed needs some to answer again."""
+"""API timeout in seconds. A cluster that was just healed needs time to respond again."""
 
 
 @contextmanager
 def guarded(place: Place, kubeconfig: Path) -> Iterator[None]:
-    """Have a guard for as long as the block lasts."""
-    listed = [str(place.inventory)] if place.inventory else []
+    """Run the guard process for the duration of the block."""
+    inventory_args = [str(place.inventory)] if place.inventory else []
     process = subprocess.Popen(
-        [sys.executable, "-m", "kube_ha.drills.guard", str(kubeconfig), place.stack, *listed],
+        [sys.executable, "-m", "kube_ha.drills.guard", str(kubeconfig), place.stack, *inventory_args],
         stdin=subprocess.PIPE,
         text=True,
         start_new_session=True,
@@ -36,7 +36,7 @@ def guarded(place: Place, kubeconfig: Path) -> Iterator[None]:
     try:
         yield
     except InjectionError:
-        # It may have been the undoing that failed: the guard tries once more.
+        # Healing may have failed, so let the guard try once more.
         process.communicate()
         raise
     finally:
@@ -45,14 +45,14 @@ def guarded(place: Place, kubeconfig: Path) -> Iterator[None]:
 
 
 def main() -> None:
-    """Wait for the drill's word; heal when its end of the pipe closes without it."""
+    """Wait for the drill to send `DONE`. Revert all faults if the pipe closes without it."""
     if sys.stdin.read() != DONE:
-        kubeconfig, stack, *listed = sys.argv[1:]
-        undo(Place(stack, *map(Path, listed)), Path(kubeconfig))
+        kubeconfig, stack, *inventory_args = sys.argv[1:]
+        undo(Place(stack, *map(Path, inventory_args)), Path(kubeconfig))
 
 
 def undo(place: Place, kubeconfig: Path) -> None:
-    """Undo every fault and every alteration, and say what may not be undone."""
+    """Revert all faults and alterations. Exit with an error message if some may remain."""
     injector = place.injector(kubeconfig)
     try:
         injector.heal()

@@ -1,4 +1,4 @@
-"""Steps of the build whose result is kept in a folder named after everything that went into it."""
+"""Cached build stages. Each result is stored in a directory named after a hash of the stage's inputs."""
 
 import contextlib
 import hashlib
@@ -15,33 +15,33 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.progress import step
 
 DIGITS: Final = 16
-"""Hexadecimal digits of a fingerprint in a folder's name: 64 bits, for a handful of folders."""
+"""Length of the hash in a directory name, in hex digits. 64 bits are enough for a few directories."""
 
 LOCAL_CLOUD: Final = Path(os.environ.get("KUBE_HA_LOCAL_ROOT", "/var/lib/kube-ha/local"))
-"""The state folder of the local cloud's supervisor."""
+"""State directory of the local cloud's supervisor."""
 
 PARTIAL: Final = ".partial"
 TRASH: Final = ".trash"
 
 
 def folder() -> Path:
-    """The folder of all steps' results."""
+    """Return the directory that holds the results of all stages."""
     return cache.root() / "image"
 
 
 class NotBuiltError(Exception):
-    """A result is not there, and nobody may build it now."""
+    """A stage is not cached, and building is disabled by `lookup_only`."""
 
 
 looking: Final = ContextVar("looking", default=False)
-"""Whether results are only looked for: that takes neither root nor the cache's lock."""
+"""Whether stages are only looked up and never built. A lookup needs neither root nor the cache lock."""
 
 
 def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Path], None]) -> Path:
-    """The folder that `build` fills from `inputs`, built only if it is not there.
+    """Return the result directory for `inputs`. If it is not cached, call `build` to fill it.
 
-    An interrupted build leaves nothing that is mistaken for a result: the folder gets its name when it is complete.
-    `what` is shown to the user while it is built.
+    The directory gets its final name only when it is complete, so an interrupted build is never mistaken for a result.
+    `description` is shown to the user during the build.
     """
     complete = folder() / f"{name}-{fingerprint(inputs)}"
     if complete.exists():
@@ -50,7 +50,7 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
         raise NotBuiltError(name)
     partial = complete.with_name(f"{name}{PARTIAL}")
     remove([partial])
-    # Services in a machine run as other users, and must be able to read the image whatever the user's umask is.
+    # Services on a machine run as other users and must be able to read the image, regardless of the caller's umask.
     umask = os.umask(0o022)
     try:
         partial.mkdir(parents=True)
@@ -64,30 +64,31 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
 
 
 def fingerprint(inputs: Mapping[str, Any]) -> str:
-    """Changes when an input changes, whatever their order."""
+    """Return a hash of the inputs that does not depend on their order."""
     return hashlib.sha256(json.dumps(inputs, sort_keys=True, default=str).encode()).hexdigest()[:DIGITS]
 
 
 def identity(path: Path) -> tuple[str, int, int]:
-    """Stands for a file's content without reading it: the cache replaces files, it never changes one in place."""
-    found = path.stat()
-    return (str(path), found.st_size, found.st_mtime_ns)
+    """Return a cheap substitute for a content hash. This is safe because the cache never modifies files in place."""
+    status = path.stat()
+    return (str(path), status.st_size, status.st_mtime_ns)
 
 
 def outdated(kept: Iterable[Path], uses: str) -> list[Path]:
-    """Results that are neither `kept` nor named in `uses`."""
-    wanted = {path.name for path in kept}
+    """Return the results that are not in `kept` and not mentioned in `references`."""
+    kept_names = {path.name for path in kept}
     return [
         path
         for path in sorted(folder().iterdir())
-        if path.name not in wanted and not re.search(rf"{re.escape(str(path))}\b", uses)
+        if path.name not in kept_names and not re.search(rf"{re.escape(str(path))}\b", uses)
     ]
 
 
 def uses() -> str:
-    """Everything that names what is used: all mounts that any process sees (a machine's overlay names its lower
-    directory), the local cloud's state (machines that are down now come back from the image that it names), and
-    what was built for other versions of Kubernetes and etcd.
+    """Return text that mentions every result that is in use.
+
+    The text combines all mount tables (a machine's overlay mount names its lower directory), the local cloud's state
+    (stopped machines restart from the image named there), and the artifact lists of other Kubernetes and etcd versions.
     """
     texts = [*mount_tables(), *(file.read_text() for file in cache.root().glob("artifacts*.json"))]
     with contextlib.suppress(FileNotFoundError):
@@ -96,10 +97,10 @@ def uses() -> str:
 
 
 def mount_tables() -> list[str]:
-    """The mounts in each mount namespace; all processes of one see the same."""
+    """Return the mount table of each mount namespace."""
     tables: dict[Path, str] = {}
     for process in Path("/proc").glob("[0-9]*"):
-        # It may end meanwhile.
+        # The process may exit while it is being read.
         with contextlib.suppress(OSError):
             namespace = (process / "ns/mnt").readlink()
             if namespace not in tables:
@@ -108,11 +109,11 @@ def mount_tables() -> list[str]:
 
 
 def remove(paths: Iterable[Path]) -> None:
-    """Remove results; a removal that is interrupted leaves none under its own name."""
+    """Delete results. Each is renamed first, so that an interrupted deletion leaves no incomplete result."""
     for path in paths:
         if not path.exists():
             continue
-        doomed = path.with_name(f"{path.name}{TRASH}")
-        shutil.rmtree(doomed, ignore_errors=True)
-        path.rename(doomed)
-        shutil.rmtree(doomed)
+        trash = path.with_name(f"{path.name}{TRASH}")
+        shutil.rmtree(trash, ignore_errors=True)
+        path.rename(trash)
+        shutil.rmtree(trash)

@@ -1,7 +1,7 @@
-"""Debian as its image for EC2 comes, as a root file system: what a launch template's user data meets at boot.
+"""A root file system that matches Debian's EC2 image, used to run a launch template's user data as on EC2.
 
-Packages are those of Debian's own lists for that image (salsa.debian.org/cloud-team/debian-cloud-images: the classes of
-`bookworm` and EC2), without what only a machine of its own has: kernel, boot loader, their updates.
+The packages come from Debian's lists for that image (salsa.debian.org/cloud-team/debian-cloud-images, classes
+`bookworm` and EC2), without the kernel, the boot loader and their update tools.
 """
 
 import platform
@@ -24,12 +24,12 @@ PACKAGES: Final = (
 FILES: Final = {
     "etc/default/locale": "LANG=C.UTF-8\n",
     "etc/hostname": "localhost\n",
-    # Made by systemd at the first boot, each machine's own.
+    # systemd generates a unique ID at each machine's first boot.
     "etc/machine-id": "",
 }
 
 LEFT_OUT: Final = (
-    # Timers that would look for a mirror in the middle of a rehearsal.
+    # These timers would contact a mirror during an emulated run.
     "apt-daily.timer",
     "apt-daily-upgrade.timer",
     "man-db.timer",
@@ -37,30 +37,30 @@ LEFT_OUT: Final = (
 
 
 def build() -> Path:
-    """The folder whose `root` is the file system, made if it is not there.
+    """Return the directory that holds the file system in `root`, and build it if it is missing.
 
     Raises:
-        ImageError: there is no mmdebstrap, or it failed.
+        ImageError: mmdebstrap is not installed or failed.
     """
-    complete = place()
-    if not complete.exists():
-        with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds {cache.root()}")):
-            if not complete.exists():
-                make(complete)
-    return complete
+    directory = place()
+    if not directory.exists():
+        with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds the lock on {cache.root()}")):
+            if not directory.exists():
+                make(directory)
+    return directory
 
 
 def place() -> Path:
-    """Where it is: named by what goes into it."""
+    """Return the image's cache directory, which is named after a hash of its inputs."""
     inputs = {"machine": platform.machine(), "recipe": Path(__file__).read_text()}
     return cache.root() / "stock" / f"debian-{stage.fingerprint(inputs)}"
 
 
 def make(complete: Path) -> None:
-    """Bootstrap it; what is left of an interrupted build or of another recipe goes."""
+    """Build the file system, after deleting unused results of interrupted or outdated builds."""
     complete.parent.mkdir(parents=True, exist_ok=True)
-    used = stage.uses()
-    stage.remove(other for other in complete.parent.iterdir() if str(other) not in used)
+    references = stage.uses()
+    stage.remove(other for other in complete.parent.iterdir() if str(other) not in references)
     partial = complete.with_name(f"{complete.name}{stage.PARTIAL}")
     partial.mkdir()
     with step("stock image: Debian 12 as on EC2"):
