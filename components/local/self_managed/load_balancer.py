@@ -1,4 +1,4 @@
-"""The load balancer of a local control plane: two machines with a proxy and Keepalived, one virtual address."""
+"""The load balancer of a local control plane: two machines that run a proxy and share a virtual IP with Keepalived."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,25 +12,24 @@ from kube_ha.components.local.self_managed.machines import MachineGroup, Machine
 from kube_ha.node.boot.machine import Proxy, Role
 
 ENVOY_MB: Final = 128
-"""Its binary has 102 MiB, which count against the machine that fetched it for as long as they are cached."""
+"""Extra memory for Envoy. Its 102 MiB binary counts against the machine's memory limit while it is in the page cache.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
 class LoadBalancerArgs:
-    """The inputs of a load balancer."""
-
     network: pulumi.Input[str]
     image: Path
     proxy: Proxy
     balancers: Sequence[Balancer]
     user_data: pulumi.Input[str]
-    """Of both: a balancer finds its own name in what the cloud says of it."""
+    """User data for both machines. Each machine reads its own name from the instance metadata."""
     needs: Sequence[pulumi.Resource] = ()
-    """As `MachineGroupArgs` has it."""
+    """Resources to create before the machines. See `MachineGroupArgs.needs`."""
 
 
 class LoadBalancer(pulumi.ComponentResource):
-    """Balancers in two zones, so that neither a machine nor a zone takes the endpoint away."""
+    """Load balancer machines in two zones, so that the API endpoint survives the loss of a machine or a zone."""
 
     group: MachineGroup
 

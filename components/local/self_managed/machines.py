@@ -1,4 +1,4 @@
-"""The machines of a local control plane: groups that replace what dies, and the volumes that outlive it."""
+"""Machine groups of a local control plane, and the volumes that are kept when a machine is replaced."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -14,48 +14,47 @@ from kube_ha.node.boot.machine import Role
 from kube_ha.toolchain.artifacts import NOT_DOWNLOADED
 
 MEMORY_MB: Final[Mapping[str, int]] = {Role.MASTER: 2048, Role.MEMBER: 512, Role.BALANCER: 256, WORKER: 1024}
-"""Limits, at twice or more of what a machine was seen to use (docs/measurements.md)."""
+"""Memory limit for each role: at least twice the measured usage (docs/measurements.md)."""
 
 VOLUME_MB: Final = 10 * 1024
-"""Room for etcd's quota of 8 GiB and what defragmentation needs beside it; a sparse file, so it costs what is used."""
+"""Space for etcd's 8 GiB quota plus defragmentation. The volume is a sparse file, so only used space is allocated."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Slot:
-    """A place for a machine that its group keeps filled."""
+    """A fixed name, zone and address for which the group always runs a machine."""
 
     machine: str
     zone: str
     address: str
     edge: bool = False
-    """Whether it stands on the edge segment."""
+    """Whether the machine is attached to the edge network segment."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class MachineGroupArgs:
-    """The inputs of a group."""
-
     network: pulumi.Input[str]
     role: str
-    """A `Role`, or `WORKER`, whose machines have no agent."""
+    """A `Role`, or `WORKER`. Workers run no agent."""
     image: Path
     user_data: pulumi.Input[str]
     slots: Sequence[Slot]
     more_memory_mb: int = 0
-    """Beyond the role's."""
+    """Memory in addition to the role's default limit."""
     durable: bool = False
-    """Whether each machine has a volume that outlives it: one that carries an etcd member does."""
+    """Whether each machine has a persistent volume. Machines that run an etcd member need a volume."""
     needs: Sequence[pulumi.Resource] = ()
-    """Resources that exist before a machine boots, and outlive the last one. The engine does not pass a component's own
-    `depends_on` on to its children."""
+    """Resources that are created before the first machine boots and deleted after the last machine. Pulumi does not
+    pass a component's `depends_on` to its children.
+    """
 
 
 class MachineGroup(pulumi.ComponentResource):
-    """Machines of one role that come back by themselves; the resource is the group, not one incarnation."""
+    """A group of machines with the same role. The group replaces failed machines automatically."""
 
     name: str
     template: pulumi.Output[str]
-    """Fingerprint of what its machines should have booted from."""
+    """Fingerprint of the template that the machines should boot from."""
     machines: Sequence[str]
 
     def __init__(self, name: str, args: MachineGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:

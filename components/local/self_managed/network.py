@@ -1,4 +1,4 @@
-"""The network of a local control plane: an edge segment and one network per zone, joined by a router."""
+"""The network of a local control plane: an edge segment and one subnet per zone, connected by a router."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,17 +10,15 @@ from kube_ha.local.provider import resources as local
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    """The inputs of a network."""
-
     cidr: str
     zones: Sequence[str]
 
 
 class Network(pulumi.ComponentResource):
-    """Zones that can be cut from each other."""
+    """A network whose zones can be partitioned from each other."""
 
     id: pulumi.Output[str]
-    """Name by which machines, volumes, secrets and buckets say that they are in it."""
+    """Name that machines, volumes, secrets and buckets use to refer to this network."""
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Network", name, None, opts)

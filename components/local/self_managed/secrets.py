@@ -1,4 +1,4 @@
-"""The secret store of a local control plane: who may read what."""
+"""The secrets of a local control plane, and the roles that may read them."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,15 +12,13 @@ from kube_ha.node.boot.machine import Role
 
 @dataclass(frozen=True, kw_only=True)
 class SecretsArgs:
-    """The secrets, and their readers."""
-
     network: pulumi.Input[str]
     values: Mapping[str, pulumi.Output[str]]
     external_etcd: bool
 
 
 class Secrets(pulumi.ComponentResource):
-    """One secret per CA or key, readable by the roles that need it and no other."""
+    """One secret per CA or key, readable only by the roles that need it."""
 
     def __init__(self, name: str, args: SecretsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:local:Secrets", name, None, opts)

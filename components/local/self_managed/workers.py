@@ -1,4 +1,4 @@
-"""The workers of a local stack: groups of machines, and the secret with the token by which they join."""
+"""The workers of a local stack: machine groups, and the secret that holds their bootstrap token."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -22,23 +22,26 @@ from kube_ha.settings.workers import WorkerGroup
 
 @dataclass(frozen=True, kw_only=True)
 class WorkersArgs:
-    """The inputs of the workers."""
-
     network: pulumi.Input[str]
     image: Path
     settings: Settings
     endpoint: str
-    """host:port of the API."""
+    """Address of the Kubernetes API, as host:port."""
     authorities: pulumi.Input[str]
-    """Certificates of the Kubernetes CA that are trusted, PEM, the signing one first."""
+    """Trusted Kubernetes CA certificates in PEM format, with the signing CA first."""
     machines: Mapping[str, Sequence[Worker]]
-    """Of each group, by its name."""
+    """The machines of each worker group, by group name."""
     control_plane: Sequence[MachineGroup]
-    """Gets a new template first: the cloud replaces workers as soon as none of these is outdated."""
+    """Control plane groups, whose templates must be updated first. The provider replaces workers as soon as no machine
+    in these groups is outdated.
+    """
 
 
 class Workers(pulumi.ComponentResource):
-    """The secret has no content from here: the masters write it, and renew it before it expires."""
+    """Worker groups and their bootstrap token secret.
+
+    The secret starts empty. Control plane nodes write the token and renew it before it expires.
+    """
 
     groups: Sequence[MachineGroup]
 
@@ -55,7 +58,6 @@ class Workers(pulumi.ComponentResource):
         self.register_outputs({})
 
     def group(self, group: WorkerGroup) -> MachineGroup:
-        """The machines of a group."""
         args = self.args
 
         def user_data(authorities: str) -> str:
@@ -70,7 +72,7 @@ class Workers(pulumi.ComponentResource):
                     drain_program=draining.program(),
                 )
             )
-            # A worker learns whom to trust when it joins: each step of a rotation replaces it.
+            # A worker reads its trusted CAs only when it joins, so each step of a CA rotation must replace it.
             return f"{cloud_init}# trusts {sha256(authorities.encode()).hexdigest()}\n"
 
         return MachineGroup(
@@ -80,7 +82,10 @@ class Workers(pulumi.ComponentResource):
                 role=WORKER,
                 image=args.image,
                 user_data=pulumi.Output.from_input(args.authorities).apply(user_data),
-                slots=[Slot(machine=one.name, zone=one.zone, address=one.address) for one in args.machines[group.name]],
+                slots=[
+                    Slot(machine=worker.name, zone=worker.zone, address=worker.address)
+                    for worker in args.machines[group.name]
+                ],
                 needs=[self.token, *args.control_plane],
             ),
             opts=self.child,

@@ -1,8 +1,8 @@
 """The agent's command line.
 
-python -m kube_ha.node.agent run                 all steps, then look after them for ever
-python -m kube_ha.node.agent run --step etcd     one step, once
-python -m kube_ha.node.agent steps               the steps of this machine, in order
+python -m kube_ha.node.agent run                 run all steps, then monitor them
+python -m kube_ha.node.agent run --step etcd     run one step once
+python -m kube_ha.node.agent steps               list this machine's steps in order
 """
 
 import argparse
@@ -28,14 +28,13 @@ from kube_ha.node.boot.machine import Machine
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Entry point."""
     parser = argparse.ArgumentParser(prog="kube-ha-agent", description=__doc__.splitlines()[0] if __doc__ else None)
     commands = parser.add_subparsers(dest="command", required=True)
-    run = commands.add_parser("run", help="all steps, then look after them for ever")
-    run.add_argument("--step", help="do only this step, once")
+    run = commands.add_parser("run", help="run all steps, then monitor them")
+    run.add_argument("--step", help="run only this step, once")
     commands.add_parser("steps", help="list the steps of this machine")
     options = parser.parse_args(arguments)
-    # It is for this process: apt's hooks, and other programs of the system in Python, have libraries of their own.
+    # PYTHONPATH is only for this process. apt hooks and other system Python programs use their own libraries.
     os.environ.pop("PYTHONPATH", None)
 
     context = prepare(Log(), Paths())
@@ -49,7 +48,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 
 def prepare(log: Log, paths: Paths) -> Context:
-    """Read the document and learn from the cloud which machine this is; waits for the cloud."""
+    """Build the context from the machine document and the instance metadata. Wait until the cloud responds."""
     document = read_document(paths.machine)
     os.environ["PATH"] = f"{paths.binaries}:{os.environ.get('PATH', '')}"
     cloud = connect(document.cloud, document.bucket)
@@ -61,33 +60,35 @@ def prepare(log: Log, paths: Paths) -> Context:
 
 
 def read_document(path: Path) -> Machine:
-    """The machine document.
+    """Read the machine document.
 
     Raises:
-        SystemExit: it is missing or not one; says what is wrong with it.
+        SystemExit: The file is missing or invalid.
     """
     try:
         return Machine.model_validate_json(path.read_bytes())
     except OSError as error:
-        raise SystemExit(f"{path}: {error.strerror}; cloud-init writes it from the user data") from None
+        raise SystemExit(
+            f"cannot read {path}: {error.strerror}. Check that cloud-init wrote it from the user data"
+        ) from None
     except ValidationError as error:
         raise SystemExit(f"{path}: {error}") from None
 
 
 def chosen(steps: Sequence[Step], name: str) -> Step:
-    """The step called `name`."""
     for step in steps:
         if step.name == name:
             return step
-    raise SystemExit(f"--step: {name!r} is none of this machine's: {', '.join(step.name for step in steps)}")
+    raise SystemExit(
+        f"--step: unknown step {name!r}. This machine's steps are: {', '.join(step.name for step in steps)}"
+    )
 
 
 def live(context: Context, steps: Sequence[Step]) -> None:
-    """Run the loop."""
     reporter = Reporter(context)
     serve(context, reporter)
     loop = Loop(context, steps, reporter)
-    # Imported modules live as long as the process: the collector need not look at them again.
+    # Imported modules are never freed, so the garbage collector can skip them.
     gc.freeze()
     loop.forever(Rolling(context, loop.leave))
 

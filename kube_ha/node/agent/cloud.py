@@ -1,64 +1,64 @@
-"""The interface of a cloud: the one seam between the agent and where it runs."""
+"""The interfaces that a cloud adapter implements for the agent."""
 
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Final, Protocol, runtime_checkable
 
 OUTAGES: Final = frozenset({"leaders", "dns", "kube-proxy"})
-"""Subjects of concerns that the cluster's users notice already, though every machine is ready."""
+"""Subjects of warnings that affect the cluster's users even though every machine is ready."""
 
 
 class CloudError(Exception):
-    """The cloud did not answer, or refused. Nothing may be concluded from it: "unreadable" is not "absent"."""
+    """A cloud request failed or timed out. This does not mean that the requested resource is absent."""
 
 
 class AccessDeniedError(CloudError):
-    """The cloud answered that this machine's role may not do that."""
+    """The machine's role is not allowed to make the request."""
 
 
 class NotFoundError(CloudError):
-    """The cloud answered, and what was asked for does not exist. The only error that means absence."""
+    """The requested resource does not exist. This is the only error that proves absence."""
 
 
 class ConflictError(CloudError):
-    """A conditional write did not hold: somebody else wrote first."""
+    """A conditional write failed because another writer changed the object first."""
 
 
 @dataclass(frozen=True)
 class Instance:
-    """This incarnation of the machine, as the cloud sees it."""
+    """The cloud instance that the agent runs on."""
 
     id: str
-    """Unique to this incarnation: a replaced machine has another."""
+    """Instance ID, which changes when the machine is replaced."""
     group: str
     machine: str
-    """Name of the slot it fills: stable over incarnations."""
+    """Machine name, which stays the same when the instance is replaced."""
     zone: str
     address: str
     template: str
-    """Fingerprint of the template that it booted from."""
+    """Fingerprint of the template that the instance booted from."""
     desired_template: str
-    """Fingerprint of its group's template now; differs while a change rolls."""
+    """Fingerprint of the group's current template. It differs from `template` during a rolling update."""
     provider_id: str = ""
-    """Of the Node of this incarnation, where the cloud has a controller manager."""
+    """The Node's provider ID, if the cloud has a cloud controller manager."""
 
 
 @dataclass(frozen=True)
 class StoredObject:
-    """An entry of a listing."""
+    """An entry in a bucket listing."""
 
     key: str
     size: int
     etag: str
     modified: float
-    """Unix time."""
+    """Time of the last write, as Unix time."""
 
 
 class ObjectStore(Protocol):
     """The cluster's bucket. Locks and the cluster record rely on its conditional writes."""
 
     def get(self, key: str) -> tuple[bytes, str]:
-        """Content and etag of an object in the stack's bucket."""
+        """Return an object's content and ETag."""
 
     def put(
         self,
@@ -69,53 +69,53 @@ class ObjectStore(Protocol):
         if_match: str | None = None,
         retain_until: float | None = None,
     ) -> str:
-        """Write an object, conditionally if asked, locked until a Unix time if asked; its new etag."""
+        """Write an object and return its new ETag. `retain_until` locks the object until that Unix time."""
 
     def delete(self, key: str) -> None: ...
 
     def list(self, prefix: str) -> list[StoredObject]:
-        """Objects whose key starts with `prefix`, sorted by key."""
+        """Return the objects whose keys start with `prefix`, sorted by key."""
 
     def download(self, key: str, path: str) -> None:
-        """Write an object to a file without holding it in memory."""
+        """Stream an object to a file."""
 
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
-        """Write a file to an object without holding it in memory."""
+        """Stream a file to an object."""
 
 
 class Secrets(Protocol):
-    """The cloud's secret store and key service."""
+    """The cloud's secret store and key management service."""
 
     def secret(self, name: str) -> bytes: ...
 
     def wrap(self, content: bytes) -> bytes:
-        """Encrypt with the cloud's key service; what comes back no machine has to be able to read."""
+        """Encrypt `content` with the key management service. Machines need no permission to decrypt the result."""
 
 
 class Volume(Protocol):
-    """The disk that holds an etcd member's data, and outlives its machine."""
+    """The disk that holds an etcd member's data. It is kept when the machine is replaced."""
 
     def attach_volume(self) -> str:
-        """Attach this machine's volume and wait for it; the block device's path."""
+        """Attach this machine's volume, wait for the block device, and return its path."""
 
 
 class Network(Protocol):
-    """The machine's fixed address, and the routes to pods."""
+    """The machine's fixed IP address, and the routes to pods."""
 
     def take_address(self, address: str) -> None:
-        """Make `address` this machine's, away from whoever had it."""
+        """Assign `address` to this machine, moving it from its previous holder."""
 
     def route(self, cidr: str, via: str | None = None) -> None:
-        """Send `cidr` (a node's pods) to this machine, or to the one that has the address `via`."""
+        """Route a node's pod range `cidr` to this machine, or to the machine with the address `via`."""
 
     def routes(self) -> dict[str, str]:
-        """The network's routes to machines: CIDR → address of the machine."""
+        """Return the network's routes as a mapping from CIDR to machine address."""
 
     def unroute(self, cidr: str, via: str) -> None:
-        """Send `cidr` nowhere, if it still goes to the machine that has, or had, the address `via`."""
+        """Delete the route for `cidr` if it still points to the machine that has, or had, the address `via`."""
 
     def blackhole(self, cidr: str) -> None:
-        """Keep what goes to `cidr` (all pods) and has no route of a node from leaving the network."""
+        """Drop traffic to the cluster's pod range `cidr` that matches no node's route, so that it stays in the network."""
 
 
 class Lifecycle(Protocol):
@@ -126,58 +126,59 @@ class Lifecycle(Protocol):
     def report(
         self, *, ready: bool, phase: str, message: str, certificate_days: float | None, concerns: Collection[str]
     ) -> None:
-        """Tell people (and whoever waits for this machine) how it is.
+        """Publish the machine's status.
 
-        `certificate_days`: until the first of its certificates ends; None before it has any. `concerns`: what
-        people should know of though it is ready, such as a snapshot that could not be restored, by its subject.
+        Args:
+            certificate_days: Days until the first certificate expires, or None if the machine has no certificates yet.
+            concerns: Subjects of warnings that do not affect readiness, such as a failed restore test.
         """
 
     def replace_me(self, reason: str) -> None:
-        """Ask for a new machine in this one's place, which has left already."""
+        """Ask the cloud to replace this machine. Call this after the machine has left the cluster."""
 
     def ending(self) -> bool:
-        """Whether the cloud is about to end this machine and waits until it has left."""
+        """Return whether the cloud is waiting for this machine to leave the cluster before terminating it."""
 
     def stay(self) -> None:
-        """Ask the cloud, which is about to end this machine, for as long again as it gives a machine to leave."""
+        """Restart the timeout after which the cloud terminates this machine."""
 
     def let_go(self) -> None:
-        """Tell the cloud that this machine has left and may be ended at once."""
+        """Notify the cloud that this machine has left the cluster and can be terminated now."""
 
 
 class Cloud(ObjectStore, Secrets, Volume, Network, Lifecycle, Protocol):
-    """A complete adapter. Every call has its own short timeout, and raises only `CloudError` and its subclasses."""
+    """A complete cloud adapter. Every call has a short timeout and raises only `CloudError` or a subclass."""
 
 
 @runtime_checkable
 class SecretKeeper(Protocol):
-    """A cloud in whose secret store masters keep what others than they read: a worker's bootstrap token."""
+    """A cloud whose secret store control plane nodes can write to, for the workers' bootstrap token."""
 
     def secret(self, name: str) -> bytes: ...
 
     def keep_secret(self, name: str, content: bytes) -> None:
-        """Put `content` in the place of what the secret held; the program made the secret."""
+        """Replace the value of an existing secret. The Pulumi program creates the secret."""
 
 
 @runtime_checkable
 class WorkerGroups(Protocol):
-    """A cloud whose groups of workers replace machines that are dead, and no others."""
+    """A cloud whose worker groups automatically replace only machines that have stopped."""
 
     def replace_worker(self, instance: str) -> None:
-        """Have a worker's group end its machine and start another."""
+        """Ask a worker's group to terminate the instance and start a new one."""
 
 
 @runtime_checkable
 class Ended(Protocol):
-    """A cloud that remembers machines which are gone."""
+    """A cloud that can report terminated instances."""
 
     def terminated(self, instances: Collection[str]) -> set[str]:
-        """Those of these machines that are known to have ended for good."""
+        """Return the subset of `instances` that is known to be permanently terminated."""
 
 
 @runtime_checkable
 class Directory(Protocol):
-    """A cloud that has no controller manager of its own: masters ask it which machines there are."""
+    """A cloud without a cloud controller manager, where control plane nodes list the instances themselves."""
 
     def instances(self) -> set[str]:
-        """The network's machines that exist, by the identity of their incarnation."""
+        """Return the IDs of all instances in the network."""

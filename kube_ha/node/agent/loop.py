@@ -1,4 +1,4 @@
-"""The agent's life: do the steps in order, then look after what they made, for as long as the machine lives."""
+"""The agent's main loop: run the steps in order, then monitor them for as long as the machine runs."""
 
 import time
 import traceback
@@ -13,14 +13,14 @@ from kube_ha.node.agent.step import Context, NotYetError, Step
 TICK_SECONDS: Final = 2.0
 
 HURRY_TICK_SECONDS: Final = 0.5
-"""Between ticks of a machine that is not ready: others boot, or restore, at the same time."""
+"""Tick interval while the machine is not ready. Other machines may be booting or restoring at the same time."""
 
 HURRY_SECONDS: Final = 60.0
-"""So long after its boot, or after it was ready. Not for ever: what takes longer does not wait for a tick."""
+"""How long the fast interval applies after boot or after losing readiness. Longer waits gain nothing from it."""
 
 
 class Loop:
-    """Steps that are done tick; the first that is not is tried again, and those after it wait for it."""
+    """The main loop. It ticks completed steps and retries the first incomplete step, which blocks later steps."""
 
     def __init__(self, context: Context, steps: Sequence[Step], reporter: Reporter) -> None:
         self._context = context
@@ -30,63 +30,67 @@ class Loop:
         self._whole_at = time.monotonic()
 
     def forever(self, rolling: Rolling) -> None:
-        """Never returns; `SystemExit` when the cloud did not end a machine that asked to be replaced."""
+        """Run the loop.
+
+        Raises:
+            SystemExit: The machine asked to be replaced, but the cloud did not terminate it.
+        """
         while True:
-            begun = time.monotonic()
-            whole = self.once()
-            rolling.tick(whole=whole)
-            if whole:
-                self._whole_at = begun
-            hurry = not whole and begun - self._whole_at < HURRY_SECONDS
-            pause = (HURRY_TICK_SECONDS if hurry else TICK_SECONDS) - (time.monotonic() - begun)
+            started = time.monotonic()
+            healthy = self.once()
+            rolling.tick(whole=healthy)
+            if healthy:
+                self._whole_at = started
+            tick_fast = not healthy and started - self._whole_at < HURRY_SECONDS
+            pause = (HURRY_TICK_SECONDS if tick_fast else TICK_SECONDS) - (time.monotonic() - started)
             time.sleep(max(pause, 0.1))
 
     def once(self) -> bool:
-        """One round; whether all is well."""
-        unwell = self._look_after()
-        unwell = self._go_on() or unwell
-        if unwell is None:
+        """Run one iteration and return whether all steps are complete and healthy."""
+        unhealthy_step = self._look_after()
+        unhealthy_step = self._go_on() or unhealthy_step
+        if unhealthy_step is None:
             self._context.booted = True
-            message = "; ".join(tuple(self._context.concerns.values())) or "all is well"
+            message = "; ".join(tuple(self._context.concerns.values())) or "healthy"
             self._reporter.say(ready=True, phase="ready", message=message)
-        return unwell is None
+        return unhealthy_step is None
 
     def leave(self) -> None:
-        """Prepare for the machine's end, last step first. A failure is logged and does not stop the others."""
+        """Prepare for termination, in reverse step order. If a step fails, log the error and continue."""
         self._reporter.say(ready=False, phase="leaving", message="this machine is about to be replaced")
         for step in reversed(self._done):
             try:
                 step.leave(self._context)
             except Exception as error:
-                self._context.log(step.name, f"leaving: {_words(error)}")
+                self._context.log(step.name, f"shutdown failed: {_words(error)}")
 
     def _look_after(self) -> Step | None:
-        unwell = None
+        unhealthy_step = None
         for step in self._done:
             try:
                 message = step.tick(self._context)
             except Exception as error:
                 message = self._failed(step, error)
-            if message is not None and unwell is None:
-                unwell = step
+            if message is not None and unhealthy_step is None:
+                unhealthy_step = step
                 self._reporter.say(ready=False, phase=step.name, message=message)
-        return unwell
+        return unhealthy_step
 
     def _go_on(self) -> Step | None:
         for step in self._steps[len(self._done) :]:
-            # While a step is tried again, what hindered it last time says more.
+            # During retries, keep the last error as the status, because it is more useful than "in progress".
             if self._reporter.said is None or self._reporter.said.phase != step.name:
                 self._reporter.say(ready=False, phase=step.name, message="in progress")
-            begun = time.monotonic()
+            started = time.monotonic()
             try:
                 step.run(self._context)
             except Exception as error:
                 self._reporter.say(ready=False, phase=step.name, message=self._failed(step, error))
                 return step
             self._done.append(step)
-            taken = time.monotonic() - begun
-            self._context.metrics.set("step_seconds", taken, {"step": step.name})
-            self._context.log(step.name, f"done in {taken:.1f} s")
+            elapsed = time.monotonic() - started
+            self._context.metrics.set("step_seconds", elapsed, {"step": step.name})
+            self._context.log(step.name, f"done in {elapsed:.1f} s")
         return None
 
     def _failed(self, step: Step, error: Exception) -> str:

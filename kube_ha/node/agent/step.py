@@ -1,4 +1,4 @@
-"""The base class of the agent's steps, and the context that each is given."""
+"""The base class of the agent's steps, and the context that they receive."""
 
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,63 +14,61 @@ from kube_ha.node.etcd.record import Keys
 
 
 class StepError(Exception):
-    """A step, or its work in the background, failed; the message says why, and goes into the machine's status."""
+    """A step or its background task failed. The message appears in the machine's status."""
 
 
 class NotYetError(Exception):
-    """A step cannot be done now and says what it waits for; it is tried again by itself."""
+    """A step must wait and will be retried. The message names the condition that the step is waiting for."""
 
 
 @dataclass(frozen=True)
 class Paths:
-    """The paths on a machine, below `root` (another root only in tests)."""
+    """File system paths on a machine. Only tests change `root`."""
 
     root: Path = Path("/")
 
     @property
     def machine(self) -> Path:
-        """The machine document."""
         return self.root / "etc/kube-ha/machine.json"
 
     @property
     def state(self) -> Path:
-        """State that outlives restarts of the agent; lost with the machine."""
+        """Directory for state that survives agent restarts, but not the replacement of the machine."""
         return self.root / "var/lib/kube-ha"
 
     @property
     def run(self) -> Path:
-        """Files for other processes of this machine; lost with a reboot."""
+        """Directory for files shared with other processes. A reboot clears it."""
         return self.root / "run/kube-ha"
 
     @property
     def binaries(self) -> Path:
-        """Binaries that artifacts bring: etcd, etcdctl, kubeadm, …"""
+        """Directory for downloaded binaries such as etcd, etcdctl and kubeadm."""
         return self.root / "opt/kube-ha/bin"
 
     @property
     def units(self) -> Path:
-        """systemd units that the agent writes."""
         return self.root / "etc/systemd/system"
 
     @property
     def authority(self) -> Path:
-        """The cluster's CA certificates, on a control plane node that has its keys."""
+        """The cluster's CA certificates. The file exists once a control plane node has its keys."""
         return self.root / "etc/kubernetes/pki/ca.crt"
 
     @property
     def etcd_volume(self) -> Path:
-        """Mount point of the volume; one folder per membership inside."""
+        """Mount point of the etcd volume, which holds one directory per membership."""
         return self.root / "var/lib/etcd"
 
     @property
     def etcd_configuration(self) -> Path:
-        """etcd's configuration file and its certificates."""
+        """Directory for etcd's configuration file and certificates."""
         return self.root / "etc/kube-ha/etcd"
 
 
 @dataclass
 class Context:
-    """Everything a step may use. `machine` is complete: name, zone and address are filled in."""
+    """The dependencies and shared state of all steps. `machine` has its name, zone and address filled in."""
 
     machine: Machine
     cloud: Cloud
@@ -80,42 +78,45 @@ class Context:
     paths: Paths = field(default_factory=Paths)
     metrics: Metrics = field(default_factory=Metrics)
     concerns: dict[str, str] = field(default_factory=dict)
-    """Warnings of a machine that is ready, by subject."""
+    """Warnings that do not affect readiness, by subject."""
     booted: bool = False
-    """Whether all steps were done once; before, parts that are not well are still being made."""
+    """Whether all steps have completed once. Until then, an unhealthy component may still be starting."""
     refusal: str | None = None
-    """Why API servers take no writes now, such as a webhook of a user's; None where they do, or nobody knows."""
+    """Reason why the API servers reject writes, such as a user's webhook. None if writes succeed or the state is
+    unknown.
+    """
     unfit: str | None = None
-    """Why load balancers leave this master out though its API server may be ready: what the user's own probe said."""
+    """Failure message of the user's probe. If set, load balancers skip this node even if its API server is ready."""
     replacement: str | None = None
-    """Why this machine asks to be replaced though its template has not changed; None where it does not."""
+    """Reason why this machine requests replacement although its template has not changed."""
     lock: ClusterLock = field(init=False)
-    """The cluster's lock as this machine takes it."""
 
     def __post_init__(self) -> None:
         self.lock = ClusterLock(self.cloud, Keys(self.machine.uid).lock, self.machine.name)
 
 
 class Step:
-    """One entry of the table of contents. Every method can be called again at any time."""
+    """One step of setting up and monitoring a machine. Every method must be idempotent."""
 
     name: ClassVar[str]
 
     def applies(self, machine: Machine) -> bool:
-        """Whether a machine of this kind needs the step at all."""
+        """Return whether the step is needed on this machine."""
         return True
 
     def run(self, context: Context) -> None:
-        """Make it so; quick when it is so already.
+        """Bring the machine to the desired state. Return quickly if there is nothing to do.
 
         Raises:
-            NotYetError: something outside is awaited; the loop tries again after a moment.
+            NotYetError: The step is waiting for an external condition. The loop retries it shortly.
         """
         raise NotImplementedError
 
     def tick(self, context: Context) -> str | None:
-        """A cheap check, every two seconds. Returns the problem in words, or None."""
+        """Return a description of the current problem, or None if healthy. This runs every two seconds and must be
+        cheap.
+        """
         return None
 
     def leave(self, context: Context) -> None:
-        """Prepare for the machine's planned end, in the reverse order of the table."""
+        """Prepare for the machine's planned termination. Steps are called in reverse order."""

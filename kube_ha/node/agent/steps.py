@@ -1,4 +1,4 @@
-"""The table of contents of an agent run: what makes a machine, in order."""
+"""The ordered list of the agent's steps."""
 
 from kube_ha.node.agent.backup.changes import Changes
 from kube_ha.node.agent.backup.keepsakes import Keepsakes
@@ -41,47 +41,46 @@ from kube_ha.node.boot.machine import Machine
 
 
 def contents() -> tuple[Step, ...]:
-    """Every step there is, in the order in which they run."""
+    """Return all steps in the order in which they run."""
     return (
-        Kernel(),  # settings that pods and etcd need
-        Healing(),  # watches what later steps make: restarts, conditions of the Node, at last another machine
-        SessionManager(),  # people's way in, also to a master that gets no further
-        Volume(),  # attach, check, mount: from then on the machine before is off
-        Identity(),  # my address, which it served with until then
-        Secrets(),  # etcd certificate authorities, with the machine's own role
-        Artifacts(),  # by version and sha256
-        Packages(),  # of the operating system, where its image lacks some
-        Restore(),  # stops this master while etcd is restored, and starts it again
-        Etcd(),  # membership, then etcd itself
-        Peers(),  # connections to other members over which nothing comes any more
-        Snapshots(),  # etcd's, on schedule and on request, into the object store
-        Changes(),  # what is written between two of them, every few seconds
-        Passthrough(),  # from this master to whichever members live
-        SlowDisk(),  # nobody waits for a member whose disk is slow
-        SlowLink(),  # nobody waits for a leader whose link is slow
-        Probe(),  # what a script of the user's says of this master
-        LeaderCheck(),  # tells balancers that, and when etcd has no leader here
-        AuditLog(),  # the API server's, into the object store, also what it logs while it ends
-        Kubernetes(),  # kubeadm's phases, kubelet, until this master is ready
-        Failover(),  # clients in pods leave an API server that is gone
-        Leaders(),  # says when no controller can lead, as a left-over webhook has it
-        Addons(),  # what the cluster needs once: uploads, DNS, proxy, labels, routes
-        KubeletCertificates(),  # by which whoever asks a kubelet knows it
-        ClusterHealth(),  # says what users broke or deleted of that, and makes again what it can
-        Routes(),  # to pods of Nodes that have no agent: workers
-        Departed(),  # workers whose machines are gone, where no controller manager of the cloud looks
-        ServiceAddresses(),  # of type LoadBalancer, where no controller manager of the cloud makes any
-        EndedWorkers(),  # whose pods and volumes others take over
-        UnreadyWorkers(),  # whose machines run, where groups replace only dead ones
-        WorkerToken(),  # by which the next worker joins, in the cloud's secret store
-        RestoreDrill(),  # the newest snapshot opened beside the cluster, daily and on request
-        Undelete(),  # objects out of a snapshot, on request
-        Keepsakes(),  # the keys that a restore elsewhere takes, wrapped; what there is, to read
-        SettingsInForce(),  # of what runs here, for `make cis`
-        Balancer(),  # the virtual address in front of the masters
+        Kernel(),  # Apply the kernel settings that pods and etcd need.
+        Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
+        SessionManager(),  # Give operators shell access, even if a later step is stuck.
+        Volume(),  # Attach, check and mount the volume. This proves that the previous instance is off.
+        Identity(),  # Take over the IP address of the previous instance.
+        Secrets(),  # Fetch the etcd CAs with the machine's own role.
+        Artifacts(),  # Download binaries, pinned by version and SHA-256.
+        Packages(),  # Install OS packages that the image lacks.
+        Restore(),  # Stop this node's control plane during an etcd restore, then start it again.
+        Etcd(),  # Join the etcd cluster and start etcd.
+        Peers(),  # Close stalled connections to other members.
+        Snapshots(),  # Upload etcd snapshots, on schedule and on request.
+        Changes(),  # Upload the writes between snapshots every few seconds.
+        Passthrough(),  # Run the local etcd proxy, which forwards to healthy members.
+        SlowDisk(),  # Keep a member with a slow disk from delaying requests.
+        SlowLink(),  # Keep a leader with a slow network link from delaying requests.
+        Probe(),  # Run the user's health probe script.
+        LeaderCheck(),  # Fail load balancer checks if the probe fails or etcd has no leader here.
+        AuditLog(),  # Upload the API server's audit log, including entries written during shutdown.
+        Kubernetes(),  # Run the kubeadm phases and the kubelet until this node is ready.
+        Failover(),  # Move in-cluster clients away from a failed API server.
+        Leaders(),  # Warn if no controller can become leader, for example because of a stale webhook.
+        Addons(),  # Set up cluster-wide objects: configuration, DNS, kube-proxy, labels and routes.
+        KubeletCertificates(),  # Approve the kubelets' serving certificates.
+        ClusterHealth(),  # Report broken or deleted add-ons, and recreate them if possible.
+        Routes(),  # Create pod routes for workers, which run no agent.
+        Departed(),  # Delete the Nodes of deleted workers if there is no cloud controller manager.
+        ServiceAddresses(),  # Assign IPs to LoadBalancer Services if there is no cloud controller manager.
+        EndedWorkers(),  # Release the pods and volumes of terminated workers.
+        UnreadyWorkers(),  # Replace workers that run but are not ready, which their groups do not detect.
+        WorkerToken(),  # Keep a valid bootstrap token for new workers in the secret store.
+        RestoreDrill(),  # Test a restore of the newest snapshot, daily and on request.
+        Undelete(),  # Recover deleted objects from a snapshot, on request.
+        Keepsakes(),  # Store the encrypted recovery keys and a readable cluster inventory.
+        SettingsInForce(),  # Publish the effective component settings for `kube-ha cis`.
+        Balancer(),  # Serve the virtual IP in front of the control plane nodes.
     )
 
 
 def steps_of(machine: Machine) -> tuple[Step, ...]:
-    """The steps that apply to `machine`."""
     return tuple(step for step in contents() if step.applies(machine))

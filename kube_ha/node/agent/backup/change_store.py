@@ -1,4 +1,4 @@
-"""The writes between snapshots, read back from the object store."""
+"""Reads the change log (the etcd writes between snapshots) from the object store."""
 
 import zlib
 from collections.abc import Iterable, Iterator
@@ -11,43 +11,43 @@ from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, unpacked
 
 TOGETHER: Final = 16
-"""Segments that are fetched at once: a day has thousands, and each takes its way there and back."""
+"""Number of segments to download in parallel. One day has thousands, and each needs a round trip."""
 
 
 class BrokenSegmentError(Exception):
-    """A segment is not what was written, or was deleted since it was listed."""
+    """A segment is corrupt, or was deleted after it was listed."""
 
 
 class ChangeStore:
-    """One cluster's. Every method raises `CloudError` where the store does not answer or refuses."""
+    """The change log of one cluster. Every method raises `CloudError` if a request to the object store fails."""
 
     def __init__(self, objects: Objects, uid: str) -> None:
         self._objects = objects
         self._keys = ChangeKeys(uid)
 
     def segments(self) -> list[Segment]:
-        """The stored segments, by time."""
+        """Return the stored segments, sorted by time."""
         return self._keys.segments(entry.key for entry in self._objects.list(self._keys.prefix))
 
     def read(self, segments: Iterable[Segment], after: int = 0) -> Iterator[Change]:
-        """Their changes from the revision that follows `after` on, each once.
+        """Yield each change in `segments` with a revision greater than `after`, without duplicates.
 
         Raises:
-            BrokenSegmentError: the next one is damaged; all before it were given.
+            BrokenSegmentError: A segment is corrupt. All changes before that segment have been yielded.
         """
-        waiting = iter(segments)
+        remaining = iter(segments)
         with ThreadPoolExecutor(TOGETHER) as pool:
-            while some := list(islice(waiting, TOGETHER)):
-                for segment, content in zip(some, pool.map(self._content, some), strict=True):
+            while batch := list(islice(remaining, TOGETHER)):
+                for segment, content in zip(batch, pool.map(self._content, batch), strict=True):
                     try:
-                        found = [one for one in unpacked(content) if one.revision > after]
+                        changes = [change for change in unpacked(content) if change.revision > after]
                     except (ValueError, zlib.error):
-                        raise BrokenSegmentError(f"{segment.name} is damaged") from None
-                    yield from found
+                        raise BrokenSegmentError(f"change log segment {segment.name} is damaged") from None
+                    yield from changes
                     after = max(after, segment.last)
 
     def _content(self, segment: Segment) -> bytes:
-        """Nothing where it was deleted since it was listed, which no segment is."""
+        """Download a segment. If it was deleted, return empty bytes, which the caller treats as a corrupt segment."""
         try:
             return self._objects.get(self._keys.segment(segment))[0]
         except NotFoundError:

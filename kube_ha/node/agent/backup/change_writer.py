@@ -1,8 +1,8 @@
-"""Turns a member's watch of etcd into segments in the object store.
+"""Writes the events of an etcd watch to the object store as change log segments.
 
-Every member has a writer, and each waits a little longer than the one before it. When its time has come it asks the
-others how far they have uploaded, and uploads what is left. So the first one normally does it all, and nobody has to
-notice that it is dead, or cut off from the store.
+Every member runs a writer, and each writer waits slightly longer than the previous one. After its delay, a writer asks
+the others which revision they have uploaded, and uploads the rest. The first writer normally uploads everything. If it
+fails or cannot reach the object store, the next writer takes over without any failure detection.
 """
 
 import time
@@ -22,49 +22,52 @@ from kube_ha.node.etcd.changes import ChangeKeys, Packing, change, life_seconds
 
 SUBJECT: Final = "changes"
 UPLOADED: Final = "changes_revision"
-"""The gauge by which a member says up to which revision it has uploaded."""
+"""Gauge with the last revision that a member has uploaded."""
 
 SEGMENT_SECONDS: Final = 4.2
-"""How long the middle member waits: every quorum has it, or one before it. Asking and uploading take the rest of
-`LAG_SECONDS`."""
+"""Upload delay of the middle member. Every quorum includes this member or an earlier one. The rest of `LAG_SECONDS` is
+left for querying the other members and uploading.
+"""
 SEGMENT_BYTES: Final = 8 * 1024**2
-"""How much it collects at most, but for one revision, so that neither writer nor reader needs more memory than that."""
+"""Size at which a segment is uploaded early, to limit the memory use of writers and readers. A single revision can
+exceed it.
+"""
 TURN: Final = 0.1
-"""By this share of both a member differs from the one before it. An upload that takes longer is made twice."""
+"""Fraction by which the delay and the size limit grow from one member to the next. A slower upload is duplicated."""
 ASK_SECONDS: Final = 0.2
 CLOCK_SECONDS: Final = 3600.0
-"""How often the clock is compared with the object store's."""
+"""Interval between comparisons of the local clock with the object store's clock."""
 
 
 class Heard(NamedTuple):
-    """A change that may not be in the store yet."""
+    """A watch event that may not be uploaded yet."""
 
     event: bytes
     revision: int
     at: float
-    """By the monotonic clock."""
+    """Time of receipt, on the monotonic clock."""
 
 
 class Writer:
-    """Of one watch."""
+    """The uploader for one watch."""
 
     def __init__(self, context: Context, watch: Watch) -> None:
         self._context, self._watch = context, watch
-        members, own = context.machine.etcd.members, context.machine.name
-        self._others = [one.address for one in members if one.name != own]
-        self._patience = 1 + TURN * (sum(one.name < own for one in members) - len(members) // 2)
+        members, own_name = context.machine.etcd.members, context.machine.name
+        self._others = [member.address for member in members if member.name != own_name]
+        self._patience = 1 + TURN * (sum(member.name < own_name for member in members) - len(members) // 2)
         self._waiting: deque[Heard] = deque()
         self._bytes = 0
         self._compare_clocks()
         self.uploaded_at = float("-inf")
 
     def write(self, until: Event) -> None:
-        """Raises what the watch and the store raise."""
+        """Upload events until `until` is set. Errors from the watch and the object store propagate."""
         while not until.is_set():
             try:
                 events = self._watch.events(timeout=min(max(self._left(), 0.01), 1))
             except (GrpcError, OSError):
-                # etcd may have ended with its disk.
+                # etcd may have lost its disk, so these events could be the only copy.
                 self._finish()
                 raise
             for event in events:
@@ -80,7 +83,7 @@ class Writer:
         self._bytes += len(heard.event)
 
     def _left(self) -> float:
-        """Seconds until it is this member's turn."""
+        """Return the seconds until this member's turn to upload."""
         if not self._waiting:
             return float("inf")
         if self._bytes >= SEGMENT_BYTES * self._patience:
@@ -111,11 +114,11 @@ class Writer:
     def _upload(self) -> None:
         context, packing = self._context, Packing()
         epoch = time.time() + self._clock_offset - time.monotonic()
-        for one in self._waiting:
-            packing.add(one.event, one.revision, epoch + one.at)
+        for pending in self._waiting:
+            packing.add(pending.event, pending.revision, epoch + pending.at)
         segment, content = packing.finish()
         plan = context.machine.snapshots
-        # Of the same revisions: the answer to this put was lost, or another writer was quicker.
+        # A conflict means that these revisions are already stored, by an earlier attempt or by another writer.
         with suppress(ConflictError):
             context.cloud.put(
                 ChangeKeys(context.machine.uid).segment(segment), content, if_absent=True,

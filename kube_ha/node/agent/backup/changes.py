@@ -1,7 +1,7 @@
-"""The step `changes`: between two snapshots, every write goes to the object store within seconds.
+"""The `changes` step: upload every etcd write to the object store within seconds.
 
-A member begins where the segments end, since etcd keeps its history for minutes. If nobody uploaded for longer, the
-changes go on from a new snapshot.
+etcd keeps a few minutes of history, so a member can resume after the last stored segment. After a longer interruption,
+the change log restarts from a new snapshot.
 """
 
 import time
@@ -25,15 +25,15 @@ from kube_ha.node.etcd.record import REVISIONS
 from kube_ha.node.etcd.snapshots import Reason, SnapshotKeys
 
 ROUND_SECONDS: Final = 10.0
-"""After so long a member begins again whose etcd or store has failed it."""
+"""Delay before retrying after an etcd or object store failure."""
 
 TIDY_SECONDS: Final = 3600.0
 ACTIVE_SECONDS: Final = 60.0
-"""How often old segments are deleted, by a member that has uploaded one so recently."""
+"""A member deletes old segments only if it has uploaded a segment within this time."""
 
 
 class Changes(Step):
-    """Keeps what snapshots do not have yet."""
+    """The step that records the writes made since the last snapshot."""
 
     name = SUBJECT
 
@@ -49,87 +49,89 @@ class Changes(Step):
         self._leaves.clear()
         self._backgrounds = self._backgrounds or (
             Background(context, self.name, lambda: self.round(context), ROUND_SECONDS),
-            # By itself: an hour's segments take a cloud longer to delete than a write may wait.
+            # Use a separate thread, because deleting an hour of segments takes longer than an upload may be delayed.
             Background(context, f"old-{self.name}", lambda: self.tidy(context), TIDY_SECONDS),
         )
-        for one in self._backgrounds:
-            one.start()
+        for task in self._backgrounds:
+            task.start()
 
     def leave(self, context: Context) -> None:
         self._leaves.set()
 
     def round(self, context: Context) -> None:
-        """Keep changes for as long as this member's etcd runs, once there is a snapshot to begin with.
+        """Upload changes while this member's etcd is serving. Do nothing until the first snapshot exists.
 
         Raises:
-            StepError: some changes are gone, and no snapshot could be taken instead.
+            StepError: The change log has a gap, and taking a new snapshot failed.
         """
         oldest = 0
         while not self._leaves.is_set() and serves(context.machine.address):
-            if not (wanted := beginnings(context)):
+            if not (candidates := beginnings(context)):
                 return
-            begin = next((one for one in wanted if one >= oldest), None)
+            begin = next((revision for revision in candidates if revision >= oldest), None)
             if begin is None:
-                close_gap(context, wanted[-1], oldest)
+                close_gap(context, candidates[-1], oldest)
                 continue
             with connected(context.machine.address, Files(context.paths.etcd_configuration)) as connection:
                 try:
                     self._writer = Writer(context, Watch(connection, begin))
                     self._writer.write(self._leaves)
                 except CompactedError as error:
-                    # No gap yet: others may have gone on while this member was cut off.
+                    # This is not a gap yet: other members may have uploaded while this member was disconnected.
                     oldest = max(error.oldest, begin + 1)
 
     def tidy(self, context: Context) -> None:
-        """Delete old segments, unless that is another member's work."""
+        """Delete old segments if this member is the active uploader."""
         if self._writer is not None and time.monotonic() - self._writer.uploaded_at < ACTIVE_SECONDS:
             delete_old(context)
 
 
 def beginnings(context: Context) -> list[int]:
-    """Revisions from which to go on, the better one first: after the last segment, and after all that the newest
-    snapshot leads to. None without a snapshot.
+    """Return the revisions at which the watch can start, in order of preference.
+
+    The first follows the last segment. The second follows the last revision that is reachable from the newest snapshot.
+    The list is empty if there is no snapshot.
     """
-    # By revision: where a clock was wrong, the newest by its name is not, and would have a gap again and again.
-    covered = max((one.revision for one in store(context).catalogue().snapshots), default=None)
+    # Choose by revision, not by name. A wrong clock can make an old snapshot sort last, causing repeated gaps.
+    covered = max((item.revision for item in store(context).catalogue().snapshots), default=None)
     if covered is None:
         return []
     keys = ChangeKeys(context.machine.uid)
     segments = keys.segments(entry.key for entry in context.cloud.list(keys.prefix))
     needed = reached(segments, covered)
-    return [min(needed, max((one.last for one in segments), default=needed)) + 1, needed + 1]
+    return [min(needed, max((item.last for item in segments), default=needed)) + 1, needed + 1]
 
 
 def close_gap(context: Context, begin: int, oldest: int) -> None:
-    """Take a snapshot, from which on changes are kept again.
+    """Take a snapshot from which the change log can resume.
 
     Raises:
-        StepError: none could be taken; it is tried again.
+        StepError: The snapshot failed. The caller retries later.
     """
-    gap = f"what was written from revision {begin} to {oldest - 1} is in no snapshot and was not kept"
+    gap = f"revisions {begin} to {oldest - 1} are missing from the snapshots and the change log"
     if oldest - begin >= REVISIONS // 2:
-        gap = "the cluster was restored, and no snapshot is of what it is now"
+        gap = "the cluster was restored and has no snapshot of its new state"
     context.concerns[SUBJECT] = f"{SUBJECT}: {gap}"
-    held, address = lock_of(context), context.machine.address
+    lock, address = lock_of(context), context.machine.address
     try:
-        with held.hold(SNAPSHOT, lock_seconds(address)):
-            name = take(context, held, address, Reason.SCHEDULE).name
+        with lock.hold(SNAPSHOT, lock_seconds(address)):
+            name = take(context, lock, address, Reason.SCHEDULE).name
     except Exception as error:
-        raise StepError(f"{gap}; a snapshot would close the gap: {error}") from error
-    context.log(SUBJECT, f"{gap}; changes are kept from {name} on")
+        raise StepError(f"{gap}; could not take a snapshot to close the gap: {error}") from error
+    context.log(SUBJECT, f"{gap}; the change log resumes from snapshot {name}")
 
 
 def delete_old(context: Context) -> None:
-    """Delete the segments that no snapshot of the plan's closest ones leads to, and what restores made of such."""
-    keys, brought = ChangeKeys(context.machine.uid), SnapshotKeys(context.machine.uid).all_brought
+    """Delete segments, and temporary snapshots made for restores, that are older than the change log's retention."""
+    keys, imported_prefix = ChangeKeys(context.machine.uid), SnapshotKeys(context.machine.uid).all_brought
     oldest = store_time(context) - life_seconds(context.machine.snapshots)
     segments = keys.segments(entry.key for entry in context.cloud.list(keys.prefix))
-    old = [keys.segment(one) for one in segments if one.time < oldest]
-    old += [entry.key for entry in context.cloud.list(brought) if entry.modified < oldest]
+    old = [keys.segment(segment) for segment in segments if segment.time < oldest]
+    old += [entry.key for entry in context.cloud.list(imported_prefix) if entry.modified < oldest]
     order = read_order(context.cloud, context.machine.uid) if old else None
     for key in old:
         if order is not None and order.snapshot == key and not order.finished:
             continue
-        # Locked for longer by an earlier plan.
+        # An earlier retention policy may have locked the object for longer.
         with suppress(AccessDeniedError):
             context.cloud.delete(key)

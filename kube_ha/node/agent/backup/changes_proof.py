@@ -1,4 +1,4 @@
-"""Whether what was kept between two snapshots leads from one to the other, by etcd's own hash of all that it holds."""
+"""Verifies the change log: replaying it on one snapshot must reproduce the etcd hash of the next snapshot."""
 
 from kube_ha.node.agent.backup.change_store import ChangeStore
 from kube_ha.node.agent.backup.replay import ReplayError, hash_of
@@ -11,25 +11,30 @@ from kube_ha.node.etcd.changes import reached
 
 
 def disproof(context: Context, name: str) -> str | None:
-    """The fault in the changes that lead to a snapshot; empty: none. None: none do, or nobody knows."""
-    known = store(context)
-    target = known.metadata(name)
+    """Verify the changes that lead to the snapshot `name`.
+
+    Returns:
+        An error message, or an empty string if the hashes match. None if no changes lead to the snapshot or the check
+            timed out.
+    """
+    snapshot_store = store(context)
+    target = snapshot_store.metadata(name)
     segments = ChangeStore(context.cloud, context.machine.uid).segments()
-    before = [
-        one.name
-        for one in known.catalogue().snapshots
-        if one.revision < target.revision <= reached(segments, one.revision)
+    earlier = [
+        snapshot.name
+        for snapshot in snapshot_store.catalogue().snapshots
+        if snapshot.revision < target.revision <= reached(segments, snapshot.revision)
     ]
-    if not before:
+    if not earlier:
         return None
     try:
         with fetched(context, name, target) as path:
             expected, compacted = hash_of(tools(context), path, target.revision)
-        # The hash leaves out what compaction has deleted.
-        with state(context, before[-1], target.revision, compact=max(compacted, 0)) as path:
-            found, _ = hash_of(tools(context), path, target.revision)
+        # Compact to the same revision, because the hash excludes compacted history.
+        with state(context, earlier[-1], target.revision, compact=max(compacted, 0)) as path:
+            actual, _ = hash_of(tools(context), path, target.revision)
     except TookTooLongError:
         return None
     except (ReplayError, ThrowawayError, DamagedError) as error:
-        return f"{before[-1]} to {name}: {error}"
-    return "" if found == expected else f"{before[-1]} and the changes after it give something else than {name}"
+        return f"{earlier[-1]} to {name}: {error}"
+    return "" if actual == expected else f"replaying the change log on {earlier[-1]} does not reproduce {name}"

@@ -1,7 +1,7 @@
-"""A daily inventory for people, who cannot read etcd's file: the kinds of objects, and the stack's settings.
+"""A daily, human-readable inventory of the cluster's resource types and the stack's settings.
 
-Sorted and without what changes by itself, so that two days differ only where somebody changed something. Never
-Secrets: the API returns them decrypted.
+The output is sorted and omits volatile fields, so a diff between two days shows only real changes. Secrets are never
+included, because the API returns them decrypted.
 """
 
 import json
@@ -29,13 +29,16 @@ DAY_SECONDS: Final = 86400.0
 
 
 def keep(context: Context, now: float) -> bool:
-    """Store today's inventory unless it is there; delete what is older than the oldest snapshot. Whether it was stored.
+    """Store today's inventory if it is missing, and delete inventories older than the snapshot retention.
+
+    Returns:
+        Whether a new inventory was stored.
 
     Raises:
-        KubectlError: the API server did not answer.
+        KubectlError: A request to the API server failed.
     """
     keys = SnapshotKeys(context.machine.uid)
-    # The last file that is written: a day that has it is complete.
+    # This file is written last, so its presence means that the day's inventory is complete.
     if any(context.cloud.list(keys.inventory(day(now), "settings"))):
         return False
     for name, content in gather(local(context), context.machine).items():
@@ -51,20 +54,19 @@ def keep(context: Context, now: float) -> bool:
 
 
 def gather(kubectl: Kubectl, machine: Machine) -> Mapping[str, Any]:
-    """File name → content, in the order in which they are to be written."""
-    found = {"customresourcedefinitions": [stable(one) for one in all_definitions(kubectl)]}
-    found |= {kind: [stable(one) for one in kubectl.items(kind)] for kind in KINDS}
-    return {**found, "network": network(kubectl, machine), "settings": settings(machine)}
+    """Return the content of each inventory file by name, in the order in which to write them."""
+    files = {"customresourcedefinitions": [stable(obj) for obj in all_definitions(kubectl)]}
+    files |= {kind: [stable(obj) for obj in kubectl.items(kind)] for kind in KINDS}
+    return {**files, "network": network(kubectl, machine), "settings": settings(machine)}
 
 
 def stable(one: Mapping[str, Any]) -> dict[str, Any]:
-    """An object without what changes by itself."""
     metadata = {name: value for name, value in one["metadata"].items() if name not in VOLATILE}
     return {**{name: value for name, value in one.items() if name != "status"}, "metadata": metadata}
 
 
 def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
-    """The network plugin's configuration on each Node, as the agent renders it."""
+    """Return the CNI configuration that the agent renders for each Node."""
     ranges = {nodes.name(node): nodes.pod_cidr(node) for node in kubectl.items("nodes")}
     return {
         "plugin": {
@@ -74,15 +76,14 @@ def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
 
 
 def settings(machine: Machine) -> dict[str, Any]:
-    """The settings that all machines of the stack share; the document holds no secret."""
+    """Return the settings that all machines share. The machine document contains no secrets."""
     return machine.model_dump(mode="json", exclude=set(OF_A_MACHINE))
 
 
 def render(content: Any) -> str:
-    """Sorted and indented; JSON, which is YAML."""
+    """Return sorted, indented JSON, which is also valid YAML."""
     return json.dumps(content, sort_keys=True, indent=2, ensure_ascii=False) + "\n"
 
 
 def day(now: float) -> str:
-    """The UTC day of a Unix time."""
     return time.strftime("%Y-%m-%d", time.gmtime(now))

@@ -1,4 +1,4 @@
-"""Compares a snapshot's objects with the live ones. Pure."""
+"""Compares the objects in a snapshot with the live objects. This module does no I/O."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from kube_ha.node.kubernetes.revival import Object, identity
 PATHS: Final = (
     "/api/v1/namespaces",
     "/api/v1/configmaps",
-    # Readable only where the key that encrypted them is there.
+    # Secrets are readable only if their encryption key is available.
     "/api/v1/secrets",
     "/api/v1/serviceaccounts",
     "/apis/apps/v1/deployments",
@@ -17,77 +17,81 @@ PATHS: Final = (
     "/apis/rbac.authorization.k8s.io/v1/clusterroles",
     "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
 )
-"""Kinds that are compared: what people would miss first, of each way in which objects are stored."""
+"""Resources to compare: the most important examples of each storage format."""
 
 LIMIT: Final = 500
-"""Objects of each kind."""
+"""Maximum number of objects to compare per resource."""
 
 IDENTITY: Final = "kube-system"
-"""The Namespace whose UID is a cluster's identity to everybody who needs one."""
+"""The Namespace whose UID is commonly used as the cluster's identity."""
 
 LISTS: Final = (
-    # By its name: any number of others may come before it.
+    # Select it by name, because it may not be on the first page of Namespaces.
     f"/api/v1/namespaces?fieldSelector=metadata.name%3D{IDENTITY}",
     *(f"{path}?limit={LIMIT}" for path in PATHS),
 )
-"""The lists that are compared."""
 
 SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """The result of a comparison."""
-
     equal: int
     later: int
-    """Changed or deleted since the snapshot, as is to be expected."""
+    """Number of objects that were changed or deleted after the snapshot. This is normal."""
     different: Sequence[str]
-    """Objects of the same version with another content: these are damaged."""
+    """Objects with the same resourceVersion but different content, which indicates corruption."""
     stranger: bool
-    """Whether the snapshot is of another cluster."""
+    """Whether the snapshot belongs to another cluster."""
 
     @property
     def good(self) -> bool:
-        """Whether the snapshot holds what it should."""
         return self.equal > 0 and not self.different and not self.stranger
 
     @property
     def message(self) -> str:
-        """In words."""
         if self.stranger:
-            return f"of another cluster, or empty: its Namespace {IDENTITY} is not the live one"
+            return (
+                f"the snapshot is empty or from another cluster: its {IDENTITY} Namespace does not match the live"
+                " cluster"
+            )
         if self.different:
-            rest = len(self.different) - SHOWN
-            names = ", ".join(self.different[:SHOWN]) + (f" and {rest} more" if rest > 0 else "")
-            return f"{names}: another content than the live object of the same version"
+            remaining = len(self.different) - SHOWN
+            names = ", ".join(self.different[:SHOWN]) + (f" and {remaining} more" if remaining > 0 else "")
+            return f"{names}: content differs from the live object with the same resourceVersion"
         if not self.equal:
-            return "no object in it is like a live one"
-        return f"{self.equal} objects equal to the live ones, {self.later} changed since"
+            return "no object in the snapshot matches a live object"
+        return f"{self.equal} objects match the live cluster, {self.later} changed after the snapshot"
 
 
 def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -> Comparison:
-    """Compare objects of the kinds in `PATHS`.
+    """Compare restored objects with live objects.
 
-    `revision` is the snapshot's: what the throwaway API server wrote itself, as each does when it starts, is later.
+    `revision` is the snapshot's revision. Objects that the temporary API server wrote at startup have later revisions
+    and count as changed.
     """
-    now = {identity(one): one for one in live}
-    equal, later, different, stranger = 0, 0, [], True
-    for one in {identity(one): one for one in restored}.values():
-        found, version = now.get(identity(one)), one["metadata"]["resourceVersion"]
-        same = found is not None and found["metadata"]["uid"] == one["metadata"]["uid"]
-        if same and identity(one) == ("Namespace", "", IDENTITY):
-            stranger = False
-        if found is None or not same or found["metadata"]["resourceVersion"] != version or int(version) > revision:
+    live_by_identity = {identity(obj): obj for obj in live}
+    equal, later, different, foreign = 0, 0, [], True
+    for obj in {identity(obj): obj for obj in restored}.values():
+        live_object, version = live_by_identity.get(identity(obj)), obj["metadata"]["resourceVersion"]
+        same_uid = live_object is not None and live_object["metadata"]["uid"] == obj["metadata"]["uid"]
+        if same_uid and identity(obj) == ("Namespace", "", IDENTITY):
+            foreign = False
+        if (
+            live_object is None
+            or not same_uid
+            or live_object["metadata"]["resourceVersion"] != version
+            or int(version) > revision
+        ):
             later += 1
-        elif found == one:
+        elif live_object == obj:
             equal += 1
         else:
-            different.append(" ".join(part for part in identity(one) if part))
-    return Comparison(equal, later, tuple(different), stranger)
+            different.append(" ".join(part for part in identity(obj) if part))
+    return Comparison(equal, later, tuple(different), foreign)
 
 
 def objects(listing: Mapping[str, Any]) -> list[Object]:
-    """The items of a list as the API server sends it: with a kind, which its items lack."""
+    """Return the items of an API list response, adding the `kind` field that the API server omits."""
     kind = listing["kind"].removesuffix("List")
     return [{**item, "kind": kind} for item in listing.get("items") or ()]

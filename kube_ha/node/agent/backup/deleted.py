@@ -1,4 +1,4 @@
-"""Reads objects from an earlier state of the cluster, and writes them into the live one."""
+"""Reads objects from an earlier state of the cluster and writes them to the live cluster."""
 
 import time
 from collections.abc import Iterator, Sequence
@@ -14,50 +14,52 @@ from kube_ha.node.kubernetes import revival
 from kube_ha.node.kubernetes.revival import DEFINITION, VOLUME, Object, Revival, kind
 
 TOGETHER: Final = 100
-"""Objects of one command."""
+"""Number of objects per kubectl command."""
 KINDS_TOGETHER: Final = 20
 ENDING_SECONDS: Final = 60.0
-"""How long a deletion that is under way is waited for: pods have 30 s to end."""
+"""How long to wait for a deletion in progress. Pods have a default grace period of 30 s."""
 HARMLESS: Final = ("(AlreadyExists)", "Warning: ")
 
 
 def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
-    """The requested objects, those deleted with them, and the definitions and volumes that these need."""
-    defined = definitions(kubectl)
+    """Return two lists: the requested object with its contents, and the CRDs and volumes that these objects need."""
+    crds = definitions(kubectl)
     scope = [f"--namespace={request.namespace}"] if request.namespace else []
-    first = kubectl.get(request.object or f"namespace/{request.namespace}", *scope)
-    if first is None:
+    target = kubectl.get(request.object or f"namespace/{request.namespace}", *scope)
+    if target is None:
         return [], []
-    found: list[Object] = [first]
-    if kind(first) == DEFINITION:
-        found += kubectl.items(as_stored(first), *(scope or ["--all-namespaces"]))
-    elif kind(first) == "Namespace":
-        found += content(kubectl, first["metadata"]["name"], defined)
-    kinds, volumes = {(revival.group(one), one["kind"]) for one in found}, set(map(revival.volume_of, found))
-    used = [one for one in defined if (one["spec"]["group"], one["spec"]["names"]["kind"]) in kinds]
-    needed: list[Object] = [whole for one in used if (whole := kubectl.get(DEFINITION, one["metadata"]["name"]))]
+    objects: list[Object] = [target]
+    if kind(target) == DEFINITION:
+        objects += kubectl.items(as_stored(target), *(scope or ["--all-namespaces"]))
+    elif kind(target) == "Namespace":
+        objects += content(kubectl, target["metadata"]["name"], crds)
+    kinds, volumes = {(revival.group(obj), obj["kind"]) for obj in objects}, set(map(revival.volume_of, objects))
+    used = [obj for obj in crds if (obj["spec"]["group"], obj["spec"]["names"]["kind"]) in kinds]
+    needed: list[Object] = [
+        definition for obj in used if (definition := kubectl.get(DEFINITION, obj["metadata"]["name"]))
+    ]
     retained = filter(revival.is_retained, kubectl.items("persistentvolumes"))
-    needed += [one for one in retained if one["metadata"]["name"] in volumes]
-    return found, [one for one in needed if revival.identity(one) != revival.identity(first)]
+    needed += [obj for obj in retained if obj["metadata"]["name"] in volumes]
+    return objects, [obj for obj in needed if revival.identity(obj) != revival.identity(target)]
 
 
 def content(kubectl: Kubectl, namespace: str, defined: Sequence[Object]) -> Iterator[Object]:
-    """The objects of a namespace that can be created."""
-    stored = {one["metadata"]["name"]: as_stored(one) for one in defined}
-    known = resources(kubectl, "--namespaced", "--verbs=list,create", "--output=name")
-    kinds = [stored.get(name, name) for name in known if name not in ("events", "events.events.k8s.io")]
+    """Yield the objects in a namespace that can be recreated."""
+    stored = {obj["metadata"]["name"]: as_stored(obj) for obj in defined}
+    resource_names = resources(kubectl, "--namespaced", "--verbs=list,create", "--output=name")
+    kinds = [stored.get(name, name) for name in resource_names if name not in ("events", "events.events.k8s.io")]
     for begin in range(0, len(kinds), KINDS_TOGETHER):
         yield from kubectl.items(",".join(kinds[begin : begin + KINDS_TOGETHER]), f"--namespace={namespace}")
 
 
 def resource(one: Object) -> str:
-    """Its kind as kubectl takes it."""
+    """Return the object's type in kubectl's `Kind.version.group` format."""
     return f"{one['kind']}.{one['apiVersion'].rpartition('/')[2]}.{revival.group(one)}"
 
 
 @contextmanager
 def unless_kind_is_gone() -> Iterator[None]:
-    """A kind whose definition was deleted has no objects."""
+    """Ignore kubectl's error for an unknown resource type. A type whose CRD was deleted has no objects."""
     try:
         yield
     except KubectlError as error:
@@ -66,7 +68,7 @@ def unless_kind_is_gone() -> Iterator[None]:
 
 
 def counterpart(kubectl: Kubectl, one: Object) -> Object | None:
-    """The live object of its kind and name."""
+    """Return the live object with the same kind, namespace and name, if it exists."""
     _, namespace, name = revival.identity(one)
     with unless_kind_is_gone():
         return kubectl.get(f"{resource(one)}/{name}", f"--namespace={namespace}")
@@ -74,53 +76,63 @@ def counterpart(kubectl: Kubectl, one: Object) -> Object | None:
 
 
 def counterparts(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
-    """The live objects of their kinds and namespaces, and all volumes; of definitions only their own."""
-    places: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
-    for one in old:
-        if kind(one) != DEFINITION:
-            places.setdefault(resource(one), set()).add(one["metadata"].get("namespace", ""))
-        elif now := counterpart(kubectl, one):
-            yield now
-    # kubectl remembers kinds whose definition is gone.
+    """Yield live objects with the same kinds and namespaces as `old`, plus all volumes. CRDs are matched by name."""
+    namespaces_by_type: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
+    for obj in old:
+        if kind(obj) != DEFINITION:
+            namespaces_by_type.setdefault(resource(obj), set()).add(obj["metadata"].get("namespace", ""))
+        elif live := counterpart(kubectl, obj):
+            yield live
+    # Refresh kubectl's discovery cache, which may still list deleted CRDs.
     resources(kubectl)
-    for name, (namespace, *more) in places.items():
+    for name, (namespace, *more) in namespaces_by_type.items():
         with unless_kind_is_gone():
             yield from kubectl.items(name, "--all-namespaces" if more else f"--namespace={namespace}")
 
 
 def await_end(kubectl: Kubectl, one: Object) -> None:
-    """Until it is no longer being deleted: what came back meanwhile would go with it. Raises `NotYetError`."""
+    """Wait until the object's deletion finishes. Objects restored before then would be deleted with it.
+
+    Raises:
+        NotYetError: The deletion did not finish in time.
+    """
     deadline = time.monotonic() + ENDING_SECONDS
-    while (now := counterpart(kubectl, one)) and revival.is_ending(now):
+    while (live := counterpart(kubectl, one)) and revival.is_ending(live):
         if time.monotonic() > deadline:
-            conditions = now.get("status", {}).get("conditions") or ()
-            said = [each["message"] for each in conditions if each["status"] == "True" and "Remaining" in each["type"]]
-            holds = "; ".join(said or now["metadata"].get("finalizers", ())) or "its grace period"
-            raise NotYetError(f"{revival.title(one)} is still being deleted ({holds}): try again when it is gone")
+            conditions = live.get("status", {}).get("conditions") or ()
+            messages = [
+                condition["message"]
+                for condition in conditions
+                if condition["status"] == "True" and "Remaining" in condition["type"]
+            ]
+            blockers = "; ".join(messages or live["metadata"].get("finalizers", ())) or "its grace period"
+            raise NotYetError(
+                f"{revival.title(one)} is still being deleted ({blockers}). Try again when the deletion has finished"
+            )
         time.sleep(1)
 
 
 def write(kubectl: Kubectl, found: Revival) -> Iterator[str]:
-    """Create what is missing, overwrite what is to be, and go on where something is refused; the refusals."""
+    """Create missing objects and overwrite changed objects. Yield the API server's errors and continue."""
     for name in found.released:
         kubectl("patch", "persistentvolume", name, "--type=merge", '--patch={"spec":{"claimRef":{"uid":null}}}')
-    for name, together in groupby(found.objects, key=kind):
-        some = list(together)
-        yield from refusals(kubectl, "create", some)
+    for name, group in groupby(found.objects, key=kind):
+        batch = list(group)
+        yield from refusals(kubectl, "create", batch)
         if name == DEFINITION:
-            await_served(kubectl, some)
+            await_served(kubectl, batch)
         if name == "ServiceAccount":
-            # A new namespace gets this one by itself, without its pull secrets and annotations.
-            yield from refusals(kubectl, "replace", [one for one in some if one["metadata"]["name"] == "default"])
+            # Kubernetes creates the default ServiceAccount itself, without its pull secrets and annotations.
+            yield from refusals(kubectl, "replace", [obj for obj in batch if obj["metadata"]["name"] == "default"])
     yield from refusals(kubectl, "replace", found.changed)
 
 
 def refusals(kubectl: Kubectl, verb: str, objects: Sequence[Object]) -> Iterator[str]:
-    """Do it to all; what the API server says against it."""
+    """Run `kubectl <verb>` on the objects in batches, and yield the error lines."""
     for begin in range(0, len(objects), TOGETHER):
         try:
             kubectl(
                 verb, "--validate=false", "--filename=-", stdin=listed(map(dict, objects[begin : begin + TOGETHER]))
             )
         except KubectlError as error:
-            yield from (line for line in str(error).splitlines() if not any(words in line for words in HARMLESS))
+            yield from (line for line in str(error).splitlines() if not any(pattern in line for pattern in HARMLESS))

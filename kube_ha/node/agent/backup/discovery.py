@@ -1,4 +1,4 @@
-"""Which kinds of objects an API server keeps in etcd."""
+"""Discovers the resource types that an API server stores in etcd."""
 
 import time
 from collections.abc import Iterable, Iterator
@@ -9,14 +9,14 @@ from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.kubernetes.revival import Object, without
 
 INCOMPLETE: Final = "unable to retrieve the complete list of server APIs"
-"""kubectl's words for an aggregated API that does not answer."""
+"""kubectl's error text when an aggregated API does not respond."""
 SERVED_SECONDS: Final = 60.0
 DEFINITIONS_TOGETHER: Final = 25
-"""Of one page: a definition's schemas may take a megabyte."""
+"""Number of CRDs per page. The schemas of one CRD can be a megabyte in size."""
 
 
 def resources(kubectl: Kubectl, *options: str) -> list[str]:
-    """The lines of `kubectl api-resources`. Aggregated APIs may be missing: their objects are not in etcd."""
+    """Return the lines of `kubectl api-resources`. Ignore unavailable aggregated APIs, whose objects are not in etcd."""
     try:
         return kubectl("api-resources", *options).splitlines()
     except KubectlError as error:
@@ -26,39 +26,51 @@ def resources(kubectl: Kubectl, *options: str) -> list[str]:
 
 
 def all_definitions(kubectl: Kubectl) -> Iterator[Object]:
-    """The CustomResourceDefinitions, of which a cluster may have thousands."""
+    """Yield all CRDs, page by page, because a cluster may have thousands."""
     return kubectl.paged("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", DEFINITIONS_TOGETHER)
 
 
 def outline(definition: Object) -> Object:
-    """Its names and versions, without the schemas that make it large."""
+    """Return a CRD's names and versions, without its large schemas."""
     versions = [without(version, "schema") for version in definition["spec"]["versions"]]
     return {"metadata": {"name": definition["metadata"]["name"]}, "spec": {**definition["spec"], "versions": versions}}
 
 
 def definitions(kubectl: Kubectl) -> list[Object]:
-    """Outlines of the CustomResourceDefinitions whose objects can be read, as soon as they can."""
-    found = [
-        outline(one)
-        for one in all_definitions(kubectl)
-        if any(version["served"] for version in one["spec"]["versions"])
-        and any((said["type"], said["status"]) == ("Established", "True") for said in one["status"]["conditions"] or ())
+    """Wait until the API server serves all established CRDs, and return them without schemas."""
+    established = [
+        outline(crd)
+        for crd in all_definitions(kubectl)
+        if any(version["served"] for version in crd["spec"]["versions"])
+        and any(
+            (condition["type"], condition["status"]) == ("Established", "True")
+            for condition in crd["status"]["conditions"] or ()
+        )
     ]
-    await_served(kubectl, found)
-    return found
+    await_served(kubectl, established)
+    return established
 
 
 def await_served(kubectl: Kubectl, defined: Iterable[Object]) -> None:
-    """An API server knows the kinds of definitions a moment after its start, or theirs. Raises `NotYetError`."""
-    missing, deadline = {one["metadata"]["name"] for one in defined}, time.monotonic() + SERVED_SECONDS
+    """Wait until the API server serves the CRDs, which takes a moment after startup or CRD creation.
+
+    Raises:
+        NotYetError: A CRD is not served in time.
+    """
+    missing, deadline = {crd["metadata"]["name"] for crd in defined}, time.monotonic() + SERVED_SECONDS
     while missing and (missing := missing - set(resources(kubectl, "--output=name"))):
         if time.monotonic() > deadline:
-            raise NotYetError(f"{', '.join(sorted(missing))}: defined, and not served after {SERVED_SECONDS:.0f} s")
+            raise NotYetError(
+                f"the API server does not serve these CRDs after {SERVED_SECONDS:.0f} s: {', '.join(sorted(missing))}"
+            )
         time.sleep(0.5)
 
 
 def as_stored(definition: Object) -> str:
-    """Its kind as kubectl takes it, in the version that needs no conversion: that webhook may have been deleted too."""
+    """Return the CRD's resource name for kubectl, in its storage version.
+
+    Other versions may need a conversion webhook, which may also have been deleted.
+    """
     spec = definition["spec"]
-    version = max(spec["versions"], key=lambda one: (one["served"], one["storage"]))
+    version = max(spec["versions"], key=lambda candidate: (candidate["served"], candidate["storage"]))
     return f"{spec['names']['plural']}.{version['name']}.{spec['group']}"

@@ -1,6 +1,7 @@
-"""The step `keepsakes`: what a cluster keeps beside its snapshots, each looked at once an hour by every master.
+"""The `keepsakes` step: store the recovery keys and the cluster inventory next to the snapshots.
 
-By the store's clock: one of a machine that ran ahead would delete every inventory, and lock keys for years.
+Every control plane node checks both once an hour. The step uses the object store's clock, because a local clock that is
+far ahead would delete every inventory and lock the keys for years.
 """
 
 from typing import Final
@@ -15,7 +16,7 @@ ROUND_SECONDS: Final = 3600.0
 
 
 class Keepsakes(Step):
-    """Keys, monthly; inventory, daily. Of masters that are at it together the store lets one write each object."""
+    """The step that stores the recovery keys monthly and the inventory daily. Conditional writes prevent duplicates."""
 
     name = "keepsakes"
 
@@ -31,9 +32,8 @@ class Keepsakes(Step):
             self._background.start()
 
     def round(self, context: Context) -> None:
-        """Look once, and act."""
         now = store_time(context)
         if (key := recovery_keys.keep(context, now)) is not None:
-            context.log(self.name, f"recovery keys wrapped and stored: {key}")
+            context.log(self.name, f"stored the encrypted recovery keys at {key}")
         if cluster_inventory.keep(context, now):
-            context.log(self.name, f"inventory of {cluster_inventory.day(now)} stored")
+            context.log(self.name, f"stored the cluster inventory for {cluster_inventory.day(now)}")
