@@ -1,7 +1,7 @@
-"""A snapshot of any second: an earlier one, and what was written since, through a throwaway etcd.
+"""Builds a snapshot for any point in time by replaying the change log on an earlier snapshot in a temporary etcd.
 
-Each revision becomes one transaction and has to get its own number again. So the result is what a snapshot at that
-second would have been, which etcd's hash confirms, and can go wherever a snapshot goes.
+Each revision is replayed as one transaction and must get its original revision number. The result has the same etcd
+hash as a snapshot taken at that time, and can be used like any other snapshot.
 """
 
 import json
@@ -26,29 +26,33 @@ from kube_ha.node.etcd.changes import EMPTY, Change
 from kube_ha.node.etcd.protobuf import field, fields
 
 SOCKET: Final = "client:1"
-"""A file in the folder in which etcd runs: nobody else gets at it, so that it needs no certificates."""
+"""Unix socket in etcd's private working directory. Other users cannot reach it, so it needs no TLS."""
 
 QUOTA_BYTES: Final = 16 * 1024**3
 TOGETHER: Final = 1_000_000
-"""Keys of one revision: the end of a lease deletes all that it held at once, and has no limit."""
+"""Maximum number of keys in one revision. An expiring lease deletes any number of keys in one revision."""
 REQUEST_BYTES: Final = 64 * 1024**2
 
 LEASE_SECONDS: Final = 3600
-"""A watch does not say for how long a lease was granted. Kubernetes gives its events an hour, and renews the rest."""
+"""TTL for replayed leases, because a watch does not report the original TTL. Kubernetes uses one hour for Events and
+renews its other leases.
+"""
 RENEWAL_SECONDS: Final = 3.0
-"""A lease that ended in here would add a revision. etcd's shortest lease under Kubernetes is granted for 10 s."""
+"""Lease renewal interval, because an expiry during the replay would add a revision. The shortest Kubernetes TTL is 10
+s.
+"""
 
 STOP_SECONDS: Final = 60.0
 START_SECONDS: Final = 60.0
 
 
 class ReplayError(Exception):
-    """The changes do not lead on from the snapshot; says at which revision."""
+    """The changes cannot be replayed on the snapshot. The message names the revision."""
 
 
 @dataclass(frozen=True)
 class Tools:
-    """etcd's binaries, and what they are started with, such as a low priority."""
+    """Paths of the etcd binaries, and a command prefix such as `nice`."""
 
     etcd: Path
     etcdutl: Path
@@ -58,41 +62,41 @@ class Tools:
 def replay(
     tools: Tools, snapshot: Path, revision: int, changes: Iterable[Change], result: Path, *, compact: int = 0
 ) -> int:
-    """Write the snapshot that there would have been after the last of `changes`; its revision.
+    """Apply `changes` to a snapshot, write the resulting snapshot, and return its revision.
 
     Args:
-        tools: binaries.
-        snapshot: the file to begin with.
-        revision: the snapshot's own.
-        changes: in order, from the revision after that on.
-        result: the file to write.
-        compact: revision up to which history is forgotten at the end; 0: none.
+        tools: The etcd binaries.
+        snapshot: The snapshot file to start from.
+        revision: The revision of `snapshot`.
+        changes: The changes after `revision`, in order.
+        result: The file to write.
+        compact: The revision to compact to at the end, or 0 for no compaction.
 
     Raises:
-        ReplayError: a revision is missing.
-        ThrowawayError: etcd could not be started, or refused a change.
+        ReplayError: A revision is missing.
+        ThrowawayError: etcd failed to start or rejected a change.
     """
-    # A socket's path has to be short.
-    with tempfile.TemporaryDirectory(prefix="kube-ha-") as place, _data(result) as data:
+    # Use the system's temporary directory, because Unix socket paths must be short.
+    with tempfile.TemporaryDirectory(prefix="kube-ha-") as work_dir, _data(result) as data:
         restore(tools.etcdutl, snapshot, data, tools.prefix)
-        with running(tools, data, Path(place), snapshot.stat().st_size) as connection:
-            store = Replaying(connection)
-            if store.revision != max(revision, EMPTY):
-                raise ReplayError(f"{snapshot.name} is at revision {store.revision}, and not at {revision}")
-            for number, together in groupby(changes, key=lambda one: one.revision):
-                store.write(number, list(together))
+        with running(tools, data, Path(work_dir), snapshot.stat().st_size) as connection:
+            replayer = Replaying(connection)
+            if replayer.revision != max(revision, EMPTY):
+                raise ReplayError(f"{snapshot.name} is at revision {replayer.revision}, expected {revision}")
+            for number, group in groupby(changes, key=lambda change: change.revision):
+                replayer.write(number, list(group))
             if compact:
-                # Refused where the snapshot has forgotten as much already.
+                # etcd rejects the call if the snapshot is already compacted to this revision.
                 with suppress(RefusedCallError):
                     connection.call("etcdserverpb.KV/Compact", field(1, compact) + field(2, 1))
-            store.check()
+            replayer.check()
         shutil.move(data / "member" / "snap" / "db", result)
     seal(result)
-    return store.revision
+    return replayer.revision
 
 
 class Replaying:
-    """An etcd that gets another one's writes."""
+    """A client that replays recorded writes into an etcd server."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -100,23 +104,27 @@ class Replaying:
         self._renewed = time.monotonic()
 
     def write(self, revision: int, changes: Sequence[Change]) -> None:
-        """One revision."""
+        """Write the changes of one revision as a single transaction."""
         if revision != self.revision + 1:
-            raise ReplayError(f"revision {self.revision + 1} is missing: after {self.revision} comes {revision}")
+            raise ReplayError(
+                f"revision {self.revision + 1} is missing: the change log jumps from {self.revision} to {revision}"
+            )
         if time.monotonic() - self._renewed >= RENEWAL_SECONDS:
             self._renew()
-        for lease in {one.lease for one in changes} - self._leases - {0}:
+        for lease in {change.lease for change in changes} - self._leases - {0}:
             self._connection.call("etcdserverpb.Lease/LeaseGrant", field(1, LEASE_SECONDS) + field(2, lease))
             self._leases.add(lease)
-        answer = self._connection.call("etcdserverpb.KV/Txn", b"".join(field(2, _operation(one)) for one in changes))
-        if (got := _revision(answer)) != revision:
-            raise ReplayError(f"what was revision {revision} became {got}")
+        response = self._connection.call(
+            "etcdserverpb.KV/Txn", b"".join(field(2, _operation(change)) for change in changes)
+        )
+        if (actual := _revision(response)) != revision:
+            raise ReplayError(f"revision {revision} was replayed as revision {actual}")
         self.revision = revision
 
     def check(self) -> None:
-        """Whether nothing else has written."""
-        if (now := self._state()[0]) != self.revision:
-            raise ReplayError(f"revision {self.revision} was followed by {now}, though nothing was written")
+        """Raise `ReplayError` if etcd's revision changed after the last replayed write."""
+        if (current := self._state()[0]) != self.revision:
+            raise ReplayError(f"etcd moved from revision {self.revision} to {current} without a replayed write")
 
     def _renew(self) -> None:
         for lease in self._leases:
@@ -124,37 +132,37 @@ class Replaying:
         self._renewed = time.monotonic()
 
     def _state(self) -> tuple[int, set[int]]:
-        answer = self._connection.call("etcdserverpb.Lease/LeaseLeases", b"")
+        response = self._connection.call("etcdserverpb.Lease/LeaseLeases", b"")
         leases = [
-            dict(fields(value)).get(1) for number, value in fields(answer) if number == 2 and isinstance(value, bytes)
+            dict(fields(value)).get(1) for number, value in fields(response) if number == 2 and isinstance(value, bytes)
         ]
-        return _revision(answer), {lease for lease in leases if isinstance(lease, int)}
+        return _revision(response), {lease for lease in leases if isinstance(lease, int)}
 
 
 def _operation(one: Change) -> bytes:
-    """`etcdserverpb.RequestOp`."""
+    """Encode a change as an `etcdserverpb.RequestOp`."""
     if one.deleted:
         return field(3, field(1, one.key))
     return field(2, field(1, one.key) + field(2, one.value) + field(3, one.lease))
 
 
 def _revision(answer: bytes) -> int:
-    """The revision in an answer's header."""
+    """Return the revision in a response header."""
     header = dict(fields(answer)).get(1)
-    found = dict(fields(header)).get(3) if isinstance(header, bytes) else None
-    return found if isinstance(found, int) else 0
+    revision = dict(fields(header)).get(3) if isinstance(header, bytes) else None
+    return revision if isinstance(revision, int) else 0
 
 
 @contextmanager
 def _data(result: Path) -> Iterator[Path]:
-    """etcd's data folder, beside the file that comes of it: large, and on the same disk."""
+    """Yield a temporary etcd data directory on the same disk as `result`, so that the database moves without a copy."""
     with tempfile.TemporaryDirectory(dir=result.parent) as folder:
         yield Path(folder) / "data"
 
 
 @contextmanager
 def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connection]:
-    """A connection to an etcd on `data`, which has ended and written all of it when the context ends well."""
+    """Start etcd on `data` and yield a connection. On a normal exit, wait for etcd to flush its data and stop."""
     command = [
         *tools.prefix,
         str(tools.etcd),
@@ -179,7 +187,7 @@ def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connec
     except (GrpcError, ConnectionError) as error:
         raise ThrowawayError(f"etcd: {error}: {last_words(log)}") from None
     except subprocess.TimeoutExpired:
-        raise ThrowawayError("etcd does not end") from None
+        raise ThrowawayError("the temporary etcd did not stop in time") from None
     finally:
         etcd.kill()
         etcd.wait()
@@ -188,27 +196,25 @@ def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connec
 def _connected(etcd: "subprocess.Popen[bytes]", place: Path, log: Path, seconds: float) -> Connection:
     deadline = time.monotonic() + seconds
     while True:
-        plain = socket.socket(socket.AF_UNIX)
+        unix_socket = socket.socket(socket.AF_UNIX)
         try:
-            plain.connect(str(place / SOCKET))
+            unix_socket.connect(str(place / SOCKET))
         except OSError as error:
-            plain.close()
+            unix_socket.close()
             if etcd.poll() is not None or time.monotonic() > deadline:
-                raise ThrowawayError(f"etcd does not start: {last_words(log) or error}") from None
+                raise ThrowawayError(f"the temporary etcd did not start: {last_words(log) or error}") from None
             time.sleep(0.05)
         else:
-            return Connection(plain)
+            return Connection(unix_socket)
 
 
 def hash_of(tools: Tools, snapshot: Path, revision: int) -> tuple[int, int]:
-    """etcd's hash of all that a snapshot holds up to a revision, and the revision up to which it has forgotten history,
-    by which the hash differs.
-    """
+    """Return etcd's hash of a snapshot up to `revision`, and the compaction revision, which affects the hash."""
     command = [*tools.prefix, str(tools.etcdutl), "hashkv", str(snapshot), f"--rev={revision}", "--write-out=json"]
-    answer = subprocess.run(
+    result = subprocess.run(
         command, capture_output=True, text=True, check=False, timeout=patience(snapshot.stat().st_size)
     )
-    if answer.returncode != 0:
-        raise ThrowawayError(f"etcdutl hashkv: {answer.stderr.strip()[-300:]}")
-    said = json.loads(answer.stdout)
-    return int(said["hash"]), int(said["compactRevision"])
+    if result.returncode != 0:
+        raise ThrowawayError(f"etcdutl hashkv: {result.stderr.strip()[-300:]}")
+    output = json.loads(result.stdout)
+    return int(output["hash"]), int(output["compactRevision"])

@@ -1,4 +1,8 @@
-"""Restore orders on a machine: members wait for the old history's end, masters stop while etcd becomes another one."""
+"""Carries out a restore order on one machine.
+
+etcd members wait until the API servers have stopped writing. Control plane nodes stay stopped until the restored etcd
+cluster is serving.
+"""
 
 import os
 import signal
@@ -21,21 +25,23 @@ from kube_ha.node.etcd.restore import STOP_SECONDS, Ended, Finished, Preparation
 from kube_ha.node.kubernetes import kubelet
 
 ORDER_SECONDS: Final = 3.0
-"""How often a machine looks for an order: one small read."""
+"""Interval between checks for a restore order. Each check is one small read."""
 
 ASIDE: Final = "etc/kubernetes/manifests-aside"
 
 MASTER_LEASES: Final = "/registry/masterleases/"
-"""Which API servers live: the endpoints of the service `kubernetes`. A snapshot's are of another time."""
+"""Prefix of the leases that define the `kubernetes` Service's endpoints. The leases in a snapshot are stale."""
 
 QUIET_SECONDS: Final = 1.0
-"""The kubelet may start what it has not been told to leave once more: gone for this long is gone."""
+"""How long the API server must be absent to count as stopped. The kubelet may restart it before noticing that its
+manifest is gone.
+"""
 
 GONE_SECONDS: Final = 20.0
 
 
 class Orders:
-    """The order in the object store, as one machine knows it."""
+    """A cached view of the restore order in the object store."""
 
     def __init__(self) -> None:
         self._order: RestoreOrder | None = None
@@ -43,7 +49,7 @@ class Orders:
         self._finished = 0
 
     def current(self, context: Context) -> RestoreOrder | None:
-        """The order that holds. Asked at most every `ORDER_SECONDS`; raises `CloudError`."""
+        """Return the active order, reading it at most every `ORDER_SECONDS`. Raises `CloudError`."""
         now = time.monotonic()
         if now - self._read >= ORDER_SECONDS:
             self._order = read_order(context.cloud, context.machine.uid)
@@ -51,7 +57,7 @@ class Orders:
         return self._order
 
     def unfinished(self, context: Context) -> Progress | None:
-        """How far the order is that holds and is not finished yet; None where there is none."""
+        """Return the progress of the active order, or None if there is no unfinished order."""
         order = self.current(context)
         if order is None or order.finished or order.generation <= self._finished:
             return None
@@ -63,40 +69,42 @@ class Orders:
 
 
 class MemberRestore:
-    """A member's part in it."""
+    """An etcd member's part of a restore."""
 
     def __init__(self) -> None:
         self.orders = Orders()
         self._prepared_since: dict[int, float] = {}
 
     def consent(self, context: Context, etcdctl: Etcdctl) -> Callable[[RestoreOrder], None]:
-        """`joining.Joining.consent` of this machine."""
+        """Return this machine's callback for `joining.Joining.consent`."""
         return lambda order: self._consent(context, etcdctl, order)
 
     def failed(self, context: Context, order: RestoreOrder, why: str) -> None:
-        """Say that this member cannot; when no majority can, nobody has to any more."""
+        """Record that this member cannot restore the snapshot. Withdraw the order if a majority cannot restore it."""
         say(context.cloud, RestoreKeys(context.machine.uid, order.generation).prepared(context.machine.name),
             Preparation(error=why))  # fmt: skip
         if read_progress(context.cloud, context.machine.uid, order).is_impossible:
             withdraw(context.cloud, context.machine.uid, order, why)
-            context.log("etcd", f"the restore to generation {order.generation} is withdrawn: {why}")
+            context.log("etcd", f"cancelled the restore to generation {order.generation}: {why}")
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
-        """Once etcd answers with a quorum on this member's data, which is of `generation`: let the masters go on."""
+        """Mark the restore as finished once etcd has quorum on data of `generation`, so that control plane nodes
+        resume.
+        """
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
             return
         if not answers(metrics_url(context.machine.address, SERVING), timeout=1.5):
             return
         if self.orders.unfinished(context) is None:
-            # Agents of an earlier version did, and kept elsewhere who has restored it: nobody does so from now on.
+            # An older agent finished the restore and tracked restored members elsewhere. Mark all members as restored.
             close(context.cloud, context.machine.uid, order, dict.fromkeys(order.members, ""))
             return
         etcdctl.delete_prefix((client_url(context.machine.address),), MASTER_LEASES)
         close(context.cloud, context.machine.uid, order, {})
         finished = RestoreKeys(context.machine.uid, generation).finished
         say(context.cloud, finished, Finished(member=context.machine.name))
-        context.log("etcd", f"generation {generation} serves: restored from {order.snapshot}")
+        context.log("etcd", f"restored generation {generation} from {order.snapshot}; etcd is serving")
 
     def _consent(self, context: Context, etcdctl: Etcdctl, order: RestoreOrder) -> None:
         uid, member = context.machine.uid, context.machine.name
@@ -112,7 +120,7 @@ class MemberRestore:
 
 
 class Restore(Step):
-    """A master's part: no API server writes into a history that is about to end, nor caches one that has ended."""
+    """The step that stops the control plane during a restore, so that no API server writes or caches the old data."""
 
     name = "restore"
 
@@ -125,7 +133,7 @@ class Restore(Step):
 
     def run(self, context: Context) -> None:
         message = self.tick(context)
-        # If etcd is on this machine, the steps that follow carry the restore out.
+        # If etcd runs on this machine, later steps perform the restore and must not be blocked.
         if message is not None and not context.machine.carries_member:
             raise NotYetError(message)
 
@@ -134,13 +142,13 @@ class Restore(Step):
             progress = self._orders.unfinished(context)
             order = self._orders.current(context)
         except CloudError:
-            # Nothing may be concluded; what is stopped stays so.
+            # The state of the restore is unknown, so a stopped control plane stays stopped.
             return "the control plane is stopped for a restore" if _aside(context) else None
         if progress is None:
             self._go_on(context, order.generation if order else 0)
             return None
         if not progress.is_prepared:
-            # A master that serves goes on; one that boots waits, for an etcd without a quorum or for one that ends.
+            # A running node keeps serving. A booting node waits for etcd in a later step.
             return None
         generation, machine = progress.order.generation, context.machine
         if not _aside(context) or processes(API_SERVER):
@@ -150,76 +158,78 @@ class Restore(Step):
         return f"generation {generation}: {progress.stage()}"
 
     def _go_on(self, context: Context, generation: int) -> None:
-        """Start what was stopped; restart what ran through it, cut off from the object store."""
-        mark = context.paths.state / "restored-generation"
-        served = int(mark.read_text()) if mark.is_file() else 0
+        """Start a stopped control plane. Restart a control plane that missed the restore because the store was
+        unreachable.
+        """
+        marker = context.paths.state / "restored-generation"
+        served = int(marker.read_text()) if marker.is_file() else 0
         if not _aside(context) and served >= generation:
             return
-        # In memory as well: where the disk is full the mark is tried again and again, and the restart must not be.
+        # Also track the generation in memory. If a full disk blocks the marker file, the restart must not repeat.
         if not _aside(context) and self._served < generation and processes(API_SERVER):
             stop(context)
         if _aside(context):
             start(context)
-            context.log(self.name, f"control plane started on generation {generation or 'as before'}")
+            context.log(self.name, f"control plane started on generation {generation or 'unchanged'}")
         self._served = generation
-        write(mark, str(generation).encode())
+        write(marker, str(generation).encode())
 
 
 def stop(context: Context) -> None:
-    """End the control plane at once: what is acknowledged from here on would be lost.
+    """Stop the control plane immediately, because any write acknowledged from now on would be lost.
 
     Raises:
-        NotYetError: it is still there.
+        NotYetError: The API server is still running.
     """
-    aside = context.paths.root / ASIDE
-    aside.mkdir(parents=True, exist_ok=True)
+    disabled_dir = context.paths.root / ASIDE
+    disabled_dir.mkdir(parents=True, exist_ok=True)
     for manifest in (context.paths.root / MANIFESTS).glob("*.yaml"):
-        manifest.rename(aside / manifest.name)
+        manifest.rename(disabled_dir / manifest.name)
     for component in ELECTED:
         terminate(component)
-    begun = seen = time.monotonic()
-    while time.monotonic() - seen < QUIET_SECONDS:
+    started = last_seen = time.monotonic()
+    while time.monotonic() - last_seen < QUIET_SECONDS:
         for process in processes(API_SERVER):
-            seen = time.monotonic()
+            last_seen = time.monotonic()
             _kill(process)
-        if time.monotonic() - begun > GONE_SECONDS:
-            raise NotYetError(f"{API_SERVER} is started again and again though its manifest is gone")
+        if time.monotonic() - started > GONE_SECONDS:
+            raise NotYetError(f"{API_SERVER} keeps restarting although its manifest was removed")
         time.sleep(0.1)
 
 
 def start(context: Context) -> None:
-    """Give the manifests back and restart the kubelet, which has watched the old history too.
+    """Put the static pod manifests back and restart the kubelet, whose watches refer to the old data.
 
-    The snapshot's Secrets may be encrypted with a key that a rotation has retired since.
+    Also rewrite the encryption configuration, because the snapshot's Secrets may use a key that was rotated out.
     """
     if context.machine.keys != Authorities():
         write_encryption_configuration(context)
-    aside, manifests = context.paths.root / ASIDE, context.paths.root / MANIFESTS
-    for manifest in sorted(aside.glob("*.yaml")):
-        # One that was written meanwhile is newer.
+    disabled_dir, manifests = context.paths.root / ASIDE, context.paths.root / MANIFESTS
+    for manifest in sorted(disabled_dir.glob("*.yaml")):
+        # A manifest that was written during the restore is newer, so keep it.
         if (manifests / manifest.name).exists():
             manifest.unlink()
         else:
             manifest.rename(manifests / manifest.name)
-    aside.rmdir()
+    disabled_dir.rmdir()
     if context.services.active(kubelet.UNIT):
         context.services.restart(kubelet.UNIT, wait=False)
 
 
 def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
-    """Each machine's progress with a restore order."""
     prefix = RestoreKeys(uid, order.generation).prefix
-    return Progress.read(order, uid, {one.key: cloud.get(one.key)[0] for one in cloud.list(prefix)})
+    return Progress.read(order, uid, {entry.key: cloud.get(entry.key)[0] for entry in cloud.list(prefix)})
 
 
 def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, why: str) -> None:
-    """Make an impossible order void, unless it is another one by now."""
+    """Cancel an order that cannot be carried out, unless a newer order has replaced it."""
     _change(cloud, uid, order, {"withdrawn": why})
 
 
 def close(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
-    """Put down in the order itself that it was carried out, and by whom as well; else a master that boots after the
-    object was deleted that says so would stop for it once more.
+    """Record in the order that it is finished, and which members restored it.
+
+    Without this, a node that boots after the separate `finished` object is deleted would stop for the order again.
     """
     _change(cloud, uid, order, {"finished": True}, restored)
 
@@ -227,18 +237,18 @@ def close(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str])
 def _change(
     cloud: Cloud, uid: str, order: RestoreOrder, update: dict[str, object], restored: dict[str, str] | None = None
 ) -> None:
-    """Change the order unless it is another one by now, or over."""
+    """Update the order, unless it is finished or has been replaced."""
 
-    def changed(now: RestoreOrder) -> RestoreOrder:
-        if (now.generation, now.token) != (order.generation, order.token) or now.finished:
-            return now
-        return now.model_copy(update={**update, "restored": {**(restored or {}), **now.restored}})
+    def changed(current: RestoreOrder) -> RestoreOrder:
+        if (current.generation, current.token) != (order.generation, order.token) or current.finished:
+            return current
+        return current.model_copy(update={**update, "restored": {**(restored or {}), **current.restored}})
 
     change(cloud, Keys(uid).restore, RestoreOrder, changed)
 
 
 def say(cloud: Cloud, key: str, what: Stored | None = None) -> None:
-    """Write an object unless it is there: what was said first holds."""
+    """Write an object unless it already exists. The first write wins."""
     try:
         cloud.put(key, what.encode() if what else b"{}", if_absent=True)
     except ConflictError:

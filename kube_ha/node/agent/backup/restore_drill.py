@@ -1,7 +1,8 @@
-"""The step `restore-drill`: a backup that was never restored is not a backup.
+"""The `restore-drill` step: test that snapshots can be restored.
 
-One master at a time downloads a snapshot, restores it beside the cluster, reads it through an API server of its own,
-and compares what it reads with what is live. The result is kept with the snapshot, as a metric and in the status.
+One control plane node at a time restores a snapshot into a temporary etcd, reads it through a temporary API server, and
+compares the objects with the live cluster. The result is stored with the snapshot, exported as metrics and shown in the
+machine's status.
 """
 
 import json
@@ -32,23 +33,23 @@ from kube_ha.node.kubernetes.certificates import authority
 
 ROUND_SECONDS: Final = 10.0
 LOOK_SECONDS: Final = 600.0
-"""How often a master looks whether a drill is due."""
+"""Interval between checks of whether a restore test is due."""
 
 DRILL_SECONDS: Final = 86400.0
 FIRST_SECONDS: Final = 3600.0
-"""From a cluster's first snapshot to its first drill, and from a drill that found something to the next one."""
+"""Delay from a cluster's first snapshot to its first restore test, and from a failed test to the next test."""
 
 LOCK_SECONDS: Final = 60.0
-"""So long after a master died in a drill another one takes over: nothing is lost when two masters do it."""
+"""Time after which another node takes over from a node that died during a test. A duplicate test is harmless."""
 
 PURPOSE: Final = "restore drill"
 
 BAD: Final = (DamagedError, BrokenSnapshotError, ThrowawayError, KubectlError, ValueError, KeyError)
-"""Errors that blame the snapshot; any other is about this machine or its cloud."""
+"""Errors that mean that the snapshot is bad. Other errors are problems of this machine or the cloud."""
 
 
 class RestoreDrill(Step):
-    """Daily, and when somebody asks."""
+    """The step that runs a restore test daily and on request."""
 
     name = "restore-drill"
 
@@ -66,7 +67,6 @@ class RestoreDrill(Step):
             self._background.start()
 
     def round(self, context: Context) -> None:
-        """Look once, and act."""
         self._lock = self._lock or ClusterLock(context.cloud, store(context).keys.drill_lock, context.machine.name)
         try:
             self._serve_request(context, self._lock)
@@ -80,100 +80,104 @@ class RestoreDrill(Step):
         if requests.pending(context, RequestKind.DRILL) is None:
             return
         with lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
-            # Another master may have served it while this one waited.
+            # Another node may have handled the request while this node waited for the lock.
             if request := requests.pending(context, RequestKind.DRILL):
                 requests.serve(context, RequestKind.DRILL, request, lambda: drill(context, request.snapshot))
 
     def _keep_schedule(self, context: Context, lock: ClusterLock) -> None:
-        found = store(context).catalogue()
-        proof = last_proof(context, found)
+        catalogue = store(context).catalogue()
+        proof = last_proof(context, catalogue)
         if proof is not None:
             publish(context, proof)
-        every = DRILL_SECONDS if proof is None or proof.proven else FIRST_SECONDS
-        known = [proof.time] if proof else []
-        if drill_due(known, found.snapshots, every, FIRST_SECONDS, time.time()):
+        interval = DRILL_SECONDS if proof is None or proof.proven else FIRST_SECONDS
+        test_times = [proof.time] if proof else []
+        if drill_due(test_times, catalogue.snapshots, interval, FIRST_SECONDS, time.time()):
             with lock.hold_while_alive(PURPOSE, LOCK_SECONDS):
                 if last_proof(context, store(context).catalogue()) == proof:
                     drill(context, None)
 
 
 def drill(context: Context, name: str | None) -> str:
-    """Restore and compare the snapshot called `name`, or the newest; leaves its proof. Its name.
+    """Test the snapshot `name`, or the newest snapshot. Store the result and return the snapshot's name.
 
     Raises:
-        NotYetError: there is no snapshot, no live API server to compare with, or no time to find out.
-        StepError, CloudError: this machine cannot; none of these says anything about the snapshot.
+        NotYetError: There is no snapshot or no live API server, or the test timed out.
+        StepError, CloudError: This machine cannot run the test. The snapshot may still be valid.
     """
-    begun, known = time.monotonic(), store(context)
+    started, snapshot_store = time.monotonic(), store(context)
     if name is None:
-        newest = known.catalogue().newest
+        newest = snapshot_store.catalogue().newest
         if newest is None:
             raise NotYetError("there is no snapshot yet")
         name = newest.name
     try:
-        metadata = known.metadata(name)
+        metadata = snapshot_store.metadata(name)
         refuse_newer(context, metadata)
         comparison = examine(context, name, metadata)
         proven, message = comparison.good, comparison.message
     except (TookTooLongError, KubectlTimeoutError) as error:
-        raise NotYetError(f"{name}: took too long to read, which says nothing of the snapshot: {error}") from None
+        raise NotYetError(f"reading {name} timed out, so the restore test is inconclusive: {error}") from None
     except BAD as error:
         proven, message = False, " ".join(str(error).split()) or type(error).__name__
-    wrong = disproof(context, name) if proven and context.machine.snapshots.changes else None
+    change_log_error = disproof(context, name) if proven and context.machine.snapshots.changes else None
     proof = Proof(
-        time=time.time(), machine=context.machine.name, proven=proven, seconds=time.monotonic() - begun,
-        message=message if wrong != "" else f"{message}; the changes before it lead to the same", changes=wrong or "",
+        time=time.time(), machine=context.machine.name, proven=proven, seconds=time.monotonic() - started,
+        message=message if change_log_error != "" else f"{message}; replaying the change log reproduces the snapshot", changes=change_log_error or "",
     )  # fmt: skip
-    context.cloud.put(known.keys.proof(name), proof.encode())
-    context.log("restore-drill", f"{name}: {'proven' if proven else 'NOT GOOD'} in {proof.seconds:.0f} s: {message}")
-    # That an old one is bad, as somebody may have asked, says nothing about what would be restored today.
-    if (newest_proof := last_proof(context, known.catalogue())) is not None:
+    context.cloud.put(snapshot_store.keys.proof(name), proof.encode())
+    context.log(
+        "restore-drill", f"{name}: restore test {'passed' if proven else 'FAILED'} in {proof.seconds:.0f} s: {message}"
+    )
+    # Publish the result of the newest tested snapshot. A requested test of an old snapshot must not override it.
+    if (newest_proof := last_proof(context, snapshot_store.catalogue())) is not None:
         publish(context, newest_proof)
     return name
 
 
 def refuse_newer(context: Context, metadata: Metadata) -> None:
-    """Raise `NotYetError` where the stack went back to an etcd that does not open the snapshot; a newer one will."""
-    told = size.read(context.cloud)
-    if told is not None and told.etcd is not None and minor(metadata.etcd) > minor(told.etcd):
-        raise NotYetError(f"etcd {metadata.etcd} wrote it, and the stack has {told.etcd} now: take another snapshot")
+    """Raise `NotYetError` if etcd was downgraded to a version that cannot open the snapshot."""
+    desired = size.read(context.cloud)
+    if desired is not None and desired.etcd is not None and minor(metadata.etcd) > minor(desired.etcd):
+        raise NotYetError(
+            f"the snapshot was written by etcd {metadata.etcd}, but the stack now uses {desired.etcd}. Take a new"
+            " snapshot"
+        )
 
 
 def examine(context: Context, name: str, metadata: Metadata) -> Comparison:
-    """Everything that can be found out about a snapshot."""
+    """Download, verify and restore a snapshot, then compare it with the live cluster."""
     with fetched(context, name, metadata) as path:
         contents = inspect(context.paths.binaries / "etcdutl", path)
         with opened(kit(context), path, path.parent) as restored:
-            # The snapshot first: what changes meanwhile is later in the live ones.
+            # Read the snapshot first, so that concurrent changes appear as newer live objects.
             old = read(restored)
         try:
             live = read(local(context))
         except KubectlError as error:
-            raise NotYetError(f"the live API server, to compare with: {error}") from None
+            raise NotYetError(f"cannot read the live objects for comparison: {error}") from None
         return compare(old, live, contents.revision)
 
 
 def read(kubectl: Kubectl) -> list[Any]:
-    """The objects that are compared."""
-    return [one for path in LISTS for one in objects(json.loads(kubectl("get", f"--raw={path}")))]
+    return [obj for path in LISTS for obj in objects(json.loads(kubectl("get", f"--raw={path}")))]
 
 
 def kit(context: Context) -> Kit:
-    """This master's own keys and binaries.
+    """Return this node's keys and binaries for a temporary control plane.
 
     Raises:
-        NotYetError: its API server does not run.
+        NotYetError: This node's API server is not running.
     """
     root, binaries = context.paths.root, context.paths.binaries
     encryption = context.paths.run / "encryption-of-snapshots.json"
     write(encryption, json.dumps(encryption_configuration(context, every=True)).encode())
     live = static_pods.processes(static_pods.API_SERVER)
     if not live:
-        raise NotYetError("the API server of this node does not run: there is nothing to compare with")
+        raise NotYetError("the API server on this node is not running, so the snapshot cannot be opened or compared")
     return Kit(
         etcd=binaries / "etcd",
         etcdutl=binaries / "etcdutl",
-        # The very binary that serves, out of its container; its path keeps it from being taken for the live one.
+        # Use the running container's binary. This path keeps the copy from being mistaken for the live API server.
         api_server=Path(f"/proc/{live[0]}/exe"),
         kubectl=binaries / "kubectl",
         kubernetes_ca=authority(context.cloud.secret("kubernetes-ca"), "kubernetes-ca"),
@@ -185,23 +189,23 @@ def kit(context: Context) -> Kit:
 
 
 def last_proof(context: Context, found: Catalogue) -> Proof | None:
-    """Of the newest snapshot that has one."""
-    drilled = [one.name for one in found.snapshots if one.name in found.proofs]
-    return store(context).proof(drilled[-1]) if drilled else None
+    """Return the result for the newest snapshot that has been tested."""
+    tested = [snapshot.name for snapshot in found.snapshots if snapshot.name in found.proofs]
+    return store(context).proof(tested[-1]) if tested else None
 
 
 def publish(context: Context, proof: Proof) -> None:
-    """As metrics, and where it is bad in the status."""
+    """Export a test result as metrics, and add a warning if the test failed."""
     context.metrics.set("restore_drill_proven", proof.proven)
     context.metrics.set("restore_drill_timestamp_seconds", proof.time)
     context.metrics.set("restore_drill_seconds", proof.seconds)
     if proof.proven:
         context.concerns.pop("proof", None)
     else:
-        context.concerns["proof"] = f"the newest snapshot that was drilled is not good: {proof.message}"
+        context.concerns["proof"] = f"the newest tested snapshot failed its restore test: {proof.message}"
     if proof.changes:
         context.concerns["changes-proof"] = (
-            f"what was written before the newest snapshot was not kept well: {proof.changes}"
+            f"the change log before the newest snapshot failed verification: {proof.changes}"
         )
     else:
         context.concerns.pop("changes-proof", None)

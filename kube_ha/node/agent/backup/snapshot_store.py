@@ -1,4 +1,4 @@
-"""Snapshots in the object store: listed, added, thinned."""
+"""Lists, uploads and prunes snapshots in the object store."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -21,11 +21,11 @@ from kube_ha.node.etcd.snapshots import (
 
 
 class BrokenSnapshotError(Exception):
-    """The store holds something else than what was written; says what."""
+    """A stored snapshot or its metadata differs from what was written."""
 
 
 class Objects(Protocol):
-    """The part of a cloud that reading and thinning need."""
+    """The object store methods needed to read and prune snapshots."""
 
     def get(self, key: str) -> tuple[bytes, str]: ...
 
@@ -35,7 +35,7 @@ class Objects(Protocol):
 
 
 class Uploads(Objects, Protocol):
-    """The part of a cloud that adding needs as well."""
+    """The object store methods needed to upload snapshots."""
 
     def put(
         self, key: str, content: bytes, *, if_absent: bool = False, if_match: str | None = None,
@@ -46,7 +46,7 @@ class Uploads(Objects, Protocol):
 
 
 class SnapshotStore:
-    """One cluster's. Every method raises `CloudError` where the store does not answer or refuses."""
+    """The snapshots of one cluster. Every method raises `CloudError` if a request to the object store fails."""
 
     def __init__(self, objects: Objects, uid: str) -> None:
         self._objects = objects
@@ -54,16 +54,15 @@ class SnapshotStore:
         self.keys = SnapshotKeys(uid)
 
     def catalogue(self) -> Catalogue:
-        """The snapshots in the bucket."""
         listing = {entry.key: entry.size for entry in self._objects.list(self.keys.prefix)}
         return catalogue(listing, self._uid)
 
     def metadata(self, name: str) -> Metadata:
-        """A snapshot's metadata.
+        """Return a snapshot's metadata.
 
         Raises:
-            NotFoundError: there is no such snapshot.
-            BrokenSnapshotError: its metadata is none, or is another cluster's.
+            NotFoundError: The snapshot does not exist.
+            BrokenSnapshotError: The metadata is invalid or belongs to another cluster.
         """
         key = self.keys.metadata(name)
         try:
@@ -71,37 +70,39 @@ class SnapshotStore:
         except ValidationError as error:
             raise BrokenSnapshotError(f"{key}: {error}") from None
         if metadata.uid != self._uid:
-            raise BrokenSnapshotError(f"{key}: is of cluster {metadata.uid}, not of {self._uid}")
+            raise BrokenSnapshotError(f"{key} belongs to cluster {metadata.uid}, expected {self._uid}")
         return metadata
 
     def proof(self, name: str) -> Proof | None:
-        """The result of a snapshot's last restore test; None if there was none."""
+        """Return the result of a snapshot's last restore test, or None if it was never tested."""
         try:
             return Proof.model_validate_json(self._objects.get(self.keys.proof(name))[0])
         except NotFoundError:
             return None
 
     def clock(self, written: str) -> float:
-        """The store's Unix time, from an object that was written just now."""
+        """Return the object store's Unix time, from the timestamp of the object `written`, which was just written."""
         entries = {entry.key: entry for entry in self._objects.list(written)}
         if written not in entries:
-            raise NotFoundError(f"{written}: was written just now and is not there")
+            raise NotFoundError(f"{written} was just written but is missing from the bucket listing")
         return entries[written].modified
 
     def thin(self, plan: Snapshots, now: float) -> list[str]:
-        """Delete what the plan does not keep any more, and what never became a snapshot; the names."""
-        found = self.catalogue()
-        candidates = set(surplus(found.snapshots, plan.keep, now))
-        known = [self._with_lock(one) if one in candidates else one for one in found.snapshots]
-        gone = [one.name for one in surplus(known, plan.keep, now)]
-        gone += [name for name in found.leftovers if _time(name) < now - LEFTOVER_SECONDS]
-        return [name for name in gone if self._delete(name)]
+        """Delete expired snapshots and incomplete uploads, and return their names."""
+        current = self.catalogue()
+        candidates = set(surplus(current.snapshots, plan.keep, now))
+        snapshots = [
+            self._with_lock(snapshot) if snapshot in candidates else snapshot for snapshot in current.snapshots
+        ]
+        expired = [snapshot.name for snapshot in surplus(snapshots, plan.keep, now)]
+        expired += [name for name in current.leftovers if _time(name) < now - LEFTOVER_SECONDS]
+        return [name for name in expired if self._delete(name)]
 
     def _with_lock(self, snapshot: Snapshot) -> Snapshot:
         return replace(snapshot, retain_until=self.metadata(snapshot.name).retain_until)
 
     def _delete(self, name: str) -> bool:
-        """The metadata goes first: what is left after a crash is a leftover, not a snapshot without content."""
+        """Delete a snapshot, metadata first, so that a crash cannot leave a listed snapshot without data."""
         try:
             for key in (self.keys.metadata(name), self.keys.proof(name), self.keys.database(name)):
                 self._objects.delete(key)
@@ -111,17 +112,17 @@ class SnapshotStore:
 
 
 def add(cloud: Uploads, keys: SnapshotKeys, metadata: Metadata, snapshot: Snapshot, path: Path) -> None:
-    """Upload a snapshot that was verified.
+    """Upload a verified snapshot.
 
     Raises:
-        BrokenSnapshotError: the store has another number of bytes than was sent.
+        BrokenSnapshotError: The stored size differs from the uploaded size.
     """
     retain_until = metadata.retain_until or None
     key = keys.database(snapshot.name)
     cloud.upload(key, str(path), retain_until=retain_until)
     stored = {entry.key: entry.size for entry in cloud.list(key)}.get(key)
     if stored != metadata.bytes:
-        raise BrokenSnapshotError(f"{key}: {metadata.bytes} bytes were sent, the store has {stored}")
+        raise BrokenSnapshotError(f"{key}: uploaded {metadata.bytes} bytes, but the stored size is {stored}")
     cloud.put(keys.metadata(snapshot.name), metadata.encode(), retain_until=retain_until)
 
 

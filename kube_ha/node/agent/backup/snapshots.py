@@ -1,6 +1,6 @@
-"""The step `snapshots`: one healthy member takes etcd's snapshots, when they are due and when somebody asks.
+"""The `snapshots` step: one healthy member takes etcd snapshots, on schedule and on request.
 
-Members elect by the lock in the object store, and the leader leaves it to the others for a while: it has enough to do.
+A lock in the object store selects the member. The etcd leader has the most load, so it lets the followers try first.
 """
 
 import shutil
@@ -29,23 +29,23 @@ from kube_ha.node.etcd.membership import Action, Data, decide
 from kube_ha.node.etcd.snapshots import Catalogue, Reason, RequestKind, Snapshot, due
 
 ROUND_SECONDS: Final = 10.0
-"""How often a member looks whether a snapshot is due or asked for: one small read."""
+"""Interval between checks for a due or requested snapshot. Each check is one small read."""
 
 FIRST_ROUNDS: Final = 1
-"""Rounds until the first snapshot of a new cluster: there is nothing in it before its API server has begun."""
+"""Rounds to wait before a new cluster's first snapshot. etcd is empty until the API server has started."""
 
 ALONE_SECONDS: Final = 30.0
-"""Without a quorum for this long, a member saves what it has. An election takes a second or two."""
+"""Time without quorum after which a member saves its own data. An election takes only a second or two."""
 
 LEADER_ROUNDS: Final = 2
-"""Rounds that the leader leaves to the others."""
+"""Rounds that the leader waits so that a follower can take the snapshot."""
 
 CLOCK_SECONDS: Final = 60.0
-"""A machine's clock that is further from the object store's than this is a concern: certificates and leases need it."""
+"""Clock offset from the object store that triggers a warning. Certificates and leases need an accurate clock."""
 
 
 class Snapshots(Step):
-    """Schedules, serves requests, thins."""
+    """The step that takes scheduled and requested snapshots and prunes old snapshots."""
 
     name = "snapshots"
 
@@ -57,14 +57,14 @@ class Snapshots(Step):
         self._rounds_due = 0
         self._alone_since: float | None = None
         self._saved: Data | None = None
-        """The survivor's snapshot, saved without a quorum: the data does not change until one does."""
+        """The data that was already saved without quorum. It cannot change until quorum returns."""
 
     def applies(self, machine: Machine) -> bool:
         return machine.carries_member
 
     def run(self, context: Context) -> None:
         if self._background is None:
-            # Leftovers of a crash of the agent.
+            # Remove temporary files that an agent crash may have left.
             shutil.rmtree(context.paths.state / "snapshots", ignore_errors=True)
             self._background = Background(context, self.name, lambda: self.round(context), ROUND_SECONDS)
             self._background.start()
@@ -73,8 +73,7 @@ class Snapshots(Step):
         before_change(context, [context.machine.address])
 
     def round(self, context: Context) -> None:
-        """Look once, and act."""
-        # The same one every time: it notices a holder that died by watching it.
+        # Reuse the lock object, because it detects a dead holder by observing the lock over time.
         self._lock = self._lock or lock_of(context)
         try:
             if not serves(context.machine.address):
@@ -87,13 +86,13 @@ class Snapshots(Step):
             context.log.changed(self.name, str(error))
 
     def _save_what_is_left(self, context: Context, lock: ClusterLock) -> None:
-        """If a majority's disks are lost, only this one has the writes since the last snapshot."""
+        """Snapshot this member's database after quorum is lost. It may hold the only copy of the latest writes."""
         now = time.monotonic()
         self._alone_since = self._alone_since or now
         request = requests.pending(context, RequestKind.SNAPSHOT)
-        # One that was just restarted has not read all of its log yet.
-        patience = ALONE_SECONDS if request is None else min(ROUND_SECONDS, ALONE_SECONDS)
-        if now - self._alone_since < patience or (request is None and self._saved):
+        # Wait even on request, because a member that just restarted has not applied its whole log yet.
+        delay = ALONE_SECONDS if request is None else min(ROUND_SECONDS, ALONE_SECONDS)
+        if now - self._alone_since < delay or (request is None and self._saved):
             return
         situation = joining(context).observe()
         if situation.data is None or situation.quorum is not None or decide(situation).action is not Action.START:
@@ -107,14 +106,14 @@ class Snapshots(Step):
             if request is not None:
                 requests.serve(context, RequestKind.SNAPSHOT, request, save)
             else:
-                context.log(self.name, f"etcd has no quorum: {save()} has all that this member knows")
+                context.log(self.name, f"etcd has no quorum; this member's data is saved in snapshot {save()}")
             self._saved = situation.data
 
     def _serve_request(self, context: Context, lock: ClusterLock) -> None:
         if requests.pending(context, RequestKind.SNAPSHOT) is None:
             return
         with lock.hold(PURPOSE, lock_seconds(context.machine.address)):
-            # Another member may have served it while this one waited.
+            # Another member may have handled the request while this member waited for the lock.
             if request := requests.pending(context, RequestKind.SNAPSHOT):
                 address = context.machine.address
                 requests.serve(
@@ -135,11 +134,11 @@ class Snapshots(Step):
             return
         with lock.hold(PURPOSE, lock_seconds(context.machine.address)):
             now = self._store_clock(context)
-            # Asked again by the store's clock, and now that nobody else can be at it.
+            # Check again while holding the lock, this time with the object store's clock.
             if due(self._look(context).snapshots, interval, now):
                 take(context, lock, context.machine.address, Reason.SCHEDULE)
-                if gone := store(context).thin(context.machine.snapshots, now):
-                    context.log(self.name, f"deleted, as the plan says: {', '.join(gone)}")
+                if deleted := store(context).thin(context.machine.snapshots, now):
+                    context.log(self.name, f"deleted expired snapshots: {', '.join(deleted)}")
                 self._look(context)
 
     def _rounds_to_wait(self, context: Context) -> int:
@@ -149,23 +148,25 @@ class Snapshots(Step):
         return rounds
 
     def _look(self, context: Context) -> Catalogue:
-        found = store(context).catalogue()
-        self._known = found.snapshots
-        context.metrics.set("snapshots", len(found.snapshots))
-        if found.newest is not None:
-            # Its age is the scraper's clock minus this.
-            context.metrics.set("snapshot_timestamp_seconds", found.newest.time)
-            context.metrics.set("snapshot_bytes", found.sizes[found.newest.name])
-            context.metrics.set("snapshot_revision", found.newest.revision)
-        return found
+        catalogue = store(context).catalogue()
+        self._known = catalogue.snapshots
+        context.metrics.set("snapshots", len(catalogue.snapshots))
+        if catalogue.newest is not None:
+            # Export a timestamp, so that Prometheus computes the age with its own clock.
+            context.metrics.set("snapshot_timestamp_seconds", catalogue.newest.time)
+            context.metrics.set("snapshot_bytes", catalogue.sizes[catalogue.newest.name])
+            context.metrics.set("snapshot_revision", catalogue.newest.revision)
+        return catalogue
 
     def _store_clock(self, context: Context) -> float:
-        known = store(context)
-        now = known.clock(known.keys.lock)
+        snapshot_store = store(context)
+        now = snapshot_store.clock(snapshot_store.keys.lock)
         self._clock_offset = now - time.time()
         context.metrics.set("clock_offset_seconds", -self._clock_offset)
         if abs(self._clock_offset) > CLOCK_SECONDS:
-            context.concerns["clock"] = f"this machine's clock is {-self._clock_offset:+.0f} s off the object store's"
+            context.concerns["clock"] = (
+                f"this machine's clock differs from the object store's clock by {-self._clock_offset:+.0f} s"
+            )
         else:
             context.concerns.pop("clock", None)
         return now

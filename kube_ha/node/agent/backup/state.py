@@ -1,4 +1,4 @@
-"""The cluster as it was after a revision, opened beside the live one."""
+"""Provides the cluster's state at an earlier revision as a temporary snapshot file."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,49 +17,50 @@ from kube_ha.node.etcd.changes import following
 from kube_ha.node.etcd.snapshots import Metadata
 
 DATA_FACTOR: Final = 3
-"""Disk space by size of the snapshot: the file, the restored data, the log of etcd that begins on it."""
+"""Disk space needed, as a multiple of the snapshot's size: the file, the restored data and etcd's write-ahead log."""
 
 
 def tools(context: Context) -> Tools:
-    """This machine's, at the lowest priority."""
+    """Return this machine's etcd binaries, set to run at the lowest priority."""
     return Tools(context.paths.binaries / "etcd", context.paths.binaries / "etcdutl", EXPENDABLE)
 
 
 @contextmanager
 def fetched(context: Context, name: str, metadata: Metadata) -> Iterator[Path]:
-    """A snapshot's file, in a folder with room to restore it.
+    """Download a snapshot to a temporary directory with enough space to restore it, and yield its path.
 
     Raises:
-        DamagedError: it is not the file that was stored.
+        DamagedError: The checksum does not match the metadata.
     """
     with scratch(context, metadata.bytes * DATA_FACTOR) as folder:
         path = folder / "snapshot.db"
         context.cloud.download(store(context).keys.database(name), str(path))
         if (digest := sha256_of(path)) != metadata.sha256:
-            raise DamagedError(f"sha256 is {digest}, its metadata says {metadata.sha256}")
+            raise DamagedError(f"the snapshot's sha256 is {digest}, expected {metadata.sha256}")
         yield path
 
 
 @contextmanager
 def state(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
-    """The snapshot called `name`, or what there would have been at a later revision, as a file in a folder with room.
-    `compact` is that of `replay`.
+    """Yield a temporary file with the snapshot `name`, replayed up to `revision` if that is later.
+
+    `compact` is passed to `replay`.
 
     Raises:
-        DamagedError: the snapshot is not what was stored.
-        ReplayError: the changes do not lead that far.
+        DamagedError: The snapshot is corrupt.
+        ReplayError: The change log does not reach `revision`.
     """
     metadata = store(context).metadata(name)
     with fetched(context, name, metadata) as path:
         if revision <= metadata.revision:
             yield path
             return
-        known = ChangeStore(context.cloud, context.machine.uid)
-        changes = known.read(following(known.segments(), metadata.revision), metadata.revision)
+        change_store = ChangeStore(context.cloud, context.machine.uid)
+        changes = change_store.read(following(change_store.segments(), metadata.revision), metadata.revision)
         later = path.with_name("later.db")
-        wanted = takewhile(lambda one: one.revision <= revision, changes)
-        reached = replay(tools(context), path, metadata.revision, wanted, later, compact=compact)
+        selected = takewhile(lambda change: change.revision <= revision, changes)
+        reached = replay(tools(context), path, metadata.revision, selected, later, compact=compact)
         if reached != revision:
-            raise ReplayError(f"{name} and the changes after it lead to revision {reached}, and not to {revision}")
+            raise ReplayError(f"replaying the change log on {name} reached revision {reached}, expected {revision}")
         path.unlink()
         yield later

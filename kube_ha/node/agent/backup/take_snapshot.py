@@ -1,4 +1,4 @@
-"""Takes one snapshot: saved from a member, verified, uploaded with its metadata."""
+"""Takes one snapshot: saves it from a member, verifies it, and uploads it with its metadata."""
 
 import mmap
 import shutil
@@ -23,22 +23,21 @@ from kube_ha.node.etcd.snapshots import Metadata, Reason, Snapshot, life_seconds
 
 PURPOSE: Final = "snapshot"
 FRESH_SECONDS: Final = 600.0
-"""Before a change, a snapshot younger than this will do: what is tried again and again must not fill the store."""
+"""Skip the snapshot before a change if a snapshot is younger than this, so that retries do not fill the bucket."""
 
 CHEAP_BYTES: Final = 1024**3
-"""A database up to this size is snapshotted before a change, in about ten seconds; a larger one would hold it up."""
+"""Largest database to snapshot before a change. This size takes about ten seconds, and more would delay the change."""
 
 RESERVE_BYTES: Final = 512 * 1024**2
-"""Disk space that a snapshot's file must leave."""
+"""Disk space that must stay free after a snapshot is saved."""
 
 
 def store(context: Context) -> SnapshotStore:
-    """This cluster's snapshots."""
     return SnapshotStore(context.cloud, context.machine.uid)
 
 
 def etcdctl(context: Context) -> Etcdctl:
-    """With this machine's own client certificate, whether or not its member runs."""
+    """Return an etcdctl client that uses this machine's certificate. It works even if the local member is stopped."""
     files = Files(context.paths.etcd_configuration)
     return Etcdctl(
         context.paths.binaries / "etcdctl", files.authority("client"), files.certificate("client"), files.key("client")
@@ -46,69 +45,73 @@ def etcdctl(context: Context) -> Etcdctl:
 
 
 def lock_of(context: Context) -> ClusterLock:
-    """Held by whoever takes a snapshot. Not the cluster's lock, which may be held by a change that waits for one."""
+    """Return the snapshot lock. It is separate from the cluster lock, whose holder may be waiting for a snapshot."""
     return ClusterLock(context.cloud, store(context).keys.lock, context.machine.name)
 
 
 def lock_seconds(address: str) -> float:
-    """Longer than saving, reading or uploading what the member at `address` holds: the lock is confirmed in between."""
+    """Return a lock duration that covers saving, verifying or uploading the database. The lock is confirmed in between."""
     return patience(size_at(address).file_bytes)
 
 
 def serves(address: str) -> bool:
-    """Whether the member at `address` is part of a quorum. One without space for writes is, and is worth saving."""
+    """Return whether the member at `address` is part of a quorum. Ignore the NOSPACE alarm, which does not block
+    snapshots.
+    """
     return answers(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
 
 
 def take(context: Context, held: ClusterLock, address: str, reason: Reason) -> Snapshot:
-    """Snapshot the member at `address` while `held` is held; what is in the store now.
+    """Snapshot the member at `address` and return the stored snapshot. The caller must hold the snapshot lock.
 
     Raises:
-        StepError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError, CloudError: nothing was added.
-        LockLostError: another machine is at it.
+        StepError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError, CloudError: No snapshot was
+            stored.
+        LockLostError: Another machine took the lock.
     """
-    begun = time.monotonic()
+    started = time.monotonic()
     size = size_at(address).file_bytes
     with scratch(context, size) as folder:
         path = folder / "snapshot.db"
         etcdctl(context).save_snapshot(client_url(address), path, patience(size))
         snapshot = keep(context, held, path, reason)
-    context.metrics.set("snapshot_seconds", time.monotonic() - begun)
+    context.metrics.set("snapshot_seconds", time.monotonic() - started)
     return snapshot
 
 
 def take_from_disk(context: Context, held: ClusterLock, database: Path) -> Snapshot:
-    """The same of a member's own `database`, where etcd has no quorum: one that was restarted answers nobody then. The
-    newest snapshot where that has as much.
+    """Snapshot a member's database file directly, because a member that restarts without quorum serves no requests.
+
+    Return the newest stored snapshot instead if it is at least as recent.
 
     Raises:
-        NotYetError: etcd writes again.
+        NotYetError: etcd wrote to the database during the copy.
     """
     with scratch(context, database.stat().st_size) as folder:
-        path, begin = folder / "snapshot.db", _begin(database)
+        path, meta_pages = folder / "snapshot.db", _begin(database)
         shutil.copyfile(database, path)
-        if _begin(database) != begin:
-            raise NotYetError("etcd writes again: no copy of its database can be trusted")
+        if _begin(database) != meta_pages:
+            raise NotYetError("etcd wrote to its database during the copy, so the copy may be inconsistent")
         seal(path)
         return keep(context, held, path, Reason.SURVIVOR)
 
 
 def _begin(database: Path) -> bytes:
-    """The two pages of which each transaction changes one."""
+    """Return the database's two meta pages. Every transaction changes one of them."""
     with database.open("rb") as file:
         return file.read(2 * mmap.PAGESIZE)
 
 
 def keep(context: Context, held: ClusterLock, path: Path, reason: Reason) -> Snapshot:
-    """Verify a snapshot and add it to the store; raises as `take` does."""
-    known, plan = store(context), context.machine.snapshots
+    """Verify a snapshot and upload it. Raises the same errors as `take`."""
+    snapshot_store, plan = store(context), context.machine.snapshots
     contents = inspect(context.paths.binaries / "etcdutl", path)
     held.confirm()
-    now, others = known.clock(known.keys.lock), known.catalogue()
-    if reason is Reason.SURVIVOR and others.newest is not None and others.newest.revision >= contents.revision:
-        return others.newest
+    now, existing = snapshot_store.clock(snapshot_store.keys.lock), snapshot_store.catalogue()
+    if reason is Reason.SURVIVOR and existing.newest is not None and existing.newest.revision >= contents.revision:
+        return existing.newest
     snapshot = Snapshot(int(now), contents.revision)
-    life = life_seconds(snapshot, others.snapshots, plan.keep)
+    retention_seconds = life_seconds(snapshot, existing.snapshots, plan.keep)
     metadata = Metadata(
         uid=context.machine.uid,
         generation=generation(context),
@@ -121,58 +124,63 @@ def keep(context: Context, held: ClusterLock, path: Path, reason: Reason) -> Sna
         kubernetes=context.machine.kubernetes.version,
         member=context.machine.name,
         reason=reason,
-        retain_until=snapshot.time + life if plan.locked else 0,
+        retain_until=snapshot.time + retention_seconds if plan.locked else 0,
     )
-    add(context.cloud, known.keys, metadata, snapshot, path)
+    add(context.cloud, snapshot_store.keys, metadata, snapshot, path)
     context.metrics.count("snapshots_taken_total", {"reason": reason.value})
     context.log("snapshots", f"{snapshot.name}: {contents.bytes} bytes, verified ({reason.value})")
     return snapshot
 
 
 def before_change(context: Context, addresses: list[str]) -> None:
-    """A snapshot of the first member of `addresses` that serves, where it costs little. Never raises: what is about to
-    change heals the cluster, and must not wait for a store that is away.
+    """Snapshot the first serving member in `addresses`, unless a recent snapshot exists or the database is large.
+
+    Errors are only logged: the change may repair the cluster and must not wait for an unavailable object store.
     """
     address = next((address for address in addresses if serves(address)), None)
     if address is None:
         return
     try:
         newest = store(context).catalogue().newest
-        # One from the future says that this machine's clock is wrong, as in `due`.
+        # As in `due`, a snapshot from the future means that this machine's clock is wrong.
         if newest is not None and abs(time.time() - newest.time) < FRESH_SECONDS:
             return
         if size_at(address).file_bytes > CHEAP_BYTES:
-            context.log("snapshots", f"none before this change: too large; the newest is {newest and newest.name}")
+            context.log(
+                "snapshots",
+                "skipped the snapshot before this change because the database is too large. Newest snapshot:"
+                f" {newest and newest.name}",
+            )
             return
-        held = lock_of(context)
-        with held.hold(PURPOSE, lock_seconds(address)):
-            take(context, held, address, Reason.CHANGE)
+        lock = lock_of(context)
+        with lock.hold(PURPOSE, lock_seconds(address)):
+            take(context, lock, address, Reason.CHANGE)
     except (
         CloudError, LockedError, LockLostError, EtcdctlError, DamagedError, TookTooLongError, BrokenSnapshotError,
         StepError, OSError,
     ) as error:  # fmt: skip
-        context.log("snapshots", f"none before this change: {error}")
+        context.log("snapshots", f"could not take a snapshot before this change: {error}")
 
 
 def generation(context: Context) -> int:
-    """The cluster's, from its record."""
     content, _ = context.cloud.get(Keys(context.machine.uid).record)
     return Record.model_validate_json(content).generation
 
 
 @contextmanager
 def scratch(context: Context, size: float) -> Iterator[Path]:
-    """A folder of its own for `size` bytes, away afterwards.
+    """Yield a temporary directory with room for `size` bytes.
 
     Raises:
-        StepError: the disk has less than that, and a reserve.
+        StepError: The disk has less free space than `size` plus `RESERVE_BYTES`.
     """
     base = context.paths.state / "snapshots"
     base.mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(base).free
     if free < size + RESERVE_BYTES:
         raise StepError(
-            f"{base}: {free} bytes are free; a snapshot takes {size:.0f} and {RESERVE_BYTES} stay in reserve"
+            f"not enough disk space in {base}: {free} bytes are free, but a snapshot needs {size:.0f} plus a"
+            f" reserve of {RESERVE_BYTES}"
         )
     with tempfile.TemporaryDirectory(dir=base) as folder:
         yield Path(folder)

@@ -1,6 +1,6 @@
-"""A control plane for a minute: a snapshot restored into an etcd of its own and an API server that may only read it.
+"""A temporary control plane for reading a snapshot: a single etcd member and a read-only API server.
 
-Both listen on loopback alone, run at the lowest priority, are the first to go where memory ends, and leave nothing.
+Both processes listen only on loopback, run at the lowest priority, and are the OOM killer's first choice.
 """
 
 import json
@@ -23,20 +23,21 @@ HOST: Final = "127.0.0.1"
 USER: Final = "kube-ha-restore-drill"
 
 START_SECONDS: Final = 300.0
-"""About ten on a machine that has time; at the lowest priority beside a busy control plane, minutes. More where the
-data is large."""
+"""Base startup timeout, extended for large snapshots. Startup takes about ten seconds on an idle machine, but minutes
+next to a busy control plane.
+"""
 
 EXPENDABLE: Final = (*LOW_PRIORITY, "choom", "-n", "1000", "--")
-"""Priority, and who is ended first when there is no memory."""
+"""Command prefix for the lowest priority and the highest OOM score."""
 
 
 class ThrowawayError(Exception):
-    """The snapshot could not be opened; says which part of it, and what that said."""
+    """The snapshot could not be opened. The message names the failed process and includes its output."""
 
 
 @dataclass(frozen=True)
 class Kit:
-    """The inputs of a throwaway control plane."""
+    """The binaries and keys for a temporary control plane."""
 
     etcd: Path
     etcdutl: Path
@@ -47,23 +48,23 @@ class Kit:
     service_account_public: Path
     service_account_key: Path
     encryption: Path
-    """The API server's EncryptionConfiguration: what is secret in the snapshot is readable by it alone."""
+    """Path of the EncryptionConfiguration, which is needed to read the snapshot's Secrets."""
 
 
 @contextmanager
 def opened(kit: Kit, snapshot: Path, folder: Path) -> Iterator[Kubectl]:
-    """The snapshot's content, as kubectl reads it; `folder` is a scratch folder that the caller removes.
+    """Start a temporary control plane on a snapshot and yield a kubectl client. The caller must delete `folder`.
 
     Raises:
-        ThrowawayError: it cannot be restored, or what was restored cannot be opened.
-        TookTooLongError: nobody knows.
+        ThrowawayError: The restore failed, or a process exited.
+        TookTooLongError: The restore or the startup timed out.
     """
     restore(kit.etcdutl, snapshot, folder / "data")
     keys(kit, folder)
     client, peer, api = free_ports(3)
-    with ExitStack() as running:
-        etcd = running.enter_context(process("etcd", etcd_command(kit, folder, client, peer), folder))
-        server = running.enter_context(process("API server", api_command(kit, folder, client, api), folder))
+    with ExitStack() as stack:
+        etcd = stack.enter_context(process("etcd", etcd_command(kit, folder, client, peer), folder))
+        server = stack.enter_context(process("API server", api_command(kit, folder, client, api), folder))
         write(folder / "kubeconfig", json.dumps(kubeconfig(folder, api)).encode())
         kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{api}")
         wait(kubectl, {"etcd": etcd, "API server": server}, folder, patience(snapshot.stat().st_size, START_SECONDS))
@@ -71,23 +72,23 @@ def opened(kit: Kit, snapshot: Path, folder: Path) -> Iterator[Kubectl]:
 
 
 def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = LOW_PRIORITY) -> None:
-    """etcd's data folder from the snapshot, checked by its own checksum; revisions stay as they are."""
+    """Restore a snapshot to an etcd data directory. This verifies the checksum and preserves revisions."""
     command = [*prefix, str(etcdutl), "snapshot", "restore", str(snapshot), "--data-dir", str(data)]
     seconds = patience(snapshot.stat().st_size)
     try:
-        answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=seconds)
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=seconds)
     except subprocess.TimeoutExpired:
         raise TookTooLongError(f"etcdutl snapshot restore took longer than {seconds:.0f} s") from None
-    if answer.returncode != 0:
-        raise ThrowawayError(f"etcdutl snapshot restore: {answer.stderr.strip()[-300:]}")
+    if result.returncode != 0:
+        raise ThrowawayError(f"etcdutl snapshot restore: {result.stderr.strip()[-300:]}")
 
 
 def keys(kit: Kit, folder: Path) -> None:
-    """Certificates of the two servers and their clients, for this folder's life."""
+    """Write the certificates and the authorization policy for both servers and their clients to `folder`."""
     for name, issuer, request in (
         ("etcd", kit.etcd_ca, Request(USER, addresses=(HOST,), server=True, client=True)),
         ("api", kit.kubernetes_ca, Request(USER, addresses=(HOST,), server=True)),
-        # Of no group: the API server lets `system:masters` write whatever the policy says.
+        # The client has no group, because `system:masters` would bypass the read-only policy.
         ("client", kit.kubernetes_ca, Request(USER, client=True)),
     ):
         pair = issue(issuer, request)
@@ -99,7 +100,7 @@ def keys(kit: Kit, folder: Path) -> None:
 
 
 def read_only() -> dict[str, object]:
-    """The ABAC policy of the one user."""
+    """Return the ABAC policy that gives the only user read-only access."""
     everything = {"namespace": "*", "resource": "*", "apiGroup": "*", "nonResourcePath": "*"}
     return {
         "apiVersion": "abac.authorization.kubernetes.io/v1beta1",
@@ -109,7 +110,9 @@ def read_only() -> dict[str, object]:
 
 
 def etcd_command(kit: Kit, folder: Path, client: int, peer: int) -> list[str]:
-    """A member of a cluster of one. It keeps nothing, so it need not wait for the disk that the real one needs."""
+    """Return the command for a single-member etcd. It skips fsync, so that it does not slow down the live member's
+    disk.
+    """
     ca, certificate, key = folder / "etcd-ca.crt", folder / "etcd.crt", folder / "etcd.key"
     return [
         str(kit.etcd),
@@ -127,7 +130,7 @@ def etcd_command(kit: Kit, folder: Path, client: int, peer: int) -> list[str]:
 
 
 def api_command(kit: Kit, folder: Path, etcd: int, port: int) -> list[str]:
-    """An API server beside the live one: it tells nobody that it is there and decides nothing."""
+    """Return the command for an API server that does not register itself as an endpoint."""
     return [
         str(kit.api_server),
         f"--etcd-servers=https://{HOST}:{etcd}",
@@ -153,7 +156,6 @@ def api_command(kit: Kit, folder: Path, etcd: int, port: int) -> list[str]:
 
 
 def kubeconfig(folder: Path, port: int) -> Mapping[str, object]:
-    """How kubectl reaches it."""
     cluster = {"server": f"https://{HOST}:{port}", "certificate-authority": str(folder / "kubernetes-ca.crt")}
     user = {"client-certificate": str(folder / "client.crt"), "client-key": str(folder / "client.key")}
     return {
@@ -168,7 +170,7 @@ def kubeconfig(folder: Path, port: int) -> Mapping[str, object]:
 
 @contextmanager
 def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """A process that ends with the context, its output in the folder."""
+    """Run a process until the context exits, with its output in a log file in `folder`."""
     with (folder / f"{name}.log").open("wb") as log:
         started = subprocess.Popen(
             [*EXPENDABLE, *command], stdout=log, stderr=log, cwd=folder, env={**os.environ, "GOMAXPROCS": "1"}
@@ -183,7 +185,7 @@ def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.
 def wait(
     kubectl: Kubectl, processes: Mapping[str, subprocess.Popen[bytes]], folder: Path, seconds: float = START_SECONDS
 ) -> None:
-    """Until it reads from etcd; raises as `opened` does."""
+    """Wait until the API server can read from etcd. Raises `ThrowawayError` or `TookTooLongError`."""
     deadline = time.monotonic() + seconds
     while True:
         try:
@@ -191,21 +193,21 @@ def wait(
             return
         except KubectlError as error:
             reason = str(error)
-        for name, one in processes.items():
-            if one.poll() is not None:
-                raise ThrowawayError(f"{name} ended with {one.returncode}: {last_words(folder / f'{name}.log')}")
+        for name, child in processes.items():
+            if child.poll() is not None:
+                raise ThrowawayError(
+                    f"{name} exited with code {child.returncode}: {last_words(folder / f'{name}.log')}"
+                )
         if time.monotonic() > deadline:
-            raise TookTooLongError(f"no answer of the restored API server within {seconds:.0f} s: {reason}")
+            raise TookTooLongError(f"the temporary API server did not respond within {seconds:.0f} s: {reason}")
         time.sleep(1)
 
 
 def last_words(log: Path) -> str:
-    """The end of what a process said."""
     return log.read_text(errors="replace")[-500:].strip()
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports of loopback that nobody listens on now."""
-    with ExitStack() as held:
-        sockets = [held.enter_context(socket.create_server((HOST, 0))) for _ in range(count)]
-        return [one.getsockname()[1] for one in sockets]
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.create_server((HOST, 0))) for _ in range(count)]
+        return [listener.getsockname()[1] for listener in sockets]

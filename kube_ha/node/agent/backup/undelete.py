@@ -1,5 +1,7 @@
-"""Brings deleted objects back while the cluster goes on: an earlier state is opened beside it, and what is missing now
-is created again. The same state tells how an object changed.
+"""Recovers deleted objects while the cluster keeps running.
+
+The step opens an earlier state in a temporary control plane and recreates the objects that are now missing. It also
+handles requests for an object's history.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -23,13 +25,13 @@ from kube_ha.node.kubernetes import revival
 from kube_ha.node.kubernetes.revival import Revival
 
 TRIES: Final = 4
-"""Snapshots that are opened, newest first, to find one from before the deletion."""
+"""Maximum number of snapshots to search, newest first, for a state before the deletion."""
 
 SHOWN: Final = 20
 
 
 class Undelete(Looking):
-    """When somebody asks."""
+    """The step that handles undelete and object history requests."""
 
     name = "undelete"
     pause_seconds = ROUND_SECONDS
@@ -39,14 +41,15 @@ class Undelete(Looking):
         self._lock: ClusterLock | None = None
 
     def look(self, context: Context) -> None:
-        asked = [kind for kind in ANSWERS if requests.pending(context, kind) is not None]
-        if not asked:
+        pending_kinds = [kind for kind in ANSWERS if requests.pending(context, kind) is not None]
+        if not pending_kinds:
             return
-        # A drill's too: both open a snapshot. Always the same one, since it notices a dead holder by watching it.
+        # Share the restore test's lock, because both open a snapshot. Reuse the lock object so that it can detect a
+        # dead holder.
         self._lock = self._lock or ClusterLock(context.cloud, store(context).keys.drill_lock, context.machine.name)
         try:
             with self._lock.hold_while_alive(self.name, LOCK_SECONDS):
-                for kind in asked:
+                for kind in pending_kinds:
                     if request := requests.pending(context, kind):
                         requests.answer(context, kind, answered(context, request, kind))
         except LockedError as error:
@@ -54,7 +57,7 @@ class Undelete(Looking):
 
 
 def answered(context: Context, request: Request, kind: RequestKind = RequestKind.UNDELETE) -> Response:
-    """The answer to a request; what stands in its way is its asker's to know, and no fault of this machine."""
+    """Handle a request. Return any error in the response, because it does not indicate a problem with this machine."""
     try:
         return ANSWERS[kind](context, request)
     except Exception as error:
@@ -62,36 +65,36 @@ def answered(context: Context, request: Request, kind: RequestKind = RequestKind
 
 
 def undelete(context: Context, request: Request) -> Response:
-    """Say what would come back, or bring it back where the request says so.
+    """Report which objects would be recovered, or recover them if `request.carry_out` is set.
 
     Raises:
-        NotYetError: no snapshot has it, or none can be opened here.
+        NotYetError: No snapshot contains the object, or a snapshot cannot be opened on this machine.
     """
-    if why := revival.refused(request.namespace, request.object):
-        raise NotYetError(why)
-    known = store(context)
-    names = [one.name for one in known.catalogue().snapshots]
+    if reason := revival.refused(request.namespace, request.object):
+        raise NotYetError(reason)
+    snapshot_store = store(context)
+    names = [item.name for item in snapshot_store.catalogue().snapshots]
     tried = [request.snapshot] if request.snapshot else names[: -TRIES - 1 : -1]
     for name in tried:
-        found = wanted(context, name, request)
-        if found is None:
+        plan = wanted(context, name, request)
+        if plan is None:
             continue
         if request.carry_out:
-            refused = [f"not created: {line}" for line in deleted.write(local(context), found)]
-            words = [f"brought back {found.counts}{', but for these' if refused else ''}", *shortened(refused)]
+            failures = [f"not created: {line}" for line in deleted.write(local(context), plan)]
+            report = [f"recovered {plan.counts}{', with these exceptions' if failures else ''}", *shortened(failures)]
         else:
-            overwritten = [f"{revival.title(one)}: is overwritten" for one in found.changed]
-            words = [f"brings back {found.counts}", *shortened(overwritten)]
-        words += shortened(found.left)
-        return Response(id=request.id, snapshot=name, report=tuple(words), revision=request.revision)
-    what = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
+            overwritten = [f"{revival.title(item)}: will be overwritten" for item in plan.changed]
+            report = [f"would recover {plan.counts}", *shortened(overwritten)]
+        report += shortened(plan.left)
+        return Response(id=request.id, snapshot=name, report=tuple(report), revision=request.revision)
+    target = " ".join(filter(None, (request.object, f"namespace {request.namespace}" if request.namespace else "")))
     raise NotYetError(
-        f"{what}: not in {', '.join(tried) or 'any snapshot'}; AT=<a time before the deletion> looks there"
+        f"{target}: not found in {', '.join(tried) or 'any snapshot'}. Use --at with a time before the deletion"
     )
 
 
 def wanted(context: Context, name: str, request: Request) -> Revival | None:
-    """The requested objects that existed then and are missing now; None if none existed."""
+    """Return the plan to recover the requested objects from snapshot `name`, or None if it does not contain them."""
     try:
         with (
             state(context, name, request.revision) as path,
@@ -99,18 +102,18 @@ def wanted(context: Context, name: str, request: Request) -> Revival | None:
         ):
             old, needed = deleted.read(restored, request)
     except DamagedError:
-        raise NotYetError(f"{name} is damaged; choose another one: SNAPSHOT=…") from None
+        raise NotYetError(f"snapshot {name} is damaged. Choose another snapshot with --snapshot") from None
     if not old:
         return None
     kubectl = local(context)
     deleted.await_end(kubectl, old[0])
     live = list(deleted.counterparts(kubectl, old + needed))
-    found = revival.plan(old + needed, live, [one for one in live if revival.kind(one) == revival.VOLUME])
-    return replace(found, changed=revival.changed(old, live)) if request.overwrite else found
+    plan = revival.plan(old + needed, live, [item for item in live if revival.kind(item) == revival.VOLUME])
+    return replace(plan, changed=revival.changed(old, live)) if request.overwrite else plan
 
 
 def shortened(lines: Sequence[str]) -> list[str]:
-    """As many as a person reads."""
+    """Return the first `MAX_REPORT_LINES` lines, followed by a count of the omitted lines."""
     return [*lines[:SHOWN], *([f"… and {len(lines) - SHOWN} more"] if len(lines) > SHOWN else [])]
 
 
@@ -118,4 +121,3 @@ ANSWERS: Final[Mapping[RequestKind, Callable[[Context, Request], Response]]] = {
     RequestKind.UNDELETE: undelete,
     RequestKind.VERSIONS: lambda context, request: versions(context, request, kit(context)),
 }
-"""The handlers of requests about an earlier state."""

@@ -1,4 +1,4 @@
-"""Work that takes minutes, in a thread of its own: the loop has to look after etcd every two seconds."""
+"""Runs slow work in background threads, so that the main loop can check etcd every two seconds."""
 
 import threading
 import time
@@ -10,11 +10,11 @@ from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 
 RETRY_SECONDS: Final = 60.0
-"""After a failure, where the pause is longer than this."""
+"""Maximum delay before a retry after a failure."""
 
 
 class Background:
-    """Calls `work` again and again. An exception is a concern of the machine until a call succeeds."""
+    """A thread that calls `work` repeatedly. An exception is reported as a warning until a call succeeds."""
 
     def __init__(self, context: Context, subject: str, work: Callable[[], None], pause_seconds: float) -> None:
         self._context = context
@@ -24,31 +24,31 @@ class Background:
         self._thread = threading.Thread(target=self._forever, name=subject, daemon=True)
 
     def start(self) -> None:
-        """Begin; a second call does nothing."""
+        """Start the thread, unless it has already been started."""
         if not self._thread.ident:
             self._thread.start()
 
     def once(self) -> bool:
-        """One round; whether it went well. Never raises."""
+        """Call `work` once and return whether it succeeded. Never raises."""
         try:
             self._work()
         except Exception as error:
             self._context.metrics.count("background_failures_total", {"subject": self._subject})
-            words = str(error) or type(error).__name__
-            self._context.concerns[self._subject] = f"{self._subject}: {words}"
-            self._context.log.changed(self._subject, words)
+            message = str(error) or type(error).__name__
+            self._context.concerns[self._subject] = f"{self._subject}: {message}"
+            self._context.log.changed(self._subject, message)
             return False
         self._context.concerns.pop(self._subject, None)
         return True
 
     def _forever(self) -> None:
         while True:
-            went_well = self.once()
-            time.sleep(self._pause if went_well else min(self._pause, RETRY_SECONDS))
+            succeeded = self.once()
+            time.sleep(self._pause if succeeded else min(self._pause, RETRY_SECONDS))
 
 
 class Looking(Step, ABC):
-    """A step that looks at the cluster again and again, from each master."""
+    """A step that runs a periodic background task on every control plane node."""
 
     pause_seconds: ClassVar[float]
 
@@ -66,4 +66,4 @@ class Looking(Step, ABC):
 
     @abstractmethod
     def look(self, context: Context) -> None:
-        """Call it once. An exception becomes a concern."""
+        """Run the task once. An exception is reported as a warning."""
