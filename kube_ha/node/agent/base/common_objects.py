@@ -1,4 +1,4 @@
-"""The record and the restore order in the object store, which all members read and change at once."""
+"""Reads and updates the cluster record and the restore order, which all members share in the object store."""
 
 import json
 from collections.abc import Callable
@@ -14,7 +14,7 @@ Kept = TypeVar("Kept", bound=Stored)
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
-    """The record, with its etag; None where there is none. Raises `NotYetError` where it is something else."""
+    """Return the cluster record and its ETag, or (None, None) if it is missing. Raises `NotYetError` if it is invalid."""
     key = Keys(uid).record
     try:
         content, etag = store.get(key)
@@ -22,11 +22,13 @@ def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
     except NotFoundError:
         return None, None
     except ValueError as error:
-        raise NotYetError(f"{key} is no record: delete it, and members write it again ({error})") from None
+        raise NotYetError(
+            f"{key} is not a valid cluster record. Delete it so that the members recreate it ({error})"
+        ) from None
 
 
 def read_order(store: Store, uid: str) -> RestoreOrder | None:
-    """The order that holds, if any."""
+    """Return the restore order, or None if there is no order or it was withdrawn."""
     try:
         content, _ = store.get(Keys(uid).restore)
     except NotFoundError:
@@ -36,17 +38,17 @@ def read_order(store: Store, uid: str) -> RestoreOrder | None:
 
 
 def read_encrypted(store: Store, uid: str) -> Encrypted | None:
-    """With which key everything is encrypted, as far as that is still so."""
+    """Return the record of the key that encrypts all Secrets, or None if it is missing or predates the last restore."""
     order = read_order(store, uid)
     try:
-        found = Encrypted.model_validate_json(store.get(Keys(uid).encrypted)[0])
+        encrypted = Encrypted.model_validate_json(store.get(Keys(uid).encrypted)[0])
     except NotFoundError:
         return None
-    return found if found.generation == (order.generation if order else 0) else None
+    return encrypted if encrypted.generation == (order.generation if order else 0) else None
 
 
 def change(store: Store, key: str, kind: type[Kept], how: Callable[[Kept], Kept]) -> Kept:
-    """Change an object that others change as well; what it is now."""
+    """Update a shared object with compare-and-swap, retrying on conflict. Return the new value."""
     while True:
         content, etag = store.get(key)
         old = kind.model_validate_json(content)
@@ -59,7 +61,7 @@ def change(store: Store, key: str, kind: type[Kept], how: Callable[[Kept], Kept]
 
 
 def restored_by(store: Store, uid: str, order: RestoreOrder, member: str) -> str | None:
-    """A member's record of having restored the ordered snapshot; None if it has not."""
+    """Return the nonce that a member recorded when it restored the snapshot, or None if it has not restored it."""
     if (nonce := order.restored.get(member)) is not None:
         return nonce
     try:

@@ -1,4 +1,4 @@
-"""Files written so that a crash leaves the old content or the new one, never a part."""
+"""Atomic file writes: a crash leaves either the old content or the new content."""
 
 import hashlib
 import os
@@ -6,9 +6,9 @@ from pathlib import Path
 
 
 def write(path: Path, content: bytes, *, mode: int = 0o600) -> bool:
-    """Make `path` hold `content`, durably; whether it held something else before.
+    """Write `content` atomically and durably, and return whether the file changed.
 
-    The folder is made if it is not there. The mode applies when the content changes.
+    Missing parent directories are created. `mode` is applied only when the content changes.
     """
     if path.is_file() and path.read_bytes() == content:
         return False
@@ -26,7 +26,7 @@ def write(path: Path, content: bytes, *, mode: int = 0o600) -> bool:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make renames and removals in `folder` survive a power cut."""
+    """Flush a directory, so that renames and deletions in it survive a power failure."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
@@ -35,6 +35,5 @@ def sync_folder(folder: Path) -> None:
 
 
 def sha256_of(path: Path) -> str:
-    """A file's sha256, in hexadecimal."""
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

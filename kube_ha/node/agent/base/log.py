@@ -1,4 +1,4 @@
-"""One line per event: to the journal, and to the console so that the cloud's console output shows it."""
+"""Logs one line per event to the journal and to the console, where the cloud's console output shows it."""
 
 import contextlib
 import os
@@ -7,14 +7,14 @@ from pathlib import Path
 
 
 class Log:
-    """Callable: `log("etcd", "started as member-1")`. Never give it a secret."""
+    """A callable logger: `log("etcd", "started as member-1")`. Never pass secrets to it."""
 
     def __init__(self, console: Path | None = Path("/dev/console")) -> None:
         self._console = console
         self._last: dict[str, str] = {}
 
     def __call__(self, subject: str, event: str) -> None:
-        """Write `subject: event`; line breaks become spaces so that one event stays one line."""
+        """Write `subject: event` on one line, replacing line breaks with spaces."""
         line = f"kube-ha {subject}: {' '.join(event.split())}\n"
         sys.stdout.write(line)
         sys.stdout.flush()
@@ -22,14 +22,14 @@ class Log:
             self._write_console(self._console, line)
 
     def changed(self, subject: str, event: str) -> None:
-        """Write the event unless it is what was said about `subject` last: for things found at every tick."""
+        """Write the event unless it repeats the last event for `subject`. Use this for checks that run on every tick."""
         if self._last.get(subject) != event:
             self._last[subject] = event
             self(subject, event)
 
     @staticmethod
     def _write_console(console: Path, line: str) -> None:
-        # A console that is full or absent must not stop a machine.
+        # A blocked or missing console must not stop the agent.
         with contextlib.suppress(OSError):
             descriptor = os.open(console, os.O_WRONLY | os.O_NOCTTY | os.O_NONBLOCK)
             try:

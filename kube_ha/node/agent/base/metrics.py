@@ -1,29 +1,29 @@
-"""Gauges and counters of the agent, in Prometheus's text format."""
+"""The agent's gauges and counters, in the Prometheus text format."""
 
 import threading
 from collections.abc import Mapping
 
 
 class Metrics:
-    """Values by name and labels; safe to read from the endpoint's thread while the loop writes."""
+    """A thread-safe registry of metric values, by name and labels."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._values: dict[tuple[str, tuple[tuple[str, str], ...]], float] = {}
 
     def set(self, name: str, value: float, labels: Mapping[str, str] | None = None) -> None:
-        """Set a gauge. `name` is without the prefix `kube_ha_`."""
+        """Set a gauge. `name` excludes the `kube_ha_` prefix."""
         with self._lock:
             self._values[name, tuple(sorted((labels or {}).items()))] = value
 
     def count(self, name: str, labels: Mapping[str, str] | None = None) -> None:
-        """Add one to a counter. `name` ends in `_total`."""
+        """Increment a counter. `name` must end in `_total`."""
         key = (name, tuple(sorted((labels or {}).items())))
         with self._lock:
             self._values[key] = self._values.get(key, 0) + 1
 
     def render(self) -> str:
-        """The text exposition format, sorted."""
+        """Return all metrics, sorted, in the text exposition format."""
         with self._lock:
             values = sorted(self._values.items())
         lines = []

@@ -1,4 +1,4 @@
-"""Another machine's status, from its agent: a few kilobytes, where etcd's metrics are 200."""
+"""Reads metrics from another machine's agent. The response is a few kilobytes, compared with 200 for etcd's metrics."""
 
 import urllib.request
 from http.client import HTTPException
@@ -10,11 +10,11 @@ ANSWER_SECONDS: Final = 1.0
 
 
 def gauge(address: str, name: str, seconds: float = ANSWER_SECONDS) -> float | None:
-    """The value of a gauge, whose `name` is without the prefix `kube_ha_`; None where nobody says it."""
+    """Return a gauge's value, or None if the agent or the gauge is unavailable. `name` excludes the `kube_ha_` prefix."""
     try:
-        with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/metrics", timeout=seconds) as answer:
-            lines = answer.read().decode().splitlines()
+        with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/metrics", timeout=seconds) as response:
+            lines = response.read().decode().splitlines()
     except (OSError, HTTPException):
         return None
-    start = f"kube_ha_{name} "
-    return next((float(line.removeprefix(start)) for line in lines if line.startswith(start)), None)
+    prefix = f"kube_ha_{name} "
+    return next((float(line.removeprefix(prefix)) for line in lines if line.startswith(prefix)), None)

@@ -1,4 +1,4 @@
-"""Calls that wait for other machines, made side by side."""
+"""Runs blocking calls to other machines in parallel."""
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
@@ -9,15 +9,17 @@ Answer = TypeVar("Answer")
 
 
 def at_once(function: Callable[[Argument], Answer], arguments: Sequence[Argument]) -> list[Answer]:
-    """The answers, in the order of the arguments."""
+    """Call `function` on all arguments in parallel and return the results in order."""
     with ThreadPoolExecutor(len(arguments) or 1) as pool:
         return list(pool.map(function, arguments))
 
 
 def any_at_once(function: Callable[[Argument], bool], arguments: Sequence[Argument]) -> bool:
-    """Whether it is true of one; the others are not waited for."""
+    """Return True as soon as any parallel call returns True, without waiting for the other calls."""
     pool = ThreadPoolExecutor(len(arguments) or 1)
     try:
-        return any(done.result() for done in as_completed([pool.submit(function, one) for one in arguments]))
+        return any(
+            future.result() for future in as_completed([pool.submit(function, argument) for argument in arguments])
+        )
     finally:
         pool.shutdown(wait=False)

@@ -1,5 +1,4 @@
-"""Reads from an API server in this process: what is looked at every few seconds is not worth a kubectl each time, which
-takes a tenth of a second of a processor."""
+"""An in-process, read-only Kubernetes API client for frequent checks. Each kubectl call would cost 0.1 s of CPU time."""
 
 import base64
 import http.client
@@ -17,30 +16,30 @@ from kube_ha.node.health import API_PORT
 
 TIMEOUT_SECONDS: Final = 3.0
 TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
-"""Asks for the table that kubectl prints, instead of the objects."""
+"""Accept header that requests the table that kubectl prints instead of full objects."""
 METADATA: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
 
 class ReadError(Exception):
-    """The API server refused or did not answer."""
+    """A request to the API server failed."""
 
 
 def be_administrator(context: Context, tls: ssl.SSLContext) -> None:
-    """Have connections made with this machine's own administrator's certificate.
+    """Load this machine's admin client certificate into `tls`.
 
     Raises:
-        OSError, KeyError, ValueError: there is none.
+        OSError, KeyError, ValueError: The certificate is missing or invalid.
     """
     text = (context.paths.root / KUBECONFIG).read_text()
-    found = dict(re.findall(r'(client-(?:certificate|key))-data"?:\s*"?([\w+/=]+)', text))
+    credentials = dict(re.findall(r'(client-(?:certificate|key))-data"?:\s*"?([\w+/=]+)', text))
     with tempfile.NamedTemporaryFile(dir=context.paths.run) as pair:
-        pair.write(b"".join(base64.b64decode(found[part]) for part in ("client-certificate", "client-key")))
+        pair.write(b"".join(base64.b64decode(credentials[part]) for part in ("client-certificate", "client-key")))
         pair.flush()
         tls.load_cert_chain(pair.name)
 
 
 class Reader:
-    """Asks this machine's own API server, as kubectl does; `others` asks whichever the cluster's endpoint leads to."""
+    """A client for the local API server. With `others`, it connects through the cluster's load-balanced endpoint."""
 
     def __init__(self, context: Context, *, others: bool = False) -> None:
         endpoint = context.machine.kubernetes.endpoint if others else f"{context.machine.address}:{API_PORT}"
@@ -50,31 +49,31 @@ class Reader:
             tls = ssl.create_default_context(cafile=str(root / PKI / "ca.crt"))
             be_administrator(context, tls)
         except (OSError, KeyError, ValueError) as error:
-            raise ReadError(f"no way to ask an API server: {error}") from None
-        # One for all that is asked: a handshake costs more than an answer.
+            raise ReadError(f"cannot load the credentials for the API server: {error}") from None
+        # Reuse one connection, because a TLS handshake costs more than a request.
         self._connection = http.client.HTTPSConnection(host, int(port), timeout=TIMEOUT_SECONDS, context=tls)
 
     def get(self, path: str, *, accept: str = "application/json", **parameters: str) -> dict[str, Any] | None:
-        """An object or a list; None where it does not exist. Raises `ReadError`."""
+        """Return an object or a list, or None if it does not exist. Raises `ReadError`."""
         try:
             self._connection.request("GET", f"{quote(path)}?{urlencode(parameters)}", headers={"Accept": accept})
-            answer = self._connection.getresponse()
-            body = answer.read()
+            response = self._connection.getresponse()
+            body = response.read()
         except (OSError, http.client.HTTPException) as error:
             self._connection.close()
             raise ReadError(f"{path}: {type(error).__name__}: {error}") from None
-        if answer.status == http.client.NOT_FOUND:
+        if response.status == http.client.NOT_FOUND:
             return None
-        if answer.status != http.client.OK:
-            raise ReadError(f"{path}: HTTP {answer.status}: {' '.join(body[:300].decode(errors='replace').split())}")
-        found: dict[str, Any] = json.loads(body)
-        return found
+        if response.status != http.client.OK:
+            raise ReadError(f"{path}: HTTP {response.status}: {' '.join(body[:300].decode(errors='replace').split())}")
+        decoded: dict[str, Any] = json.loads(body)
+        return decoded
 
     def items(self, path: str, **parameters: str) -> list[dict[str, Any]]:
-        """Those of a list."""
+        """Return the items of a list."""
         return list((self.get(path, **parameters) or {}).get("items") or ())
 
     def count(self, path: str) -> int:
-        """The length of a list, of which only the first one's metadata is sent."""
+        """Return the length of a list, fetching only the first item's metadata."""
         page = self.get(path, accept=METADATA, limit="1") or {}
         return len(page.get("items") or ()) + int(page.get("metadata", {}).get("remainingItemCount", 0))

@@ -1,4 +1,4 @@
-"""Operators' requests to the machines through the object store, and the machines' answers."""
+"""Operator requests and the agents' responses, exchanged through the object store."""
 
 from collections.abc import Callable
 
@@ -8,7 +8,7 @@ from kube_ha.node.etcd.snapshots import Request, RequestKind, Response, Snapshot
 
 
 def pending(context: Context, kind: RequestKind) -> Request | None:
-    """The open requests."""
+    """Return the pending request of this kind, if there is one."""
     key = SnapshotKeys(context.machine.uid).request(kind)
     try:
         return Request.model_validate_json(context.cloud.get(key)[0])
@@ -17,9 +17,9 @@ def pending(context: Context, kind: RequestKind) -> Request | None:
 
 
 def serve(context: Context, kind: RequestKind, request: Request, work: Callable[[], str]) -> None:
-    """Do it and answer with the name of the snapshot that `work` returns, or with what it raised; then it is done.
+    """Run `work` and respond with the snapshot name that it returns.
 
-    An exception is answered and raised again: the requester has to know, and so does the machine's status.
+    If `work` raises, respond with the error and re-raise it, so that it also appears in the machine's status.
     """
     try:
         response = Response(id=request.id, snapshot=work())
@@ -31,7 +31,7 @@ def serve(context: Context, kind: RequestKind, request: Request, work: Callable[
 
 
 def answer(context: Context, kind: RequestKind, response: Response) -> None:
-    """Tell whoever asked; the request is done."""
+    """Store the response and delete the request."""
     keys = SnapshotKeys(context.machine.uid)
     context.cloud.put(keys.response(kind), response.encode())
     context.cloud.delete(keys.request(kind))

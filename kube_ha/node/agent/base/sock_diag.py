@@ -1,4 +1,4 @@
-"""TCP connections of this machine as its kernel has them, and their end by its hand (sock_diag(7), `ss -K`)."""
+"""Lists and closes this machine's TCP connections through the kernel's sock_diag(7) interface, like `ss -K`."""
 
 import errno
 import socket
@@ -16,10 +16,10 @@ NLMSG_ERROR, NLMSG_DONE = 2, 3
 NLM_F_REQUEST, NLM_F_ACK, NLM_F_DUMP = 0x1, 0x4, 0x300
 ESTABLISHED: Final = 1
 INET_DIAG_INFO: Final = 2
-"""Names and numbers as in the kernel's headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h."""
+"""These constants come from the kernel headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h."""
 
 UNABLE: Final = (errno.EOPNOTSUPP, errno.ENOENT)
-"""The errors of a kernel built without CONFIG_INET_DIAG_DESTROY, or without tcp_diag."""
+"""Errors from a kernel built without CONFIG_INET_DIAG_DESTROY or without tcp_diag."""
 
 _HEADER: Final = struct.Struct("=IHHII")
 _REQUEST: Final = struct.Struct("=BBBxI48s")
@@ -36,58 +36,58 @@ _SECONDS: Final = 2.0
 
 @dataclass(frozen=True)
 class Connection:
-    """One that is established."""
+    """An established TCP connection."""
 
     identity: bytes
-    """The kernel's own: addresses, ports and a cookie that no other connection ever has."""
+    """The kernel's socket ID: addresses, ports and a unique cookie."""
     silent_seconds: float
-    """How long ago data came last."""
+    """Time since data was last received."""
     sent_bytes: int
-    """The bytes that the peer has acknowledged."""
+    """Number of bytes that the peer has acknowledged."""
     sent_segments: int
-    """How many of data there were, those that were sent again among them."""
+    """Number of data segments sent, including retransmissions."""
     round_trip_seconds: float
-    """From a segment to its acknowledgement, by the kernel of the other side: smoothed over about eight (RFC 6298)."""
+    """Round-trip time, smoothed over about eight samples (RFC 6298). The peer's kernel sends the acknowledgements."""
 
     @property
     def own(self) -> str:
-        """This side's address."""
+        """The local IP address."""
         return socket.inet_ntoa(self.identity[_OWN])
 
     @property
     def peer(self) -> str:
-        """The other side's address."""
+        """The remote IP address."""
         return socket.inet_ntoa(self.identity[_PEER])
 
 
 def established(port: int) -> list[Connection]:
-    """This machine's IPv4 connections to a `port` elsewhere.
+    """Return the outgoing IPv4 connections to a remote `port`.
 
     Raises:
-        OSError: the kernel does not say.
+        OSError: The kernel query failed.
     """
     return _between(0, port)
 
 
 def accepted(port: int) -> list[Connection]:
-    """The IPv4 connections that others have made to a `port` of this machine.
+    """Return the incoming IPv4 connections to a local `port`.
 
     Raises:
-        OSError: the kernel does not say.
+        OSError: The kernel query failed.
     """
     return _between(port, 0)
 
 
 def streams(connections: Iterable[Connection]) -> dict[bytes, Stream]:
-    """The streams written over them."""
-    return {one.identity: Stream(one.peer, one.sent_segments, one.round_trip_seconds) for one in connections}
+    """Return the send statistics of each connection, by socket ID."""
+    return {conn.identity: Stream(conn.peer, conn.sent_segments, conn.round_trip_seconds) for conn in connections}
 
 
 def destroy(found: Connection) -> bool:
-    """End a connection as if its other side had reset it; False where it is gone already.
+    """Close a connection as if the peer had reset it. Return False if it is already closed.
 
     Raises:
-        OSError: `EOPNOTSUPP` where the kernel was built without CONFIG_INET_DIAG_DESTROY.
+        OSError: `EOPNOTSUPP` if the kernel was built without CONFIG_INET_DIAG_DESTROY.
     """
     try:
         list(_ask(SOCK_DESTROY, NLM_F_ACK, found.identity))
@@ -99,9 +99,9 @@ def destroy(found: Connection) -> bool:
 
 
 def end(find: Callable[[], Iterable[Connection]]) -> int | None:
-    """End all connections that `find` finds; how many there were, or None where this kernel cannot."""
+    """Close all connections that `find` returns. Return their number, or None if the kernel does not support this."""
     try:
-        return sum(destroy(one) for one in find())
+        return sum(destroy(conn) for conn in find())
     except OSError as error:
         if error.errno not in UNABLE:
             raise
@@ -109,53 +109,53 @@ def end(find: Callable[[], Iterable[Connection]]) -> int | None:
 
 
 def connection(body: bytes) -> Connection:
-    """A connection from the kernel's message about it, `struct inet_diag_msg` with `struct tcp_info` after it.
+    """Parse a `struct inet_diag_msg` that is followed by a `struct tcp_info`.
 
     Raises:
-        ValueError: it says nothing of the connection's traffic.
+        ValueError: The message has no `tcp_info` attribute.
     """
     identity = _MESSAGE.unpack_from(body)[4]
-    at = _MESSAGE.size
-    while at + _ATTRIBUTE.size <= len(body):
-        length, kind = _ATTRIBUTE.unpack_from(body, at)
+    offset = _MESSAGE.size
+    while offset + _ATTRIBUTE.size <= len(body):
+        length, kind = _ATTRIBUTE.unpack_from(body, offset)
         if kind == INET_DIAG_INFO:
-            info = body[at + _ATTRIBUTE.size : at + length]
+            info = body[offset + _ATTRIBUTE.size : offset + length]
             (milliseconds,) = _LAST_DATA_RECEIVED.unpack_from(info)
             (acked,) = _BYTES_ACKED.unpack_from(info)
             (segments,) = _DATA_SEGMENTS_SENT.unpack_from(info)
             (microseconds,) = _SMOOTHED_ROUND_TRIP.unpack_from(info)
             return Connection(identity, milliseconds / 1000, acked, segments, microseconds / 1_000_000)
-        # Attributes begin at multiples of four bytes.
-        at += max(length + 3 & ~3, _ATTRIBUTE.size)
-    raise ValueError("the kernel's message on a connection is without INET_DIAG_INFO")
+        # Attributes are aligned to four bytes.
+        offset += max(length + 3 & ~3, _ATTRIBUTE.size)
+    raise ValueError("the kernel's sock_diag message has no INET_DIAG_INFO attribute")
 
 
 def _between(own: int, other: int) -> list[Connection]:
-    # The kernel takes the two ports for a filter; 0 is any.
+    # The kernel filters by the two ports. Port 0 matches any port.
     identity = struct.pack("!HH", own, other).ljust(48, b"\0")
     return [connection(body) for body in _ask(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, identity)]
 
 
 def _ask(kind: int, flags: int, identity: bytes) -> Iterator[bytes]:
-    """Bodies of the kernel's answers to one question about connections."""
+    """Send one sock_diag request and yield the body of each response message."""
     request = _REQUEST.pack(socket.AF_INET, socket.IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 1 << ESTABLISHED, identity)
     with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
         kernel.settimeout(_SECONDS)
         kernel.send(_HEADER.pack(_HEADER.size + len(request), kind, NLM_F_REQUEST | flags, 0, 0) + request)
         while True:
-            for answer, body in _messages(kernel.recv(_BUFFER)):
-                if answer == NLMSG_ERROR:
+            for message_type, body in _messages(kernel.recv(_BUFFER)):
+                if message_type == NLMSG_ERROR:
                     if number := -struct.unpack_from("=i", body)[0]:
                         raise OSError(number, errno.errorcode.get(number, str(number)))
                     return
-                if answer == NLMSG_DONE:
+                if message_type == NLMSG_DONE:
                     return
                 yield body
 
 
 def _messages(datagram: bytes) -> Iterator[tuple[int, bytes]]:
-    at = 0
-    while at + _HEADER.size <= len(datagram):
-        length, kind, *_ = _HEADER.unpack_from(datagram, at)
-        yield kind, datagram[at + _HEADER.size : at + length]
-        at += length + 3 & ~3
+    offset = 0
+    while offset + _HEADER.size <= len(datagram):
+        length, kind, *_ = _HEADER.unpack_from(datagram, offset)
+        yield kind, datagram[offset + _HEADER.size : offset + length]
+        offset += length + 3 & ~3

@@ -1,10 +1,10 @@
-"""Commands that a unit runs without the agent: they need its source and nothing but the standard library."""
+"""Commands that systemd units run outside the agent. They need only the agent's source and the standard library."""
 
 import sys
 
 
 def command(module: str, *arguments: object) -> str:
-    """A line for a unit that runs `kube_ha.node.agent.<module>` with `arguments`."""
+    """Return a command line for a unit that runs `kube_ha.node.agent.<module>` with `arguments`."""
     source = next(path for path in sys.path if path and _is_source(path))
     program = f"/usr/bin/env PYTHONPATH={source} {sys.executable} -m kube_ha.node.agent.{module}"
     return " ".join([program, *(str(argument) for argument in arguments)])

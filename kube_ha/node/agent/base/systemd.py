@@ -1,4 +1,4 @@
-"""systemd as the agent uses it: units written only when they change, started, stopped."""
+"""Installs and controls systemd units. Unit files are written only when they change."""
 
 import json
 import subprocess
@@ -9,24 +9,25 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.kubernetes import kubelet
 
 PRIVATE: Final = frozenset({kubelet.UNIT})
-"""Units that root alone may read. systemd shows them to anybody all the same; whoever audits a machine looks."""
+"""Units whose files only root may read. systemd still shows their content to any user, but audits check the file mode.
+"""
 
 OUTPUT_LINES: Final = 60
-"""A panic's goroutines included, and not much of the run before."""
+"""Number of journal lines to read: enough for a Go panic, without much of the previous run."""
 
 
 class ServiceError(Exception):
-    """systemd refused, or did not come to an end in time."""
+    """A systemd command failed or timed out."""
 
 
 class Services(Protocol):
-    """The seam between the agent and the machine's service manager."""
+    """The agent's interface to the service manager."""
 
     def install(self, unit: str, content: str) -> bool:
-        """Write a unit and have the manager read it; whether it was another one before."""
+        """Write a unit file, reload the service manager if it changed, and return whether it changed."""
 
     def start(self, unit: str, *, wait: bool = True) -> None:
-        """Start and enable; `wait=False` returns before the service says that it is ready."""
+        """Enable and start a unit. With `wait=False`, return before the service is ready."""
 
     def restart(self, unit: str, *, wait: bool = True) -> None: ...
 
@@ -35,23 +36,23 @@ class Services(Protocol):
     def stop(self, unit: str) -> None: ...
 
     def kill(self, unit: str) -> None:
-        """End it at once, as a power failure would; it stays ended."""
+        """Kill a unit immediately, as a power failure would, and keep it stopped."""
 
     def pause(self, unit: str, seconds: float) -> None:
-        """Have it do nothing for so long, its connections kept; it goes on whatever becomes of the caller."""
+        """Freeze a unit for `seconds`, keeping its connections open. The unit resumes even if the caller dies."""
 
     def active(self, unit: str) -> bool:
-        """Whether it runs or is starting."""
+        """Return whether the unit is running or starting."""
 
     def output_end(self, unit: str, since: float) -> str:
-        """The last lines that it wrote since the machine booted, of several runs if there were.
+        """Return the unit's last log lines of this boot, which may span several runs.
 
-        `since`: not those before, by the monotonic clock. By the wall clock new ones would seem old, set back.
+        `since` excludes earlier lines. It uses the monotonic clock, because the wall clock can be set back.
         """
 
 
 class Systemd:
-    """`Services` by systemctl. Raises `ServiceError` with what systemctl said."""
+    """`Services` implemented with systemctl. Failures raise `ServiceError` with systemctl's error output."""
 
     def __init__(self, units: Path = Path("/etc/systemd/system")) -> None:
         self._units = units
@@ -63,7 +64,7 @@ class Systemd:
         return changed
 
     def start(self, unit: str, *, wait: bool = True) -> None:
-        # Enabled, so that a rebooted machine has its services before the agent has asked the cloud anything.
+        # Enable the unit, so that it starts after a reboot before the agent reaches the cloud.
         self._systemctl("enable", "--quiet", unit)
         self._systemctl("start", *_no_block(wait), unit)
 
@@ -78,11 +79,11 @@ class Systemd:
 
     def kill(self, unit: str) -> None:
         self._systemctl("kill", "--kill-whom=main", "--signal=SIGKILL", unit)
-        # Else the manager starts it again.
+        # Stop the unit, or systemd would restart it.
         self._systemctl("stop", unit)
 
     def pause(self, unit: str, seconds: float) -> None:
-        # A unit of its own, for the agent may be restarted meanwhile; what it ends with is done however it ends.
+        # Use a transient unit, because the agent may restart during the pause. ExecStopPost always sends SIGCONT.
         signal = f"systemctl kill --kill-whom=main --signal={{}} {unit}"
         command = (
             "systemd-run", "--quiet", "--wait", "--collect", f"--unit=pause-{unit}", "--property=Type=oneshot",
@@ -92,11 +93,11 @@ class Systemd:
         _call(*command)
 
     def active(self, unit: str) -> bool:
-        answer = subprocess.run(
+        result = subprocess.run(
             ["systemctl", "show", "--property=ActiveState", "--value", unit],
             capture_output=True, text=True, check=False, timeout=10,
         )  # fmt: skip
-        return answer.stdout.strip() in {"active", "activating", "reloading"}
+        return result.stdout.strip() in {"active", "activating", "reloading"}
 
     def output_end(self, unit: str, since: float) -> str:
         entries = subprocess.run(
@@ -114,20 +115,20 @@ class Systemd:
 
 def _call(*command: str) -> None:
     try:
-        answer = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
     except subprocess.TimeoutExpired as error:
-        raise ServiceError(f"{' '.join(command)}: no end within {error.timeout:.0f} s") from None
-    if answer.returncode != 0:
-        raise ServiceError(f"{' '.join(command)}: {answer.stderr.strip() or answer.returncode}")
+        raise ServiceError(f"{' '.join(command)} timed out after {error.timeout:.0f} s") from None
+    if result.returncode != 0:
+        raise ServiceError(f"{' '.join(command)}: {result.stderr.strip() or result.returncode}")
 
 
 def written_after(entries: str, since: float) -> str:
-    """The messages of a journal's entries, one a line of JSON each, that came after a moment of the monotonic clock."""
+    """Return the messages in JSON journal output that were logged after the monotonic time `since`."""
     messages = []
     for entry in map(json.loads, entries.splitlines()):
         if int(entry["__MONOTONIC_TIMESTAMP"]) > since * 1e6:
             message = entry.get("MESSAGE") or ""
-            # A value that is not text comes as a list of bytes.
+            # journalctl encodes a value that is not text as a list of bytes.
             messages.append(message if isinstance(message, str) else bytes(message).decode(errors="replace"))
     return "\n".join(messages)
 

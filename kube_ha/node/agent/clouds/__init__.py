@@ -1,4 +1,4 @@
-"""The agent's adapters. A cloud's adapter is imported only on that cloud's machines."""
+"""The agent's cloud adapters. Each adapter is imported only on that cloud's machines."""
 
 from typing import Final
 
@@ -9,12 +9,14 @@ CLOUDS: Final = tuple(platforms.PLATFORMS)
 
 
 class UnknownCloudError(ValueError):
-    """The machine document names a cloud that the agent does not know."""
+    """The machine document names a cloud that the agent does not support."""
 
 
 def connect(cloud: str, bucket: str) -> Cloud:
-    """Return a cloud's adapter, for the cluster's bucket."""
+    """Return the adapter for `cloud`, using the cluster's bucket."""
     adapter = platforms.named(cloud).connect
     if adapter is None:
-        raise UnknownCloudError(f"cloud: {cloud!r} is not known to this agent; it knows {', '.join(CLOUDS)}")
+        raise UnknownCloudError(
+            f"cloud: {cloud!r} is not supported by this agent. Supported clouds: {', '.join(CLOUDS)}"
+        )
     return adapter(bucket)

@@ -1,14 +1,14 @@
-"""AWS, by its SDK and the instance metadata service, with nothing but the machine's own role.
+"""The AWS adapter. It uses boto3 and the instance metadata service, with only the instance's IAM role.
 
-An instance learns from its tags who it is:
+The adapter relies on these tags:
 
-    kube-ha:cluster   the stack; a role may change only what carries it
-    kube-ha:uid       the cluster's random identity
-    kube-ha:role      master or member
-    kube-ha:machine   of a group of one, its instance and its volume: the name that outlives the machine
-    kube-ha:pods      `routed`: a route table for the routes to pods
+    kube-ha:cluster   The stack. The role may change only resources with this tag.
+    kube-ha:uid       The cluster's random ID.
+    kube-ha:role      `master` or `member`.
+    kube-ha:machine   The stable machine name, on a single-instance group, its instance and its volume.
+    kube-ha:pods      `routed` on route tables that hold the routes to pods.
 
-In a group of several it claims a name by a conditional write to the bucket (`aws_slots`).
+In a group with several instances, each instance claims a name with a conditional write to the bucket (`aws_slots`).
 """
 
 import json
@@ -33,32 +33,34 @@ from kube_ha.node.agent.clouds.aws_silence import Silence
 from kube_ha.node.agent.clouds.ec2_metadata import Metadata
 
 CONNECT_SECONDS: Final = 1
-"""To each address of a service, of which S3 names up to eight."""
+"""Connection timeout for each IP address of a service. S3 resolves to as many as eight addresses."""
 
 ANSWER_SECONDS: Final = 3
 
 OBJECT_SECONDS: Final = 2
-"""For a small object, as S3's guide for applications that mind latency has it. A tick asks the store first, and etcd
-waits for it."""
+"""Read timeout for small objects, as S3 recommends for latency-sensitive applications. Each tick reads the bucket
+before it checks etcd.
+"""
 
 TRANSFER_SECONDS: Final = 60
-"""Without a byte of a file."""
+"""Idle timeout for file transfers."""
 
 ATTACH_SECONDS: Final = 60
-"""How long a volume may take to come. A predecessor that EC2 is ending still has it; then the agent asks again."""
+"""Timeout for a volume to appear. If a terminating instance still holds the volume, the agent retries."""
 
 LEAVE_SECONDS: Final = 240
-"""How long the group may take to notice that its machine is to end, and then to wait for its load balancer: that
-drains for two minutes or more, however short its deregistration delay is."""
+"""Timeout for the Auto Scaling group to start the termination, and again for the load balancer to drain. Draining takes
+two minutes or more, regardless of the deregistration delay.
+"""
 
 NO_HOOK_YET: Final = "No active Lifecycle Action"
-"""The group's answer while its load balancer still drains the machine."""
+"""Auto Scaling's error text while the load balancer is still draining the instance."""
 
 FILTER_VALUES: Final = 200
-"""How many values EC2 takes for a filter."""
+"""Maximum number of values in an EC2 filter."""
 
 DEVICE: Final = "/dev/sdf"
-"""EC2 requires a device name, and Nitro ignores it; the machine knows the volume by its serial number."""
+"""Device name that EC2 requires but Nitro ignores. The agent finds the volume by its serial number."""
 
 DISKS: Final = Path("/dev/disk/by-id")
 METRICS_NAMESPACE: Final = "kube-ha"
@@ -70,12 +72,11 @@ ENDING: Final = "Terminated"
 
 
 def connect(bucket: str) -> Cloud:
-    """The cloud as this machine reaches it."""
     return Aws(bucket)
 
 
 class Aws(Objects):
-    """`Cloud` by AWS. `run` carries out commands on the machine, `disks` is where its volumes appear."""
+    """The `Cloud` adapter for AWS. `run` executes local commands, and `disks` is the directory where volumes appear."""
 
     def __init__(self, bucket: str, run: aws_network.Run = aws_network.run, disks: Path = DISKS) -> None:
         super().__init__(
@@ -89,7 +90,7 @@ class Aws(Objects):
     def instance(self) -> Instance:
         identity = self._metadata("instance-id")
         group = self._group(identity)
-        member = next(one for one in group["Instances"] if one["InstanceId"] == identity)
+        member = next(entry for entry in group["Instances"] if entry["InstanceId"] == identity)
         zone = self._metadata("placement/availability-zone")
         return Instance(
             id=identity,
@@ -103,13 +104,13 @@ class Aws(Objects):
         )
 
     def take_address(self, address: str) -> None:
-        # After a reboot it is still this interface's, and EC2's API may be silent.
+        # After a reboot the address is still assigned, so avoid the EC2 API, which may be unavailable.
         if address not in self._metadata.interface("local-ipv4s", "").split():
             interface = self._metadata.interface("interface-id")
             with translated(address):
-                moves = self._is_held_by_cluster(address, interface)
+                reassign = self._is_held_by_cluster(address, interface)
                 self._ec2.assign_private_ip_addresses(
-                    NetworkInterfaceId=interface, PrivateIpAddresses=[address], AllowReassignment=moves
+                    NetworkInterfaceId=interface, PrivateIpAddresses=[address], AllowReassignment=reassign
                 )
         device = aws_network.device_of(self._metadata("mac"))
         for command in aws_network.commands(device, address, self._metadata.interface("subnet-ipv4-cidr-block")):
@@ -118,23 +119,25 @@ class Aws(Objects):
     def attach_volume(self) -> str:
         volume = self._volume()
         identity = volume["VolumeId"]
-        here = self._metadata("instance-id")
-        if here not in {attachment["InstanceId"] for attachment in volume["Attachments"]}:
+        instance_id = self._metadata("instance-id")
+        if instance_id not in {attachment["InstanceId"] for attachment in volume["Attachments"]}:
             with translated(identity):
-                self._ec2.attach_volume(VolumeId=identity, InstanceId=here, Device=DEVICE)
-        # Debian names a Nitro disk by its serial number, which is the volume's id without the dash.
+                self._ec2.attach_volume(VolumeId=identity, InstanceId=instance_id, Device=DEVICE)
+        # Debian names a Nitro disk by its serial number, which is the volume ID without the dash.
         disk = self._disks / f"nvme-Amazon_Elastic_Block_Store_{identity.replace('-', '')}"
         deadline = time.monotonic() + ATTACH_SECONDS
         while not disk.exists():
             if time.monotonic() > deadline:
-                raise CloudError(f"{identity} was attached and did not appear as {disk} within {ATTACH_SECONDS} s")
+                raise CloudError(
+                    f"volume {identity} was attached but did not appear as {disk} within {ATTACH_SECONDS} s"
+                )
             time.sleep(0.2)
         return str(disk)
 
     def secret(self, name: str) -> bytes:
         with translated(name):
-            answer = self._client("secretsmanager").get_secret_value(SecretId=f"kube-ha/{self._uid}/{name}")
-        return str(answer["SecretString"]).encode()
+            response = self._client("secretsmanager").get_secret_value(SecretId=f"kube-ha/{self._uid}/{name}")
+        return str(response["SecretString"]).encode()
 
     def keep_secret(self, name: str, content: bytes) -> None:
         with translated(name):
@@ -143,7 +146,7 @@ class Aws(Objects):
             )
 
     def wrap(self, content: bytes) -> bytes:
-        # KMS itself encrypts 4 KiB at most: it gives a key for this content alone, and that key encrypted.
+        # KMS encrypts at most 4 KiB, so use envelope encryption with a new data key.
         with translated("wrap"):
             key = self._client("kms").generate_data_key(KeyId=f"alias/kube-ha/{self._cluster}", KeySpec="AES_256")
         nonce = os.urandom(12)
@@ -176,8 +179,8 @@ class Aws(Objects):
 
     def route(self, cidr: str, via: str | None = None) -> None:
         with translated(cidr):
-            here = self._metadata.interface("interface-id") if via is None else self._routes.interface_of(via)
-            self._routes.send(cidr, here)
+            interface = self._metadata.interface("interface-id") if via is None else self._routes.interface_of(via)
+            self._routes.send(cidr, interface)
 
     def routes(self) -> dict[str, str]:
         with translated("routes"):
@@ -188,24 +191,26 @@ class Aws(Objects):
             self._routes.drop(cidr, via)
 
     def blackhole(self, cidr: str) -> None:
-        """Nothing: a VPC has no such route to make, and a private range ends at its NAT gateway."""
+        """Do nothing. A VPC cannot create blackhole routes, and traffic to private ranges stops at the NAT gateway."""
 
     def replace_worker(self, instance: str) -> None:
         with translated(instance):
             self._replace(instance)
 
     def terminated(self, instances: Collection[str]) -> set[str]:
-        ended, asked = set(), sorted(instances)
-        for first in range(0, len(asked), FILTER_VALUES):
-            ids = asked[first : first + FILTER_VALUES]
-            # Not by the stack's tag: an instance that was terminated loses its tags.
-            wanted = {"instance-id": ids, "instance-state-name": ["terminated"]}
+        terminated_ids, instance_ids = set(), sorted(instances)
+        for offset in range(0, len(instance_ids), FILTER_VALUES):
+            ids = instance_ids[offset : offset + FILTER_VALUES]
+            # Do not filter by the stack's tag, because terminated instances lose their tags.
+            criteria = {"instance-id": ids, "instance-state-name": ["terminated"]}
             with translated("instances"):
-                found = self._ec2.describe_instances(
-                    Filters=[{"Name": name, "Values": values} for name, values in wanted.items()]
+                response = self._ec2.describe_instances(
+                    Filters=[{"Name": name, "Values": values} for name, values in criteria.items()]
                 )
-            ended |= {one["InstanceId"] for reservation in found["Reservations"] for one in reservation["Instances"]}
-        return ended
+            terminated_ids |= {
+                entry["InstanceId"] for reservation in response["Reservations"] for entry in reservation["Instances"]
+            }
+        return terminated_ids
 
     def replace_me(self, reason: str) -> None:
         with translated(reason):
@@ -213,7 +218,9 @@ class Aws(Objects):
         deadline = time.monotonic() + LEAVE_SECONDS
         while not self.ending():
             if time.monotonic() > deadline:
-                raise CloudError(f"the group has not begun to end this machine within {LEAVE_SECONDS} s")
+                raise CloudError(
+                    f"the Auto Scaling group did not start terminating this instance within {LEAVE_SECONDS} s"
+                )
             time.sleep(1)
         self.let_go()
 
@@ -223,7 +230,6 @@ class Aws(Objects):
         )
 
     def ending(self) -> bool:
-        """Whether the group is about to end this machine and waits until it has left."""
         try:
             return self._metadata("autoscaling/target-lifecycle-state") == ENDING
         except NotFoundError:
@@ -239,14 +245,13 @@ class Aws(Objects):
                     raise
 
     def let_go(self) -> None:
-        """Tell the group that this machine has left and may be ended at once."""
         deadline = time.monotonic() + LEAVE_SECONDS
         for hook in self._hooks():
             while not self._completed(hook, last=time.monotonic() > deadline):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
-        """The lifecycle hooks that delay this machine's termination, as lifecycle actions name them."""
+        """Return the lifecycle action arguments for each of the group's lifecycle hooks."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
         with translated(group):
@@ -257,7 +262,7 @@ class Aws(Objects):
         ]
 
     def _completed(self, hook: Mapping[str, str], *, last: bool) -> bool:
-        """Whether the group took it that this machine has left; `last`: what it says instead is an error."""
+        """Complete a lifecycle action. Return False if the action is not active yet, or raise if `last` is set."""
         try:
             with translated(hook["LifecycleHookName"]):
                 self._autoscaling.complete_lifecycle_action(**hook, LifecycleActionResult="CONTINUE")
@@ -269,10 +274,12 @@ class Aws(Objects):
 
     def _group(self, identity: str) -> Any:
         with translated(identity):
-            found = self._autoscaling.describe_auto_scaling_instances(InstanceIds=[identity])["AutoScalingInstances"]
-            if not found:
-                raise CloudError(f"{identity} is in no Auto Scaling group yet")
-            name = found[0]["AutoScalingGroupName"]
+            instances = self._autoscaling.describe_auto_scaling_instances(InstanceIds=[identity])[
+                "AutoScalingInstances"
+            ]
+            if not instances:
+                raise CloudError(f"{identity} is not in an Auto Scaling group yet")
+            name = instances[0]["AutoScalingGroupName"]
             groups = self._autoscaling.describe_auto_scaling_groups(AutoScalingGroupNames=[name])
         return groups["AutoScalingGroups"][0]
 
@@ -282,39 +289,42 @@ class Aws(Objects):
                 self,
                 f"clusters/{self._uid}/slots/{group['AutoScalingGroupName']}/",
                 identity,
-                {one["InstanceId"] for one in group["Instances"] if one["LifecycleState"][:11] != "Terminating"},
+                {entry["InstanceId"] for entry in group["Instances"] if entry["LifecycleState"][:11] != "Terminating"},
                 role=self._required_tag("kube-ha:role"),
                 count=int(group["MaxSize"]),
             )
         return self._slot
 
     def _is_held_by_cluster(self, address: str, own_interface: str) -> bool:
-        """Whether one of this cluster's machines has the address, such as a predecessor that EC2 is still ending.
+        """Return whether one of this cluster's instances holds the address, such as a terminating predecessor.
 
         Raises:
-            CloudError: something else has it.
+            CloudError: A network interface outside this cluster holds the address.
         """
-        wanted = {"subnet-id": self._metadata.interface("subnet-id"), "addresses.private-ip-address": address}
-        holders = self._ec2.describe_network_interfaces(Filters=filters(wanted))["NetworkInterfaces"]
+        criteria = {"subnet-id": self._metadata.interface("subnet-id"), "addresses.private-ip-address": address}
+        holders = self._ec2.describe_network_interfaces(Filters=filters(criteria))["NetworkInterfaces"]
         for holder in holders:
             name = holder["NetworkInterfaceId"]
             if name != own_interface and {"Key": UID_TAG, "Value": self._uid} not in holder.get("TagSet", ()):
-                raise CloudError(f"{address} is in use by {name}, which is not this cluster's; free it for etcd")
+                raise CloudError(
+                    f"{address} is in use by {name}, which does not belong to this cluster. Release the address"
+                    " for etcd"
+                )
         return bool(holders)
 
     def _volume(self) -> Any:
-        wanted = {
+        criteria = {
             f"tag:{CLUSTER_TAG}": self._cluster,
             f"tag:{MACHINE_TAG}": str(self._metadata.tag(MACHINE_TAG)),
             "availability-zone": self._metadata("placement/availability-zone"),
         }
         with translated("volume"):
-            answer = self._ec2.describe_volumes(Filters=filters(wanted))["Volumes"]
-        # One of an earlier stack with this name may have been kept.
-        found = [volume for volume in answer if tag(volume, UID_TAG) in (None, self._uid)]
-        if len(found) != 1:
-            raise CloudError(f"{len(found)} volumes have {wanted}; a member has exactly one")
-        return found[0]
+            response = self._ec2.describe_volumes(Filters=filters(criteria))["Volumes"]
+        # An earlier stack with the same name may have left a retained volume.
+        volumes = [volume for volume in response if tag(volume, UID_TAG) in (None, self._uid)]
+        if len(volumes) != 1:
+            raise CloudError(f"expected exactly one volume that matches {criteria}, found {len(volumes)}")
+        return volumes[0]
 
     @cached_property
     def _routes(self) -> PodRoutes:
@@ -331,7 +341,7 @@ class Aws(Objects):
     def _required_tag(self, key: str) -> str:
         value = self._metadata.tag(key)
         if value is None:
-            raise CloudError(f"this instance has no tag {key}: it was not launched from a stack's template")
+            raise CloudError(f"this instance has no {key} tag, so it was not launched from a kube-ha launch template")
         return value
 
     @property
@@ -360,10 +370,9 @@ class Aws(Objects):
 
 
 def version(template: Any) -> str:
-    """A launch template's version, as the agent compares them."""
+    """Return a launch template's ID and version as one comparable string."""
     return f"{template['LaunchTemplateId']}:{template['Version']}"
 
 
 def tag(resource: Any, key: str) -> str | None:
-    """The value of a resource's tag, if it has it."""
     return next((str(entry["Value"]) for entry in resource.get("Tags", ()) if entry["Key"] == key), None)

@@ -1,4 +1,4 @@
-"""AWS's refusals as the agent's errors: what is absent, what is forbidden, what somebody else wrote first."""
+"""Translates AWS SDK errors into `CloudError` and its subclasses."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -22,7 +22,7 @@ KINDS: Final[Mapping[frozenset[str], type[CloudError]]] = {
 
 @contextmanager
 def translated(subject: str) -> Iterator[None]:
-    """Within this, the SDK's errors are the agent's; `subject` says what was asked for."""
+    """Re-raise SDK errors as `CloudError` subclasses. `subject` names the requested resource in the message."""
     try:
         yield
     except ClientError as error:

@@ -1,4 +1,4 @@
-"""The machine's own network: an address that EC2 moved here is also the one that it speaks from."""
+"""Configures a secondary EC2 address on the machine and makes it the source address of outgoing traffic."""
 
 import ipaddress
 import subprocess
@@ -9,22 +9,22 @@ from typing import Final
 from kube_ha.node.agent.cloud import CloudError
 
 METRIC: Final = "50"
-"""Before the routes that DHCP makes (100 and more): etcd checks from which address a peer dials."""
+"""Route metric that takes precedence over DHCP routes (100 and higher). etcd verifies a peer's source address."""
 
 Run = Callable[[Sequence[str]], None]
 
 
 def commands(device: str, address: str, subnet: str) -> list[list[str]]:
-    """The commands that make `address` the machine's, and the source of what it sends.
+    """Return the commands that add `address` to `device` and make it the source address.
 
     Args:
-        subnet: in CIDR notation; its first address is the gateway, as in every subnet of AWS.
+        subnet: The subnet in CIDR notation. On AWS, its first host address is the gateway.
     """
     network = ipaddress.IPv4Network(subnet)
-    # systemd-networkd leaves alone what is static, where it is told to (`agent/networkd.py`).
+    # systemd-networkd is configured to preserve static routes (`networkd.py`).
     source = ["dev", device, "src", address, "metric", METRIC, "proto", "static"]
     return [
-        # Of its own subnet's size it would share a route with the first address, and lose it when DHCP renews that.
+        # Use /32. With the subnet's prefix, the address would share a route that a DHCP renewal removes.
         ["ip", "address", "replace", f"{address}/32", "dev", device],
         ["ip", "route", "replace", str(network), *source],
         ["ip", "route", "replace", "default", "via", str(network[1]), *source],
@@ -32,10 +32,10 @@ def commands(device: str, address: str, subnet: str) -> list[list[str]]:
 
 
 def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
-    """The interface with this hardware address.
+    """Return the name of the interface with this MAC address.
 
     Raises:
-        CloudError: there is none.
+        CloudError: No interface has the address.
     """
     for interface in sorted(interfaces.iterdir()):
         address = interface / "address"
@@ -45,11 +45,7 @@ def device_of(mac: str, interfaces: Path = Path("/sys/class/net")) -> str:
 
 
 def run(command: Sequence[str]) -> None:
-    """Run a command of `commands`.
-
-    Raises:
-        CloudError: it failed.
-    """
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10)
-    if done.returncode != 0:
-        raise CloudError(f"{' '.join(command)}: {done.stderr.strip()}")
+    """Run a command. Raises `CloudError` if it fails."""
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10)
+    if result.returncode != 0:
+        raise CloudError(f"{' '.join(command)}: {result.stderr.strip()}")

@@ -1,4 +1,4 @@
-"""A service of AWS that does not answer costs a round of the agent one wait: etcd is looked after all the same."""
+"""A circuit breaker for AWS clients. An unresponsive service costs one timeout per loop, so etcd checks keep running."""
 
 import time
 from typing import Any, Final
@@ -6,28 +6,28 @@ from typing import Any, Final
 from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError
 
 SILENT_SECONDS: Final = 5.0
-"""So long nobody asks a service again that did not answer: a round of the agent asks the store several times."""
+"""How long calls fail immediately after a timeout. One loop iteration reads the bucket several times."""
 
 UNANSWERED: Final = (ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError)
 
 
 class SilentServiceError(BotoCoreError):  # type: ignore[misc]
-    """The service did not answer a moment ago and was not asked again."""
+    """The call was skipped because the service recently failed to respond."""
 
-    # Without the time since: a round of the agent logs what is new, and every round would be.
-    fmt = "{service} does not answer, and is asked every {pause:.0f} s"
+    # Omit the elapsed time. The agent logs only changed messages, and this message would change every time.
+    fmt = "{service} is not responding; retrying every {pause:.0f} s"
 
 
 class Silence:
-    """Of one client of boto3."""
+    """The circuit breaker for one boto3 client."""
 
     def __init__(self) -> None:
         self._since: float | None = None
 
     def watch(self, client: Any) -> None:
-        """Have the client's calls fail at once while its service is silent.
+        """Make the client's calls fail immediately while its service is unresponsive.
 
-        The SDK itself would ask twice, and wait as long for the second answer.
+        This also prevents the SDK's retry, which would wait for a second timeout.
         """
         service = client.meta.service_model.service_id.hyphenize()
         client.meta.events.register_first(f"before-call.{service}", self._refuse)

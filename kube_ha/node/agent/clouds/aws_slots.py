@@ -1,7 +1,7 @@
-"""Which of a group's machines this is, where the group has several: each holds a numbered slot, and leaves it behind.
+"""Gives the instances of an Auto Scaling group stable, numbered names.
 
-An Auto Scaling group has no slots. They are claimed in the bucket, by conditional writes: a slot is free when its
-holder is none of the group's living machines.
+Each instance claims a slot with a conditional write to the bucket. A slot is free when its holder is no longer an
+active instance of the group.
 """
 
 import json
@@ -12,20 +12,20 @@ from kube_ha.node.agent.clouds.aws_objects import Objects
 
 
 class NoSlotError(CloudError):
-    """Every slot of the group has a living holder, for now."""
+    """Every slot is currently held by an active instance."""
 
 
 def claim(objects: Objects, folder: str, instance: str, living: Collection[str], *, role: str, count: int) -> str:
-    """The name of the slot that this instance holds: `master-1`.
+    """Claim a slot for this instance, or find its existing slot, and return a name such as `master-1`.
 
     Args:
-        folder: prefix of the slots' keys.
-        living: instances of the group, those that are ending left out.
-        role: what names begin with.
-        count: how many machines the group has.
+        folder: Key prefix of the slots.
+        living: The group's instances, excluding those that are terminating.
+        role: Prefix of the slot names.
+        count: Size of the group.
 
     Raises:
-        NoSlotError: none is free; one is as soon as the group has ended the machine that this one replaces.
+        NoSlotError: No slot is free until the group terminates the instance that this instance replaces.
     """
     names = [f"{role}-{number}" for number in range(1, count + 1)]
     holders = {name: holder(objects, f"{folder}{name}") for name in names}
@@ -41,11 +41,11 @@ def claim(objects: Objects, folder: str, instance: str, living: Collection[str],
         except ConflictError:
             continue
         return name
-    raise NoSlotError(f"all {count} slots of {folder} are held by living machines")
+    raise NoSlotError(f"all {count} slots in {folder} are held by active instances")
 
 
 def holder(objects: Objects, key: str) -> tuple[str | None, str | None]:
-    """A slot's holder, and the etag of its record."""
+    """Return the instance that holds a slot and the slot's ETag, or (None, None) if it was never claimed."""
     try:
         content, etag = objects.get(key)
     except NotFoundError:

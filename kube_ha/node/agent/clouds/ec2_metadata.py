@@ -1,4 +1,4 @@
-"""A client of EC2's instance metadata service, version 2."""
+"""A client for the EC2 instance metadata service (IMDSv2)."""
 
 import os
 import urllib.error
@@ -9,37 +9,36 @@ from kube_ha.node.agent.cloud import CloudError, NotFoundError
 
 SERVICE: Final = "http://169.254.169.254"
 SERVICE_VARIABLE: Final = "AWS_EC2_METADATA_SERVICE_ENDPOINT"
-"""The SDK's own variable for another address of the service."""
+"""The AWS SDK's environment variable that overrides the service's address."""
 
 TIMEOUT: Final = 2.0
 TOKEN_SECONDS: Final = 60
 
 
 class Metadata:
-    """Answers of the metadata service. Nothing is kept: tags and the lifecycle change while the machine lives."""
+    """A metadata client. It caches nothing, because tags and the lifecycle state can change."""
 
     def __init__(self) -> None:
         self._service = os.environ.get(SERVICE_VARIABLE, SERVICE).rstrip("/")
 
     def __call__(self, path: str) -> str:
-        """`/latest/meta-data/<path>`.
+        """Return `/latest/meta-data/<path>`.
 
         Raises:
-            NotFoundError: the service has no such entry.
-            CloudError: it does not answer.
+            NotFoundError: The entry does not exist.
+            CloudError: The request failed.
         """
         token = self._request("PUT", "/latest/api/token", {"X-aws-ec2-metadata-token-ttl-seconds": str(TOKEN_SECONDS)})
         return self._request("GET", f"/latest/meta-data/{path}", {"X-aws-ec2-metadata-token": token})
 
     def tag(self, key: str) -> str | None:
-        """A tag of this instance, if it has it."""
         try:
             return self(f"tags/instance/{key}")
         except NotFoundError:
             return None
 
     def interface(self, entry: str, default: str | None = None) -> str:
-        """Something about the first network interface: `interface-id`, `subnet-ipv4-cidr-block`."""
+        """Return an attribute of the primary network interface, such as `interface-id`."""
         try:
             return self(f"network/interfaces/macs/{self('mac')}/{entry}")
         except NotFoundError:
@@ -50,10 +49,10 @@ class Metadata:
     def _request(self, method: str, path: str, headers: dict[str, str]) -> str:
         request = urllib.request.Request(self._service + path, method=method, headers=headers)  # noqa: S310 - http
         try:
-            with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:  # noqa: S310 - as above
-                return str(answer.read().decode())
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as response:  # noqa: S310 - as above
+                return str(response.read().decode())
         except urllib.error.HTTPError as error:
-            kind = NotFoundError if error.code == 404 else CloudError
-            raise kind(f"instance metadata {path}: {error.code} {error.reason}") from None
+            error_type = NotFoundError if error.code == 404 else CloudError
+            raise error_type(f"instance metadata {path}: {error.code} {error.reason}") from None
         except OSError as error:
             raise CloudError(f"instance metadata {path}: {error}") from None

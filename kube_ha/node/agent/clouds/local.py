@@ -1,4 +1,4 @@
-"""The local cloud: its machine API, plain HTTP at the metadata address (`kube_ha/local/provider/machine_api.py`)."""
+"""The adapter for the local provider. It calls the machine API over HTTP (`kube_ha/local/provider/machine_api.py`)."""
 
 import http.client
 import json
@@ -24,10 +24,10 @@ from kube_ha.node.agent.cloud import (
 HOST: Final = "169.254.169.254"
 
 TIMEOUT: Final = 5.0
-"""Seconds for an answer that fits in memory."""
+"""Timeout in seconds for small requests."""
 
 TRANSFER_TIMEOUT: Final = 60.0
-"""Seconds without a byte of a file."""
+"""Idle timeout in seconds for file transfers."""
 
 _ERRORS: Final[Mapping[int, type[CloudError]]] = {
     403: AccessDeniedError,
@@ -37,12 +37,11 @@ _ERRORS: Final[Mapping[int, type[CloudError]]] = {
 
 
 def connect(bucket: str) -> Cloud:
-    """The cloud as this machine reaches it."""
     return Local(bucket)
 
 
 class Local:
-    """`Cloud` by the machine API. `host` is another one only in tests."""
+    """The `Cloud` adapter for the local provider. Only tests change `host`."""
 
     def __init__(self, bucket: str, host: str = HOST, port: int = 80) -> None:
         self._bucket = bucket
@@ -50,18 +49,18 @@ class Local:
         self._port = port
 
     def instance(self) -> Instance:
-        answer = json.loads(self._call("GET", "/v1/instance")[0])
+        response = json.loads(self._call("GET", "/v1/instance")[0])
         # Only other clouds use the fields that have a default.
-        always = [field.name for field in fields(Instance) if field.default is MISSING]
+        required = [field.name for field in fields(Instance) if field.default is MISSING]
         try:
-            return Instance(**{name: str(answer[name]) for name in always})
+            return Instance(**{name: str(response[name]) for name in required})
         except (KeyError, TypeError) as error:
-            raise CloudError(f"GET /v1/instance: the answer lacks {error}") from None
+            raise CloudError(f"GET /v1/instance: the response is missing {error}") from None
 
     def take_address(self, address: str) -> None:
-        # The supervisor gives a machine its address before it boots; there is nothing to take.
-        if (has := self.instance().address) != address:
-            raise CloudError(f"this machine's address is {has}, its document says {address}")
+        # The supervisor assigns the address before the machine boots, so only verify it.
+        if (actual := self.instance().address) != address:
+            raise CloudError(f"this machine's address is {actual}, but the machine document specifies {address}")
 
     def attach_volume(self) -> str:
         return str(json.loads(self._call("POST", "/v1/instance/volume", timeout=30)[0])["device"])
@@ -103,16 +102,19 @@ class Local:
         ]
 
     def download(self, key: str, path: str) -> None:
-        with self._request("GET", self._object(key), None, {}, TRANSFER_TIMEOUT) as answer, Path(path).open("wb") as to:
-            shutil.copyfileobj(answer, to, 1024 * 1024)
+        with (
+            self._request("GET", self._object(key), None, {}, TRANSFER_TIMEOUT) as response,
+            Path(path).open("wb") as file,
+        ):
+            shutil.copyfileobj(response, file, 1024 * 1024)
 
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
         headers = {**_retention(retain_until), "Content-Length": str(Path(path).stat().st_size)}
         with (
             Path(path).open("rb") as file,
-            self._request("PUT", self._object(key), file, headers, TRANSFER_TIMEOUT) as answer,
+            self._request("PUT", self._object(key), file, headers, TRANSFER_TIMEOUT) as response,
         ):
-            answer.read()
+            response.read()
 
     def wrap(self, content: bytes) -> bytes:
         return self._call("POST", "/v1/wrap", content)[0]
@@ -138,14 +140,14 @@ class Local:
         self._json("POST", "/v1/instance/replace", {"reason": reason})
 
     def ending(self) -> bool:
-        # The supervisor ends a machine by its power button, and systemd stops its units: there is nothing to wait for.
+        # The supervisor shuts a machine down normally and systemd stops its units, so there is no lifecycle hook.
         return False
 
     def stay(self) -> None:
-        """Nobody waits."""
+        """Do nothing, because the local provider has no lifecycle hooks."""
 
     def let_go(self) -> None:
-        """Nobody waits."""
+        """Do nothing, because the local provider has no lifecycle hooks."""
 
     def _object(self, key: str) -> str:
         return f"/v1/buckets/{quote(self._bucket, safe='')}/objects/{quote(key)}"
@@ -157,21 +159,23 @@ class Local:
         self, method: str, path: str, body: bytes | None = None, headers: Mapping[str, str] | None = None,
         timeout: float = TIMEOUT,
     ) -> tuple[bytes, str]:  # fmt: skip
-        with self._request(method, path, body, headers or {}, timeout) as answer:
-            return answer.read(), answer.headers.get("ETag", "")
+        with self._request(method, path, body, headers or {}, timeout) as response:
+            return response.read(), response.headers.get("ETag", "")
 
     @contextmanager
     def _request(
         self, method: str, path: str, body: bytes | IO[bytes] | None, headers: Mapping[str, str], timeout: float
     ) -> Iterator[http.client.HTTPResponse]:
-        """One request on a connection of its own: kept ones outlive a cut and would fail the first request after it."""
+        """Send a request on a new connection. A reused connection would fail once after a network partition."""
         connection = http.client.HTTPConnection(self._host, self._port, timeout=timeout)
         try:
             connection.request(method, path, body, dict(headers))
-            answer = connection.getresponse()
-            if answer.status >= 300:
-                raise _ERRORS.get(answer.status, CloudError)(f"{method} {path}: {answer.status} {_message(answer)}")
-            yield answer
+            response = connection.getresponse()
+            if response.status >= 300:
+                raise _ERRORS.get(response.status, CloudError)(
+                    f"{method} {path}: {response.status} {_message(response)}"
+                )
+            yield response
         except (OSError, http.client.HTTPException) as error:
             raise CloudError(f"{method} {path}: {type(error).__name__}: {error}") from None
         finally:
