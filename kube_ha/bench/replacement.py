@@ -37,7 +37,6 @@ def whole(views: Sequence[MachineView]) -> bool:
 
 
 def replaced(views: Sequence[MachineView], old: MachineView) -> bool:
-    """Return whether a replacement for the machine `old` is ready."""
     return any(view.machine == old.machine and view.incarnation > old.incarnation and view.ready for view in views)
 
 

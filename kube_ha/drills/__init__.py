@@ -1,4 +1,4 @@
-"""Drills inject faults into a cluster, measure the client-visible outage with an open-loop probe, and give a verdict."""
+"""Drills inject faults, measure the client-visible outage with an open-loop probe, and give a verdict."""
 
 from kube_ha.toolchain import interruption
 

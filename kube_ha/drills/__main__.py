@@ -134,20 +134,21 @@ def controls(
             raise DrillError(f"unknown control {name!r}. Expected one of: {', '.join(declared)}.")
         with campaign(kubeconfig, Place(stack), None, _tell) as session:
             limit = floor(scenario(session.cluster.machines))
-            for negative_control in [declared[name]] if name else declared.values():
-                for fault in session.possible([negative_control.fault]):
-                    console.print(f"[bold]{negative_control.name}[/]: {negative_control.title}")
+            for declared_control in [declared[name]] if name else declared.values():
+                for fault in session.possible([declared_control.fault]):
+                    console.print(f"[bold]{declared_control.name}[/]: {declared_control.title}")
                     result = session.run(
-                        fault, store.folder(output_dir, negative_control.name), alteration=negative_control.alteration
+                        fault, store.folder(output_dir, declared_control.name), alteration=declared_control.alteration
                     )
                     session.alterer.undo()
                     summary = summarize(fault, [result.run], limit)
-                    problem = control.missed(negative_control, result.run, summary.verdict)
+                    problem = control.missed(declared_control, result.run, summary.verdict)
                     undetected += [problem] if problem else []
-                    measured = control.measure(result.run, negative_control.found.what)
+                    measured = control.measure(result.run, declared_control.found.what)
                     message = (
                         problem
-                        or f"{negative_control.name}: detected, {summary.verdict}; {negative_control.found.what} {measured:.1f}"
+                        or f"{declared_control.name}: detected, {summary.verdict};"
+                        f" {declared_control.found.what} {measured:.1f}"
                     )
                     console.print(f"[{'red' if problem else 'green'}]{escape(message)}", soft_wrap=True)
         stopped = False

@@ -64,17 +64,15 @@ class Override:
 
     @property
     def path(self) -> str:
-        """Path of the replacement file."""
         return f"{FOLDER}/{self.unit}.conf"
 
     @property
     def drop_in(self) -> str:
-        """Path of the unit's drop-in file."""
         return OVERRIDES.replace("*", self.unit)
 
 
 def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], str]) -> Iterator[Override]:
-    """Yield the overrides that the alteration needs on a machine. `read` returns the content of a file on the machine."""
+    """Yield the overrides that the alteration needs on a machine. `read` reads a file on the machine."""
     if alteration.etcd and machine.carries_member:
         path = str(etcd.Files(Paths().etcd_configuration).configuration)
         yield Override(etcd.UNIT, path, json.dumps(json.loads(read(path)) | alteration.etcd, indent=1))

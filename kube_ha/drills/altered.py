@@ -67,7 +67,7 @@ class Alterer:
         return [machine.name for machine in self._cluster.machines]
 
     def _document(self, name: str) -> Machine:
-        """Return a machine's document. Machines of a group share one document, so fill in the name, zone and address."""
+        """Return a machine's document. A group shares one document, so fill in the name, zone and address."""
         shared = Machine.model_validate_json(self._read(name, str(MACHINE_FILE)))
         cluster_machine = next(machine for machine in self._cluster.machines if machine.name == name)
         return shared.model_copy(

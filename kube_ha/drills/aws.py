@@ -198,8 +198,8 @@ class AwsInjector:
         tagged_name, node = tags(instance).get(MACHINE_TAG), named.get(address)
         if tagged_name and tagged_name in named.values() and node != tagged_name:
             raise InjectionError(
-                f"Node {tagged_name} does not have the address of instance {tagged_name} ({address}). The kubeconfig is for"
-                " another cluster."
+                f"Node {tagged_name} does not have the address of instance {tagged_name} ({address})."
+                " The kubeconfig is for another cluster."
             )
         if not (name := tagged_name or node):
             raise InjectionError(

@@ -42,19 +42,15 @@ class UnreadyError(UnhealthyError):
 
 @dataclass(frozen=True)
 class Page:
-    """A plain HTTP response from a machine."""
-
     status: int
     content: str
 
 
 def leads(metrics: str) -> bool:
-    """Return whether an etcd member's metrics show that it is the leader."""
     return "etcd_server_is_leader 1" in metrics.splitlines()
 
 
 def failed_checks(answer: str) -> str:
-    """Return the failed checks in an etcd member's /readyz response."""
     return "; ".join(line.removeprefix("[-]") for line in answer.splitlines() if line.startswith("[-]"))
 
 
@@ -131,8 +127,6 @@ def scenario(machines: Sequence[Machine]) -> str:
 
 
 class Cluster:
-    """A running cluster under test."""
-
     def __init__(self, config: Path, injector: Injector) -> None:
         self.access = kubeconfig.load(config)
         self.api = Api(self.access)
@@ -161,7 +155,6 @@ class Cluster:
         return View(self.machines, self.leader(), self._active_balancer())
 
     def missing(self) -> list[str]:
-        """Return the problems that prevent full redundancy."""
         self._find_again()
         members, masters, balancers = self._carriers(), self.of("master"), self.of("balancer")
         member_errors = self._pool.map(lambda machine: _unready(machine.address), members)

@@ -52,7 +52,6 @@ def compare(
 
 
 def table(compared: Sequence[Compared]) -> Table:
-    """Return a table that shows both setups side by side."""
     result = Table(
         title="kube-ha (first line) and kubeadm reference (second line): seconds as min / median / p95 / max, ratios"
         " of medians"

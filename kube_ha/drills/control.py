@@ -25,8 +25,6 @@ class Symptom(StrEnum):
 
 
 class Sign(BaseModel):
-    """A symptom and its minimum expected value."""
-
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     what: Symptom
@@ -42,7 +40,6 @@ class Control(Declared):
 
 
 def load(folder: Path = DECLARATIONS) -> Mapping[str, Control]:
-    """Return all declared controls by name. See `Declared.load`."""
     return Control.load(folder)
 
 

@@ -34,7 +34,6 @@ def define(api: Api, count: int) -> None:
 
 
 def definition(number: int) -> dict[str, Any]:
-    """Return a minimal CustomResourceDefinition."""
     group = f"group{number % GROUPS}.drill.kube-ha.dev"
     plural, kind = f"things{number}", f"Thing{number}"
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}

@@ -217,8 +217,6 @@ class Fault(Declared):
 
 @dataclass(frozen=True)
 class Machine:
-    """A cluster machine that a fault can target."""
-
     name: str
     role: str
     """One of master, member, balancer or worker."""
@@ -249,7 +247,6 @@ class View:
 
 
 def load(folder: Path = DECLARATIONS) -> Mapping[str, Fault]:
-    """Return all declared faults by name. See `Declared.load`."""
     return Fault.load(folder)
 
 

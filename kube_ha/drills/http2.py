@@ -1,6 +1,6 @@
-"""HTTP/2 as client-go's transport uses it: one connection for all requests, with its defaults for a silent one.
+"""An HTTP/2 client that behaves like client-go: one connection for all requests, with the same idle health check.
 
-Where the server does not offer HTTP/2 it is HTTP/1.1, as for client-go.
+Like client-go, it falls back to HTTP/1.1 if the server does not offer HTTP/2.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from kube_ha.drills.transport import Answer, Conversation, Message, Pool, Wire
 
 READ_IDLE_SECONDS: Final = 30.0
 PING_SECONDS: Final = 15.0
-"""A connection that is silent for the first is asked, and given up after the second (apimachinery's pkg/util/net)."""
+"""Time to wait for a reply to the ping that is sent after `READ_IDLE_SECONDS` (apimachinery's pkg/util/net)."""
 CHUNK: Final = 64 * 1024
 FRAME_HEADER: Final = 9
 GOAWAY: Final = 7
@@ -27,13 +27,11 @@ GOAWAY: Final = 7
 
 
 class GoneError(OSError):
-    """The connection ended, or the server ended the stream, before the answer was there."""
+    """The connection closed, or the server reset the stream, before the response was complete."""
 
 
 @dataclass
 class _Open:
-    """A request without an answer yet."""
-
     answer: asyncio.Future[Answer]
     status: int = 0
     body: bytearray = field(default_factory=bytearray)
@@ -54,40 +52,35 @@ class Session:
 
     @property
     def usable(self) -> bool:
-        """Whether it takes another request."""
         full = self._state.open_outbound_streams >= self._state.remote_settings.max_concurrent_streams
         return not (self._leaving or full or self._listener.done() or self._wire.dead)
 
     def begin(self, message: Message) -> int:
-        """Send a request; the number of its stream."""
-        number = self._state.get_next_available_stream_id()
+        """Send a request and return its stream ID."""
+        stream_id = self._state.get_next_available_stream_id()
         headers = [(":method", message.method), (":path", message.path), (":scheme", "https")]
         headers += [(":authority", message.host), *((name.lower(), text) for name, text in message.headers.items())]
-        self._open[number] = _Open(asyncio.get_running_loop().create_future())
-        self._state.send_headers(number, headers, end_stream=not message.content)
+        self._open[stream_id] = _Open(asyncio.get_running_loop().create_future())
+        self._state.send_headers(stream_id, headers, end_stream=not message.content)
         if message.content:
-            self._state.send_data(number, message.content, end_stream=True)
+            self._state.send_data(stream_id, message.content, end_stream=True)
         self._flush()
-        return number
+        return stream_id
 
     async def answer(self, number: int) -> Answer:
-        """The answer of a stream.
-
-        Raises:
-            GoneError: there will be none.
-        """
+        """Wait for the response on a stream. Raise StreamClosedError if the stream or connection closes first."""
         try:
             return await self._open[number].answer
         finally:
             self._open.pop(number, None)
 
     def cancel(self, number: int) -> None:
-        """Give a stream up; the others go on."""
+        """Cancel one stream without affecting the others."""
         if not self._listener.done():
             try:
                 self._state.reset_stream(number, ErrorCodes.CANCEL)
             except ProtocolError:
-                # It ended by itself.
+                # The stream is already closed.
                 return
             self._flush()
 
@@ -102,12 +95,12 @@ class Session:
             reason = f"{type(error).__name__}: {error}"
         finally:
             self._wire.abort()
-            for one in self._open.values():
-                if not one.answer.done():
-                    one.answer.set_exception(GoneError(reason))
+            for pending in self._open.values():
+                if not pending.answer.done():
+                    pending.answer.set_exception(GoneError(reason))
 
     async def _hear(self) -> bytes:
-        """The next data; a silent connection is pinged."""
+        """Read the next data. Send a ping if the connection is idle."""
         reader = self._wire.reader
         try:
             async with asyncio.timeout(READ_IDLE_SECONDS):
@@ -129,24 +122,24 @@ class Session:
 
     def _take(self, frame: bytes) -> None:
         if frame[3] == GOAWAY:
-            # The protocol lets open streams end after it; the library does not, so it is not told.
+            # HTTP/2 lets open streams finish after GOAWAY, but the h2 library does not. Hide the frame from h2.
             self._leaving = True
             return
         for event in self._state.receive_data(frame):
             match event:
-                case ResponseReceived(stream_id=number, headers=headers) if number in self._open:
-                    self._open[number].status = int(dict(headers)[b":status"])
-                case DataReceived(stream_id=number, data=part):
-                    self._state.acknowledge_received_data(event.flow_controlled_length or 0, number or 0)
-                    if number in self._open:
-                        self._open[number].body += part or b""
-                case StreamEnded(stream_id=number) if number in self._open:
-                    one = self._open[number]
-                    if not one.answer.done():
-                        one.answer.set_result(Answer(one.status, bytes(one.body), keep=True))
-                case StreamReset(stream_id=number, error_code=code) if number in self._open:
-                    if not self._open[number].answer.done():
-                        self._open[number].answer.set_exception(GoneError(f"the server reset the stream: {code}"))
+                case ResponseReceived(stream_id=stream_id, headers=headers) if stream_id in self._open:
+                    self._open[stream_id].status = int(dict(headers)[b":status"])
+                case DataReceived(stream_id=stream_id, data=part):
+                    self._state.acknowledge_received_data(event.flow_controlled_length or 0, stream_id or 0)
+                    if stream_id in self._open:
+                        self._open[stream_id].body += part or b""
+                case StreamEnded(stream_id=stream_id) if stream_id in self._open:
+                    pending = self._open[stream_id]
+                    if not pending.answer.done():
+                        pending.answer.set_result(Answer(pending.status, bytes(pending.body), keep=True))
+                case StreamReset(stream_id=stream_id, error_code=code) if stream_id in self._open:
+                    if not self._open[stream_id].answer.done():
+                        self._open[stream_id].answer.set_exception(GoneError(f"the server reset the stream: {code}"))
 
     def _flush(self) -> None:
         if data := self._state.data_to_send():
@@ -155,24 +148,22 @@ class Session:
 
 @dataclass
 class Stream:
-    """A stream of a session: one request."""
+    """One request on an HTTP/2 session."""
 
     session: Session
     number: int | None = None
 
     async def exchange(self, message: Message) -> Answer:
-        """See `Conversation`."""
         self.number = self.session.begin(message)
         return await self.session.answer(self.number)
 
     def abort(self) -> None:
-        """See `Conversation`."""
         if self.number is not None:
             self.session.cancel(self.number)
 
 
 class SharedPool(Pool):
-    """Requests share one connection, where the server speaks HTTP/2."""
+    """A pool whose requests share one connection if the server supports HTTP/2."""
 
     def __init__(self, host: str, port: int, tls: ssl.SSLContext) -> None:
         super().__init__(host, port, tls)
@@ -180,18 +171,18 @@ class SharedPool(Pool):
         self._connecting = asyncio.Lock()
 
     async def take(self) -> Conversation:
-        """A stream of the session, a new one where it takes no more; an HTTP/1.1 connection where that is spoken.
+        """Return an HTTP/2 stream, opening a new session if needed, or an HTTP/1.1 connection as a fallback.
 
         Raises:
-            ConnectError: TCP or TLS was not established.
+            ConnectError: The TCP or TLS connection failed.
         """
         if self.idle:
             return await super().take()
         async with self._connecting:
             if self._session is None or not self._session.usable:
-                wire = await self.connect()
-                protocol = wire.writer.get_extra_info("ssl_object").selected_alpn_protocol()
+                connection = await self.connect()
+                protocol = connection.writer.get_extra_info("ssl_object").selected_alpn_protocol()
                 if protocol != "h2":
-                    return wire
-                self._session = Session(wire)
+                    return connection
+                self._session = Session(connection)
             return Stream(self._session)

@@ -1,4 +1,4 @@
-"""The interface for injecting faults: the one seam between drills and a cloud."""
+"""The fault injection interface, which each cloud implements for drills."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -7,56 +7,56 @@ from kube_ha.drills.fault import Inject, Machine
 
 
 class InjectionError(Exception):
-    """The fault could not be made or undone; the message says what was asked and what came back."""
+    """A fault could not be injected or reverted. The message names the operation and the cause."""
 
 
 class Injector(Protocol):
-    """Every call raises `InjectionError` when it could not do what it says. `heal` undoes all of them."""
+    """Injects faults into one cluster. Every method raises `InjectionError` on failure. `heal` reverts all faults."""
 
     inside: bool
-    """Whether commands can be run on machines; where not, what members hold is read through API servers alone."""
+    """Whether commands can run on machines. If not, etcd data is verified only through the API servers."""
     recovery_seconds: float
-    """A cluster without full redundancy after this has not repaired itself."""
+    """Time limit for the cluster to return to full redundancy."""
 
     @property
     def probe_pace(self) -> float:
-        """How many times longer than usual the probe waits between requests, so as not to be the load itself."""
+        """Factor that lengthens the probe's request intervals, so that the probe does not overload the host."""
 
     def machines(self) -> Sequence[Machine]:
-        """Machines of the cluster, whether they run or not."""
+        """Return all machines of the cluster, including stopped machines."""
 
     def program(self) -> str:
-        """Hash of what the machines boot from (`conditions.program`)."""
+        """Return a hash of the machines' user data (see `conditions.user_data_hash`)."""
 
     def incarnation(self, machine: str) -> str:
-        """Identity of what runs as this machine now: another once it was replaced, empty while nothing runs."""
+        """Return the ID of the machine's current instance, or an empty string if none is running."""
 
     def unable(self, step: Inject) -> str | None:
-        """Why a step cannot be done here, in words; None when it can."""
+        """Return why this injector cannot perform a step, or None if it can."""
 
     def kill(self, machine: str) -> None:
-        """End a machine as if its power was cut: what its member had not synced is lost."""
+        """Stop a machine as if it lost power. Data that etcd has not synced is lost."""
 
     def power_off(self, machine: str) -> None:
-        """Shut a machine down gracefully; returns when it was told to."""
+        """Request a graceful shutdown and return without waiting for it."""
 
     def cut(self, target: str, how: str) -> None:
-        """Cut a machine or a zone off: `link`, `silent`, `one-way`; or a member's machine from the others': `peers`."""
+        """Cut off a machine or zone. `how` is `link`, `silent`, `one-way`, or `peers` (etcd members only)."""
 
     def signal(self, machine: str, program: str, signal: str) -> None:
         """Send a signal to every process of a program on a machine."""
 
     def wipe(self, machine: str) -> None:
-        """Lose the machine's volume, and the machine with it."""
+        """Destroy the machine and its volume."""
 
     def fill(self, machine: str) -> None:
-        """Fill the file system of the member's data."""
+        """Fill the file system that holds the etcd data."""
 
     def slow(self, machine: str, what: str) -> None:
-        """Make a machine's `link`, or the `disk` of its member's data, slow."""
+        """Slow down the machine's network link (`link`) or its etcd data disk (`disk`)."""
 
     def heal(self) -> None:
-        """Undo everything that can be undone; harmless when there is nothing."""
+        """Revert all reversible faults. This is safe to call when no fault is active."""
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
-        """Standard output of a command on a machine."""
+        """Run a command on a machine and return its standard output."""

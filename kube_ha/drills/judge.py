@@ -1,4 +1,4 @@
-"""From the client-visible outage to a verdict."""
+"""Evaluate the measurements of drill runs against SLOs and targets."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,19 +24,19 @@ from kube_ha.drills.verdict import Felt, Mark, MarkKind, Window, rates
 
 
 class Verdict(StrEnum):
-    """How a fault ended, from good to bad."""
+    """The result of a drill, ordered from best to worst."""
 
     PASSED = "passed"
     MISSED = "missed a target"
-    """Every floor held."""
+    """All SLOs were met, but a stricter target was missed."""
     VOID = "void"
-    """Nothing can be said: the load before the fault was not there."""
+    """The run is inconclusive, because the load before the fault was not valid."""
     FAILED = "failed"
 
 
 @dataclass(frozen=True)
 class Finding:
-    """One thing that keeps a fault from having passed."""
+    """A reason why a drill did not pass."""
 
     verdict: Verdict
     text: str
@@ -44,70 +44,70 @@ class Finding:
 
 @dataclass(frozen=True)
 class Run:
-    """One repeat of a fault: what was measured, and what was found afterwards."""
+    """The measurements and final checks of one run of a fault."""
 
     targets: tuple[str, ...]
-    """The targets, in order of the marks."""
+    """The machines or zones that were targeted, in the order of the marks."""
     marks: tuple[Mark, ...]
     baseline_seconds: float
     felt: tuple[Felt, ...]
     latency: Mapping[str, Latency]
-    """By operation, through the endpoint."""
+    """Latency through the endpoint, by operation."""
     durability: Durability
     broken_registers: tuple[str, ...]
     """Registers whose history is not linearizable."""
     redundancy_seconds: float | None
-    """From the last mark until nothing was missing any more; None: not within the time that was given."""
+    """Seconds from the last mark until full redundancy, or None if it was not restored in time."""
     missing: tuple[str, ...]
-    """The parts missing at the end."""
+    """Redundancy problems that remained at the end."""
     load_share: float | None
-    """Achieved share of the declared load before the fault; None without load."""
+    """Fraction of the declared load that was achieved before the fault, or None if there was no load."""
     probe_late: float
-    """Seconds by which the probe was later with a request than it meant to be, at most."""
+    """The probe's largest delay behind its schedule, in seconds."""
     taken: float = 0.0
-    """Share of this machine's processors that was taken before the fault, by whatever runs here."""
+    """CPU utilization of the whole host before the fault, from 0 to 1."""
     load_qps: int = 0
-    """Requests a second of the load beside the probe."""
+    """Requests per second of the background load."""
     served: tuple[Served, ...] = ()
-    """By verb, what API servers answered during the drill."""
+    """Requests that the API servers handled during the drill, by verb."""
 
     def windows(self, via: str, connection: str, operation: str) -> tuple[Window, ...]:
-        """The windows of one stream."""
-        return next(one.windows for one in self.felt if one.stream == f"{via}/{connection}/{operation}")
+        """Return the windows of one stream, one per mark."""
+        return next(result.windows for result in self.felt if result.stream == f"{via}/{connection}/{operation}")
 
     def after(self, index: int, via: str, *connections: str) -> list[Window]:
-        """The windows after a mark of all streams of these connections."""
-        wanted = tuple(f"{via}/{connection}" for connection in connections)
-        return [one.windows[index] for one in self.felt if one.stream.startswith(wanted)]
+        """Return the window after mark `index` for each stream with one of these connection types."""
+        prefixes = tuple(f"{via}/{connection}" for connection in connections)
+        return [result.windows[index] for result in self.felt if result.stream.startswith(prefixes)]
 
 
 def label(runs: Sequence[Run], index: int) -> str:
-    """A mark's label for all of these runs: targets are chosen anew in each, and named only where all agree."""
+    """Return the leading words that a mark's labels share in all runs. Targets can differ between runs."""
     words = []
-    for found in zip(*(run.marks[index].label.split() for run in runs), strict=False):
-        if len(set(found)) > 1:
+    for variants in zip(*(run.marks[index].label.split() for run in runs), strict=False):
+        if len(set(variants)) > 1:
             break
-        words.append(found[0])
+        words.append(variants[0])
     return " ".join(words)
 
 
 def worst(findings: Sequence[Finding]) -> Verdict:
-    """The verdict that findings amount to."""
+    """Return the worst verdict of the findings, or PASSED if there are none."""
     return max((finding.verdict for finding in findings), key=list(Verdict).index, default=Verdict.PASSED)
 
 
 def judge(fault: Fault, runs: Sequence[Run], floor: Floor | None) -> list[Finding]:
-    """The findings against a fault, over all its repeats."""
+    """Return the findings for all runs of a fault."""
     findings: list[Finding] = []
     for number, run in enumerate(runs, 1):
-        findings += [Finding(one.verdict, f"run {number}: {one.text}") for one in _run(fault, run, floor)]
-    said = [run for run in runs if not is_void(run)]
-    if fault.clients == APPLICATION and said:
-        findings += _targets(fault, said)
-    elif floor and not fault.outage and said:
-        findings += _targets(fault, said)
-        findings += _drill_latency(said)
-        findings += _served(said)
+        findings += [Finding(finding.verdict, f"run {number}: {finding.text}") for finding in _run(fault, run, floor)]
+    conclusive = [run for run in runs if not is_void(run)]
+    if fault.clients == APPLICATION and conclusive:
+        findings += _targets(fault, conclusive)
+    elif floor and not fault.outage and conclusive:
+        findings += _targets(fault, conclusive)
+        findings += _drill_latency(conclusive)
+        findings += _served(conclusive)
     return findings
 
 
@@ -115,114 +115,127 @@ def _run(fault: Fault, run: Run, floor: Floor | None) -> Iterator[Finding]:
     problems = list(void(run))
     yield from problems
     for member, names in run.durability.lost.items():
-        yield Finding(Verdict.FAILED, f"{len(names)} acknowledged writes are not in {member}, first {names[0]}")
+        yield Finding(
+            Verdict.FAILED, f"{len(names)} acknowledged writes are missing from {member}, starting with {names[0]}"
+        )
     if len(set(run.durability.hashes.values())) > 1:
-        yield Finding(Verdict.FAILED, f"members differ: HashKV {dict(run.durability.hashes)}")
+        yield Finding(Verdict.FAILED, f"etcd members have different data: HashKV {dict(run.durability.hashes)}")
     for register in run.broken_registers:
         yield Finding(Verdict.FAILED, f"the history of {register} is not linearizable")
     for problem in run.missing:
         yield Finding(Verdict.FAILED, f"full redundancy is not restored: {problem}")
-    # An outage says nothing if requests failed before the fault already; lost writes count all the same.
+    # Skip the outage limits if requests already failed before the fault. Lost writes always count.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
         yield from _floor(run, floor)
 
 
 def is_void(run: Run) -> bool:
-    """Whether nothing can be said of the outage in a run."""
     return any(void(run))
 
 
 def void(run: Run) -> Iterator[Finding]:
-    """Why nothing can be said of the outage in a run."""
+    """Yield the reasons why a run's outage measurement is inconclusive."""
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
-            Verdict.VOID, f"only {run.baseline_seconds:.1f} s before the fault, {MIN_BASELINE_SECONDS} needed"
+            Verdict.VOID,
+            f"the baseline before the fault lasted only {run.baseline_seconds:.1f} s (minimum"
+            f" {MIN_BASELINE_SECONDS} s)",
         )
     if run.probe_late > MAX_LATE_SECONDS:
         yield Finding(
-            Verdict.VOID, f"the probe was {run.probe_late:.2f} s late, {MAX_LATE_SECONDS} allowed: too busy a machine"
+            Verdict.VOID,
+            f"the host is too busy: the probe was {run.probe_late:.2f} s late (maximum {MAX_LATE_SECONDS} s)",
         )
     if run.taken > MAX_TAKEN:
         yield Finding(
             Verdict.VOID,
-            f"{run.taken:.0%} of this machine's processors were taken before the fault, {MAX_TAKEN:.0%} allowed: "
-            "client-visible outages measure the machine rather than the cluster; with PACE=3 clients ask less often",
+            f"host CPU utilization was {run.taken:.0%} before the fault (maximum {MAX_TAKEN:.0%}), so the"
+            " outage reflects the host and not the cluster. Use --pace 3 to send fewer requests",
         )
     shares: Mapping[str, float | None] = {**rates(run.felt), "load": run.load_share}
     for name, share in shares.items():
         if share is not None and share < MIN_ACHIEVED:
             yield Finding(
-                Verdict.VOID, f"{name} had {share:.0%} of its rate before the fault, {MIN_ACHIEVED:.0%} needed"
+                Verdict.VOID,
+                f"{name} reached only {share:.0%} of its request rate before the fault (minimum {MIN_ACHIEVED:.0%})",
             )
 
 
 def _floor(run: Run, floor: Floor) -> Iterator[Finding]:
-    for one in run.felt:
-        if not one.stream.startswith(f"{ENDPOINT}/"):
+    for result in run.felt:
+        if not result.stream.startswith(f"{ENDPOINT}/"):
             continue
-        for mark, window in zip(run.marks, one.windows, strict=True):
-            for what, seconds in (("longest gap", window.longest_gap), ("last failure", window.last_failure)):
+        for mark, window in zip(run.marks, result.windows, strict=True):
+            for metric, seconds in (("longest gap", window.longest_gap), ("last failure", window.last_failure)):
                 if seconds > floor.failover_seconds:
                     limit = floor.failover_seconds
                     yield Finding(
-                        Verdict.FAILED, f"{mark.label}: {what} {seconds:.1f} s on {one.stream}, floor {limit} s"
+                        Verdict.FAILED, f"{mark.label}: {metric} {seconds:.1f} s on {result.stream}, SLO {limit} s"
                     )
     yield from _latency(run)
 
 
 def _latency(run: Run) -> Iterator[Finding]:
-    """The SLO is judged over its own window of five minutes."""
-    promised = f"{PROMISED_SECONDS * 1000:.0f} ms"
-    for operation, one in run.latency.items():
-        if one.used > 1:
-            window = f"{one.slow} requests were slower or failed, of which {WINDOW_SECONDS:g} s allow {one.allowed:.0f}"
-            yield Finding(Verdict.FAILED, f"p99 of a {operation} over {promised}: {window}")
+    """Check the latency SLO over its five-minute window."""
+    slo_text = f"{PROMISED_SECONDS * 1000:.0f} ms"
+    for operation, latency in run.latency.items():
+        if latency.used > 1:
+            window = (
+                f"{latency.slow} requests were slower or failed, but only {latency.allowed:.0f} are allowed in"
+                f" {WINDOW_SECONDS:g} s"
+            )
+            yield Finding(Verdict.FAILED, f"p99 {operation} latency is over {slo_text}: {window}")
 
 
 def _drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
-    """Over the drill's own window, which is shorter than the SLO's, it is a target."""
+    """Check p99 latency over the drill. The drill is shorter than the SLO window, so this is only a target."""
     for operation in Operation:
-        found = [run.latency[operation].p99 for run in runs if operation in run.latency]
-        over = sum(seconds > PROMISED_SECONDS for seconds in found)
+        p99s = [run.latency[operation].p99 for run in runs if operation in run.latency]
+        over = sum(seconds > PROMISED_SECONDS for seconds in p99s)
         if over:
-            text = f"p99 of a {operation} from the fault to the end of the drill, in {over} of {len(found)} runs"
-            worst_of_them = f"{max(found) * 1000:.0f} ms at worst"
-            yield Finding(Verdict.MISSED, f"{text}: {worst_of_them}; target {PROMISED_SECONDS * 1000:.0f} ms")
+            text = (
+                f"p99 {operation} latency from the fault to the end of the drill was too high in {over} of"
+                f" {len(p99s)} runs"
+            )
+            worst_text = f"{max(p99s) * 1000:.0f} ms at worst"
+            yield Finding(Verdict.MISSED, f"{text}: {worst_text}; target {PROMISED_SECONDS * 1000:.0f} ms")
 
 
 def targets(fault: Fault, marks: int) -> list[Target]:
-    """The target of each of a run's marks, in order: declared, else the default of its kind.
+    """Return the target for each mark of a run: the declared target, or the default for the kind of mark.
 
-    A roll has a mark for each machine, and the same target for all of them.
+    A roll step has one mark per machine, all with the same target.
     """
-    judged = [step for step in fault.steps if isinstance(step, Inject | Heal)]
-    kinds = [MarkKind.HEAL if isinstance(step, Heal) else MarkKind.FAULT for step in judged]
-    wanted = [step.expect or TARGETS[kind] for step, kind in zip(judged, kinds, strict=True)]
-    machines = marks - len(judged) + 1
-    times = [machines if isinstance(step, Roll) else 1 for step in judged]
-    return [target for target, number in zip(wanted, times, strict=True) for _ in range(number)]
+    marked_steps = [step for step in fault.steps if isinstance(step, Inject | Heal)]
+    kinds = [MarkKind.HEAL if isinstance(step, Heal) else MarkKind.FAULT for step in marked_steps]
+    step_targets = [step.expect or TARGETS[kind] for step, kind in zip(marked_steps, kinds, strict=True)]
+    machines = marks - len(marked_steps) + 1
+    times = [machines if isinstance(step, Roll) else 1 for step in marked_steps]
+    return [target for target, number in zip(step_targets, times, strict=True) for _ in range(number)]
 
 
 def _targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
     for index, target in enumerate(targets(fault, len(runs[0].marks))):
-        done = label(runs, index)
+        mark_label = label(runs, index)
         last = [max(window.last_failure for window in run.after(index, fault.clients, Connection.NEW)) for run in runs]
-        # Those that wait for 1 s.
+        # Only new and kept connections count here. Both have a 1 s timeout.
         windows = [run.after(index, fault.clients, Connection.NEW, Connection.KEPT) for run in runs]
-        row = max(window.in_a_row for found in windows for window in found)
-        failed = max(sum(window.failed for window in found) for found in windows)
-        for what, found, wanted in (
-            ("s to the last failed new request, median", median(last), target.last_failure_median),
-            ("s to the last failed new request, at most", max(last), target.last_failure_max),
+        consecutive = max(window.in_a_row for measured in windows for window in measured)
+        failed = max(sum(window.failed for window in measured) for measured in windows)
+        for metric, measured, limit in (
+            ("s to the last failed new request (median)", median(last), target.last_failure_median),
+            ("s to the last failed new request (maximum)", max(last), target.last_failure_max),
             ("failed requests", failed, target.failed),
-            ("failed requests in a row", row, target.in_a_row),
+            ("consecutive failed requests", consecutive, target.in_a_row),
         ):
-            if wanted is not None and found > wanted:
-                yield Finding(Verdict.MISSED, f"{done}: {round(found, 2)} {what}; target {wanted}")
+            if limit is not None and measured > limit:
+                yield Finding(Verdict.MISSED, f"{mark_label}: {round(measured, 2)} {metric}; target {limit}")
 
 
 def _served(runs: Sequence[Run]) -> Iterator[Finding]:
-    for one in merged(run.served for run in runs):
-        if one.requests >= MIN_COUNTED and one.share < 0.99:
-            share = f"{one.share:.1%} of {one.requests} {one.verb}"
-            yield Finding(Verdict.MISSED, f"API servers answered {share} within {BUCKET_SECONDS:g} s; target 99%")
+    for served in merged(run.served for run in runs):
+        if served.requests >= MIN_COUNTED and served.share < 0.99:
+            share = f"{served.share:.1%} of {served.requests} {served.verb}"
+            yield Finding(
+                Verdict.MISSED, f"API servers completed {share} requests within {BUCKET_SECONDS:g} s; target 99%"
+            )

@@ -1,4 +1,4 @@
-"""Reads the server and the credentials from a kubeconfig."""
+"""Read the server address and credentials from a kubeconfig."""
 
 import base64
 import ssl
@@ -15,24 +15,22 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 @dataclass(frozen=True)
 class Access:
-    """An API endpoint and a client's credentials for it."""
-
     host: str
     port: int
     ca: str
-    """PEM."""
+    """CA certificate in PEM format."""
     certificate: str | None
-    """PEM; with `key`, or neither."""
+    """Client certificate in PEM format. It is used only together with `key`."""
     key: str | None
     token: str | None
 
     def tls(self, *protocols: str) -> ssl.SSLContext:
-        """A client context that trusts only the cluster's CA; it offers these protocols (ALPN), if any."""
+        """Return a client TLS context that trusts only the cluster CA and offers `protocols` through ALPN."""
         context = cluster_tls.trusting(self.ca)
         if protocols:
             context.set_alpn_protocols(list(protocols))
         if self.certificate and self.key:
-            # OpenSSL's interface takes a file only; this one is readable by its owner and gone at once.
+            # The ssl module loads certificates only from files. This file is private and is deleted immediately.
             with tempfile.NamedTemporaryFile("w", suffix=".pem") as chain:
                 chain.write(self.certificate + "\n" + self.key)
                 chain.flush()
@@ -40,15 +38,14 @@ class Access:
         return context
 
     def headers(self) -> dict[str, str]:
-        """Headers that every request carries."""
         return {"Authorization": f"Bearer {self.token}"} if self.token else {}
 
 
 def load(path: Path) -> Access:
-    """Endpoint and credentials of the current context of a kubeconfig.
+    """Return the endpoint and credentials of the kubeconfig's current context.
 
     Raises:
-        DrillError: not readable, or without what a drill needs.
+        DrillError: The file is unreadable, invalid or incomplete.
     """
     try:
         document = read_yaml(path)
@@ -57,28 +54,28 @@ def load(path: Path) -> Access:
         user = _named(document["users"], context["user"])["user"]
         server = urlsplit(cluster["server"])
     except OSError as error:
-        raise DrillError(f"{path}: cannot be read ({error.strerror}). Give --kubeconfig FILE.") from error
+        raise DrillError(f"cannot read {path}: {error.strerror}. Pass a kubeconfig with --kubeconfig FILE.") from error
     except UnreadableError as error:
-        raise DrillError(f"{error}: not a kubeconfig.") from error
+        raise DrillError(f"invalid kubeconfig: {error}.") from error
     except (KeyError, TypeError, LookupError) as error:
-        raise DrillError(f"{path}: not a kubeconfig with a current context ({error!r}).") from error
+        raise DrillError(f"{path}: expected a kubeconfig with a current context ({error!r}).") from error
     if server.scheme != "https" or not server.hostname:
-        raise DrillError(f"{path}: server is {cluster['server']!r}; a drill speaks https://host:port only.")
+        raise DrillError(f"{path}: invalid server {cluster['server']!r}. Expected https://host:port.")
     try:
         ca = _pem(path, cluster, "certificate-authority")
         certificate, key = _pem(path, user, "client-certificate"), _pem(path, user, "client-key")
     except (OSError, ValueError) as error:
-        raise DrillError(f"{path}: a certificate or key cannot be read: {error}.") from error
+        raise DrillError(f"{path}: cannot read a certificate or key: {error}.") from error
     token = user.get("token")
     if ca is None:
-        raise DrillError(f"{path}: the cluster has no certificate-authority; a drill trusts nothing else.")
+        raise DrillError(f"{path}: the cluster has no certificate-authority. Drills trust only the cluster's CA.")
     if token is None and (certificate is None or key is None):
-        raise DrillError(f"{path}: the user has neither a client certificate with its key nor a token.")
+        raise DrillError(f"{path}: the user needs a token, or a client certificate and key.")
     access = Access(server.hostname, server.port or 443, ca, certificate, key, token)
     try:
         access.tls()
     except ssl.SSLError as error:
-        raise DrillError(f"{path}: its certificates and key cannot be used: {error.reason or error}.") from error
+        raise DrillError(f"{path}: invalid certificate or key: {error.reason or error}.") from error
     return access
 
 

@@ -1,11 +1,13 @@
-"""How long requests took, against the SLO of a 99th percentile: over the fault, and over the SLO's own window.
+"""Evaluate request latency against the p99 SLO, both over the drill and over the SLO's five-minute window.
 
-A fault of 0.6 s in a drill of 30 s holds 2 % of its requests, so that the drill's own 99th percentile lies inside the
-fault, however short it was. Kubernetes defines its indicator over five minutes: "latency of mutating API calls for
-single objects for every (resource, verb) pair, measured as 99th percentile over last 5 minutes" (kubernetes/community,
-sig-scalability/slos/slos.md, details in slos/api_call_latency.md). Over such a window the SLO allows that one
-request in a hundred is slow; what is said of a fault is which part of that allowance it used. We are stricter in two
-ways: latencies count at the client, from the intended send; and what was not acknowledged was slow. Pure.
+A 0.6 s fault affects 2% of the requests in a 30 s drill, so even a very short fault determines the drill's p99.
+Kubernetes defines its SLI over five minutes: "latency of mutating API calls for single objects for every (resource,
+verb) pair, measured as 99th percentile over last 5 minutes" (kubernetes/community, sig-scalability/slos/slos.md and
+slos/api_call_latency.md). In that window, 1% of requests may be slow. Drills report how much of this latency budget a
+fault used.
+
+Drills are stricter than Kubernetes in two ways. Latency is measured at the client from the scheduled send time, and
+unacknowledged requests count as slow.
 """
 
 from bisect import bisect_left
@@ -18,52 +20,57 @@ from kube_ha.drills.record import ENDPOINT, Record
 from kube_ha.drills.verdict import percentile
 
 PROMISED_SECONDS: Final = 0.5
-"""What 99 of 100 requests must not exceed: half of Kubernetes' own limit for requests of one object."""
+"""The p99 latency SLO. It is half of the Kubernetes limit for single-object requests."""
 WINDOW_SECONDS: Final = 300.0
-"""Of Kubernetes' indicator."""
+"""Window of the Kubernetes latency SLI."""
 ALLOWED_SHARE: Final = 0.01
-"""The share of requests above a 99th percentile."""
+"""Fraction of requests that may exceed a p99 limit."""
 
 
 @dataclass(frozen=True)
 class Latency:
-    """How one operation did through the endpoint, whatever the client."""
+    """Latency of one operation through the endpoint, across all client types."""
 
     p99: float
-    """99th percentile of what was acknowledged from the first mark to the end of the drill, in seconds: of a short
-    drill it lies inside the fault."""
+    """p99 latency in seconds of the acknowledged requests from the first mark to the end of the drill."""
     slow: int
-    """Requests slower than the SLO or were not acknowledged, in the worst five minutes of the drill."""
+    """Number of requests that were slower than the SLO or unacknowledged, in the worst five minutes of the drill."""
     allowed: float
-    """How many of them the SLO allows in five minutes at the rate at which they were sent."""
+    """Number of slow requests that the SLO allows in five minutes at the drill's request rate."""
 
     @property
     def used(self) -> float:
-        """Share of the five minutes' allowance that was used; the SLO holds up to 1.
+        """Fraction of the five-minute latency budget that was used. The SLO is met up to 1.
 
-        Of a drill that was shorter, the rest of the five minutes is taken to be without a slow request.
+        For a shorter drill, the rest of the five minutes is assumed to have no slow requests.
         """
         return self.slow / self.allowed
 
 
 def latencies(records: Iterable[Record], first_mark: float) -> Mapping[str, Latency]:
-    """Latencies through the endpoint by operation; `first_mark` is when the harm began, in monotonic seconds."""
-    found: dict[str, list[Record]] = defaultdict(list)
+    """Return latencies through the endpoint by operation. `first_mark` is the fault's start in monotonic seconds."""
+    by_operation: dict[str, list[Record]] = defaultdict(list)
     for record in records:
         if record.via == ENDPOINT:
-            found[record.operation].append(record)
-    return {operation: _latency(asked, first_mark) for operation, asked in sorted(found.items())}
+            by_operation[record.operation].append(record)
+    return {operation: _latency(requests, first_mark) for operation, requests in sorted(by_operation.items())}
 
 
 def worst_window(times: Sequence[float]) -> int:
-    """Most of these sorted times that any five minutes hold."""
+    """Return the largest number of these sorted times that fall within any five minutes."""
     return max((bisect_left(times, begin + WINDOW_SECONDS) - index for index, begin in enumerate(times)), default=0)
 
 
 def _latency(records: Sequence[Record], first_mark: float) -> Latency:
-    after = [one.end - one.intended for one in records if one.acknowledged and one.intended >= first_mark]
-    slow = sorted(one.intended for one in records if not one.acknowledged or one.end - one.intended > PROMISED_SECONDS)
+    durations = [
+        request.end - request.intended for request in records if request.acknowledged and request.intended >= first_mark
+    ]
+    slow = sorted(
+        request.intended
+        for request in records
+        if not request.acknowledged or request.end - request.intended > PROMISED_SECONDS
+    )
     intended = [record.intended for record in records]
     seconds = max(intended) - min(intended)
     rate = len(records) / seconds if seconds else 1.0
-    return Latency(percentile(after, 0.99), worst_window(slow), ALLOWED_SHARE * WINDOW_SECONDS * rate)
+    return Latency(percentile(durations, 0.99), worst_window(slow), ALLOWED_SHARE * WINDOW_SECONDS * rate)

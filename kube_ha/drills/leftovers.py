@@ -1,4 +1,4 @@
-"""Removes the objects that a killed drill may have left in the API."""
+"""Clean up the API objects that a killed drill may have left behind."""
 
 from kube_ha.drills import application
 from kube_ha.drills.api import Api
@@ -7,10 +7,10 @@ from kube_ha.drills.drain import uncordon
 
 
 def clear(api: Api) -> None:
-    """Let pods on drained nodes again, and delete what drills defined and deployed; harmless when there is nothing.
+    """Uncordon drained nodes, and delete the drill's CRDs and test application if they exist.
 
     Raises:
-        ApiError: the API refused.
+        ApiError: The API rejected a request.
     """
     uncordon(api)
     forget(api)

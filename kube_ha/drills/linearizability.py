@@ -1,9 +1,9 @@
-"""Is a history of a register linearizable? Decided by zones, after Gibbons and Korach ("Testing Shared Memories").
+"""Check that a register's history is linearizable, with the zone algorithm of Gibbons and Korach.
 
-A register is written with values that are unique in the history and is read; it starts out as `None`. A write whose
-outcome is unknown may have happened at any time since it was sent, or never. Because values are unique, each read says
-which write it saw, and the answer takes sorting only, where a search over all orders, as Wing and Gong's, takes time
-exponential in what overlaps: an outage makes hundreds of writes overlap.
+A register starts as `None`, and every write uses a unique value. A write with an unknown outcome may have taken effect
+at any time after it was sent, or never. Because values are unique, each read identifies the write that it saw, and the
+check needs only sorting (see "Testing Shared Memories"). A search over all orders, such as Wing and Gong's, takes
+exponential time in the number of overlapping operations, and an outage makes hundreds of writes overlap.
 """
 
 from bisect import bisect_left
@@ -18,18 +18,19 @@ from kube_ha.drills.record import APPLICATION, Operation, Outcome, Record
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """An operation on one register: it took effect at one moment between `start` and `end`."""
+    """An operation on one register that took effect at some moment between `start` and `end`."""
 
     start: float
     end: float
-    """`inf` for a write that may take effect at any later time; never is as good as later than all reads."""
+    """End time, or `inf` for a write with an unknown outcome. Never taking effect equals taking effect after all reads.
+    """
     value: int | None
     write: bool
 
 
 def histories(records: Iterable[Record]) -> Mapping[str, Sequence[Event]]:
-    """One history per register, of what acknowledged reads saw and of writes that did or may have happened."""
-    found: dict[str, list[Event]] = defaultdict(list)
+    """Return each register's history: the acknowledged reads, and the writes that took effect or may have."""
+    by_register: dict[str, list[Event]] = defaultdict(list)
     for record in records:
         if record.operation is Operation.CREATE or record.sent is None or record.via == APPLICATION:
             continue
@@ -39,27 +40,27 @@ def histories(records: Iterable[Record]) -> Mapping[str, Sequence[Event]]:
             event = Event(record.sent, inf, record.value, write=True)
         else:
             continue
-        found[record.key].append(event)
-    return found
+        by_register[record.key].append(event)
+    return by_register
 
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """When the register had a value, as far as the operations on that value tell."""
+    """The time bounds within which the register held one value, derived from the operations on that value."""
 
     first_end: float
-    """By then the value was written: an operation on it ended."""
+    """Earliest end of an operation on the value. The value was written by this time."""
     last_start: float
-    """Still then the value was there: an operation on it started."""
+    """Latest start of an operation on the value. The value was not yet overwritten at this time."""
 
     @property
     def forward(self) -> bool:
-        """Whether the value was there from `first_end` to `last_start` for sure; else for one moment between them."""
+        """Whether the register held the value throughout the zone. Otherwise it held it at some moment in the zone."""
         return self.first_end < self.last_start
 
 
 def linearizable(history: Iterable[Event]) -> bool:
-    """Whether there is one order of the operations that respects real time and in which every read is right."""
+    """Return whether some order of the operations respects real time and explains every read."""
     values: dict[int | None, list[Event]] = defaultdict(list)
     for event in history:
         values[event.value].append(event)
@@ -75,15 +76,15 @@ def linearizable(history: Iterable[Event]) -> bool:
 
 
 def _compatible(zones: Iterable[Zone]) -> bool:
-    """Whether no two values had to be there at the same time."""
-    found = list(zones)
-    forward = sorted((zone for zone in found if zone.forward), key=lambda zone: zone.first_end)
+    """Return whether the zones never require the register to hold two values at once."""
+    all_zones = list(zones)
+    forward = sorted((zone for zone in all_zones if zone.forward), key=lambda zone: zone.first_end)
     if any(later.first_end < earlier.last_start for earlier, later in pairwise(forward)):
         return False
     begins = [zone.first_end for zone in forward]
-    for zone in found:
+    for zone in all_zones:
         before = bisect_left(begins, zone.last_start)
-        # The moment of this value lies between its last start and its first end: is there room beside the others?
+        # A backward zone needs one free moment, so it must not lie entirely inside a forward zone.
         if not zone.forward and before and zone.first_end < forward[before - 1].last_start:
             return False
     return True

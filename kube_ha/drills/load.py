@@ -1,6 +1,6 @@
-"""Load in the manner of kube-burner: objects from templates, iterations, a rate with a burst, churn.
+"""Background load in the style of kube-burner: object templates, iterations, a rate with a burst, and churn.
 
-One declaration serves both: our own small generator (`kube_ha.drills.generator`) and the configuration of the real one.
+The same declaration drives the built-in generator (`kube_ha.drills.generator`) and can be exported for kube-burner.
 """
 
 import json
@@ -18,54 +18,48 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 
 class ObjectTemplate(BaseModel):
-    """Objects that each iteration makes. `${iteration}` and `${replica}` are filled in, and make the names unique."""
+    """A template for objects that each iteration creates. Use `${iteration}` and `${replica}` to make names unique."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     collection: str
-    """Path of the collection in the API, e.g. /api/v1/namespaces/kube-ha-load/configmaps."""
+    """API path of the collection, such as /api/v1/namespaces/kube-ha-load/configmaps."""
     template: dict[str, Any]
     replicas: int = Field(default=1, ge=1)
 
     def fill(self, iteration: object, replica: object) -> dict[str, Any]:
-        """The object of one iteration and replica."""
-        # Nothing else that begins with a dollar is ours: a template may hold a script.
+        """Return the object for one iteration and replica."""
+        # Replace only these two placeholders, because a template may contain a script that uses `$`.
         text = json.dumps(self.template).replace("${iteration}", str(iteration)).replace("${replica}", str(replica))
         filled: dict[str, Any] = json.loads(text)
         return filled
 
 
 class Declaration(BaseModel):
-    """The objects to create, their rate, and their churn."""
+    """A load declaration: the objects to create and the request rate."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(pattern=r"^[a-z0-9-]+$")
     namespace: str
     iterations: int = Field(ge=1)
-    """How many sets of objects exist at a time."""
+    """Number of object sets that exist at the same time."""
     qps: int = Field(gt=0)
-    """Requests a second."""
+    """Requests per second."""
     burst: int = Field(ge=1)
-    """How many requests may be caught up with at once after a delay."""
+    """Maximum number of requests to send at once to catch up after a delay."""
     objects: tuple[ObjectTemplate, ...] = Field(min_length=1)
 
 
 @dataclass(frozen=True)
 class Request:
-    """One request of the load."""
-
     method: str
     path: str
     body: dict[str, Any] | None
 
 
 def load(path: Path) -> Declaration:
-    """The declaration in a YAML file.
-
-    Raises:
-        DrillError: not one.
-    """
+    """Read a load declaration from a YAML file. Raise DrillError if the file is unreadable or invalid."""
     try:
         return Declaration.model_validate(read_yaml(path))
     except UnreadableError as error:
@@ -75,18 +69,14 @@ def load(path: Path) -> Declaration:
 
 
 def times(declaration: Declaration, factor: int) -> Declaration:
-    """The same load, `factor` times as fast.
-
-    Raises:
-        DrillError: not once or more.
-    """
+    """Return the load with its rate and burst multiplied by `factor`. Raise DrillError if `factor` is below 1."""
     if factor < 1:
-        raise DrillError(f"--times {factor}: a load runs once as fast as it is declared, or more.")
+        raise DrillError(f"--times {factor}: expected 1 or more.")
     return declaration.model_copy(update={"qps": declaration.qps * factor, "burst": declaration.burst * factor})
 
 
 def requests(declaration: Declaration) -> Iterator[Request]:
-    """The requests of the load, without end: all iterations are made, then churned, the oldest first."""
+    """Yield requests forever: create all iterations, then delete and recreate them, oldest first."""
     for turn in count():
         iteration = turn % declaration.iterations
         for kind in declaration.objects:
@@ -98,7 +88,7 @@ def requests(declaration: Declaration) -> Iterator[Request]:
 
 
 def kube_burner(declaration: Declaration, seconds: float) -> dict[str, str]:
-    """The same load as files of kube-burner: file name → content; it churns for `seconds`."""
+    """Return kube-burner configuration files for the load, by file name. The job churns for `seconds`."""
     templates = {
         f"{declaration.name}-{number}.yml": yaml.safe_dump(kind.fill("{{.Iteration}}", "{{.Replica}}"))
         for number, kind in enumerate(declaration.objects)

@@ -1,4 +1,4 @@
-"""Faults of the local cloud: through its supervisor, and inside its machines."""
+"""Inject faults into a local stack, through the local cloud's supervisor and by running commands on machines."""
 
 import subprocess
 from collections.abc import Iterator, Sequence
@@ -20,13 +20,13 @@ from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers.keepalived import INTERFACE
 
 SLOW_LINK: Final = ("rate", "1mbit", "burst", "10kb", "latency", "200ms")
-"""Of the machine's own interface, outwards; what waits for longer is dropped. The kernel's token bucket (tc-tbf(8))."""
+"""Token bucket parameters (tc-tbf(8)) for a machine's outgoing traffic. Packets that wait longer are dropped."""
 FILLER: Final = Paths().etcd_volume / "drill-filler"
 FILL: Final = f"""
 fallocate --length "$(df --output=avail --block-size=1 {FILLER.parent} | tail -n 1)" {FILLER}
 cat /dev/zero >> {FILLER} 2>/dev/null || sync
 """
-"""Takes at once what is free to all, and then, by writing, what is kept for root: ends when nothing is left to take."""
+"""Script that fills the disk. It allocates the available space, then writes into the space reserved for root."""
 PROGRAMS: Final = (
     "etcd",
     "kube-apiserver",
@@ -36,13 +36,13 @@ PROGRAMS: Final = (
     "keepalived",
 )
 COMMANDS: Final = {"haproxy": "haproxy|nginx|envoy"}
-"""On the load balancers whichever of them runs."""
+"""Process name patterns. The program `haproxy` matches any proxy that a load balancer may run."""
 CROWDED_PACE: Final = 2.5
 SEARCH: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 class LocalInjector:
-    """The machines of one stack of the local cloud."""
+    """Fault injector for one stack of the local cloud."""
 
     inside = True
     recovery_seconds = 180.0
@@ -52,75 +52,70 @@ class LocalInjector:
         self._client = Client()
         self._faults = Faults(stack, self._client)
         self._harmed: set[str] | None = None
-        """Machines that `heal` has to enter; None: all of them, since a drill before may have left something."""
+        """Machines on which `heal` must run commands. None means all, because an earlier drill may have left faults."""
 
     def machines(self) -> Sequence[Machine]:
-        """See `Injector`."""
         views = self._views()
         if not views:
-            raise InjectionError(f"stack {self._stack!r} has no machines in the local cloud. Run `make up` first.")
+            raise InjectionError(
+                f"stack {self._stack!r} has no machines in the local cloud. Run `kube-ha up --stack"
+                f" {self._stack}` first."
+            )
         external = any(view.role == "member" for view in views)
-        carriers = "member" if external else "master"
+        etcd_role = "member" if external else "master"
         return [
-            Machine(view.machine, view.role, view.zone, view.address, member=view.role == carriers) for view in views
+            Machine(view.machine, view.role, view.zone, view.address, member=view.role == etcd_role) for view in views
         ]
 
     @property
     def probe_pace(self) -> float:
-        """See `Injector`."""
         return CROWDED_PACE if crowded(len(self._views())) else 1.0
 
     def program(self) -> str:
-        """See `Injector`."""
         if rolling := [view.machine for view in self._views() if view.template != view.desired_template]:
-            raise InjectionError(f"{', '.join(rolling)} of stack {self._stack}: not yet what the stack says; wait.")
+            raise InjectionError(
+                f"stack {self._stack} is still updating {', '.join(rolling)}. Wait for the update to finish."
+            )
         with _explained():
-            specs = [one["spec"] for one in self._client.resources() if one["owner"]["stack"] == self._stack]
+            specs = [
+                resource["spec"] for resource in self._client.resources() if resource["owner"]["stack"] == self._stack
+            ]
         return program(spec["user_data"] for spec in specs if "user_data" in spec)
 
     def incarnation(self, machine: str) -> str:
-        """See `Injector`."""
         return next((view.instance for view in self._views() if view.machine == machine and view.init_pid), "")
 
     def unable(self, step: Inject) -> str | None:
-        """See `Injector`."""
         return None
 
     def kill(self, machine: str) -> None:
-        """See `Injector`."""
         with _explained():
-            # One that is gone already has nothing left to lose.
+            # A machine that has already stopped has no unsynced data.
             with suppress(FileNotFoundError, ProcessLookupError):
                 disk.lose_unsynced(_volume_of(self._pid(machine)))
             self._faults.kill(machine)
 
     def power_off(self, machine: str) -> None:
-        """See `Injector`."""
         with _explained():
             self._faults.power_off(machine)
 
     def cut(self, target: str, how: str) -> None:
-        """See `Injector`."""
         with _explained():
             self._faults.cut(target, CutKind(how))
 
     def signal(self, machine: str, program: str, signal: str) -> None:
-        """See `Injector`."""
         self._harm(machine)
         self.run(machine, "pkill", f"-{signal}", "--exact", _command_name(program))
 
     def wipe(self, machine: str) -> None:
-        """See `Injector`."""
         with _explained():
             self._faults.wipe(self._volume(machine))
 
     def fill(self, machine: str) -> None:
-        """See `Injector`."""
         self._harm(machine)
         self.run(machine, "sh", "-c", FILL, timeout=120)
 
     def slow(self, machine: str, what: str) -> None:
-        """See `Injector`."""
         self._harm(machine)
         pid = self._pid(machine)
         if what == "link":
@@ -130,33 +125,32 @@ class LocalInjector:
             disk.throttle(_volume_of(pid), pid, disk.SLOW_WRITES)
 
     def heal(self) -> None:
-        """See `Injector`."""
         views = self._views()
         if not views:
             return
         disk.unthrottle()
         with _explained():
             self._faults.heal()
-        # Entering ten machines takes both cores for a third of a second, in which a zone that was cut off returns.
-        harmed = [view for view in views if view.init_pid and (self._harmed is None or view.machine in self._harmed)]
+        # Visit only affected machines. Entering ten machines loads two cores for 0.3 s, just as a cut-off zone
+        # recovers.
+        affected = [view for view in views if view.init_pid and (self._harmed is None or view.machine in self._harmed)]
         self._harmed = set()
-        if harmed:
-            with ThreadPoolExecutor(max_workers=len(harmed)) as pool:
-                list(pool.map(self._heal_inside, harmed))
+        if affected:
+            with ThreadPoolExecutor(max_workers=len(affected)) as pool:
+                list(pool.map(self._heal_inside, affected))
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
-        """See `Injector`."""
         with _explained():
             return _run(self._faults.command(machine, "env", SEARCH, *command), timeout=timeout)
 
     def _heal_inside(self, view: MachineView) -> None:
-        """Continue stopped programs, free the disk, end slowness."""
+        """Resume paused programs, delete the filler file, and remove the link throttle."""
         programs = "|".join(map(_command_name, PROGRAMS))
         try:
             self.run(view.machine, "sh", "-c", f"rm -f {FILLER}; pkill -CONT --exact '{programs}' || true")
             _run([*_network_of(view.init_pid or 0), "tc", "qdisc", "replace", "dev", INTERFACE, "root", "noqueue"])
         except InjectionError:
-            # A machine that dies meanwhile needs none of it any more; another is tried again by the next heal.
+            # A machine that has stopped needs no healing. For any other machine, the next `heal` tries again.
             self._harm(view.machine)
 
     def _harm(self, machine: str) -> None:
@@ -164,7 +158,7 @@ class LocalInjector:
             self._harmed.add(machine)
 
     def _views(self) -> list[MachineView]:
-        # Asking a cloud that is not there would start its supervisor.
+        # Querying an empty local cloud would start its supervisor.
         if not self._client.has_anything:
             return []
         with _explained():
@@ -174,7 +168,7 @@ class LocalInjector:
         for view in self._views():
             if view.machine == machine and view.init_pid:
                 return view.init_pid
-        raise InjectionError(f"machine {machine} of stack {self._stack} does not run.")
+        raise InjectionError(f"machine {machine} of stack {self._stack} is not running.")
 
     def _volume(self, machine: str) -> str:
         with _explained():
@@ -192,7 +186,7 @@ def _slots(resources: Sequence[dict[str, Any]], stack: str) -> Iterator[dict[str
 
 
 def _command_name(program: str) -> str:
-    """A program as the kernel names its processes: a pattern for pkill."""
+    """Return the pkill pattern for a program. The kernel truncates process names to 15 characters."""
     return COMMANDS.get(program, program[:15])
 
 
@@ -201,7 +195,7 @@ def _network_of(pid: int) -> list[str]:
 
 
 def _volume_of(pid: int) -> Path:
-    """The path of the member's volume in the machine with this init, as seen from the host."""
+    """Return the host path of the etcd volume in the machine whose init process is `pid`."""
     return Path(f"/proc/{pid}/root") / Paths().etcd_volume.relative_to("/")
 
 
@@ -215,10 +209,10 @@ def _explained() -> Iterator[None]:
 
 def _run(command: Sequence[str], *, timeout: float = 20) -> str:
     try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=timeout)
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=timeout)
     except (OSError, subprocess.TimeoutExpired) as error:
         raise InjectionError(f"{' '.join(command)}: {error}") from error
-    if done.returncode:
-        said = (done.stderr or done.stdout).strip()
-        raise InjectionError(f"{' '.join(command)}: exit code {done.returncode}: {said[-500:]}")
-    return done.stdout
+    if result.returncode:
+        output = (result.stderr or result.stdout).strip()
+        raise InjectionError(f"{' '.join(command)}: exit code {result.returncode}: {output[-500:]}")
+    return result.stdout

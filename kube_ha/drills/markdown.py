@@ -1,4 +1,4 @@
-"""A campaign as Markdown: the table that docs/drill-results.md has, and what did not hold. Pure."""
+"""Render drill results as Markdown: the results table, followed by violated SLOs and missed targets."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -12,11 +12,11 @@ COLUMNS: Final = (
     "fault",
     "runs",
     "last failed new request",
-    "after the heal",
-    "longest gap of writes",
+    "after healing",
+    "longest write gap",
     "failed: new / kept / patient, %",
     "p99: create / write / read, ms",
-    "of five minutes' slow requests",
+    "latency budget used",
     "full redundancy: median / worst",
     "lost",
 )
@@ -24,19 +24,24 @@ NOTHING: Final = "\N{EN DASH}"
 
 
 def page(summaries: Sequence[Summary]) -> str:
-    """The table, seconds as min / median / max, and below it what it adds up to; p99 is the worst run's."""
+    """Return the table and its totals. Seconds are shown as min / median / max, and p99 is from the worst run."""
     lines = [_line(COLUMNS), "|---" * len(COLUMNS) + "|"]
     for summary in summaries:
         for number, (fault, heal) in enumerate(pairs(summary.rows)):
             name = summary.fault.title if number == 0 else f"… {fault.label}"
-            runs, *drill = _whole(summary) if number == 0 else [""] * 5
-            felt = (_seconds(fault.last_failure), _after(heal, summary), _seconds(fault.longest_gap), _failed(fault))
-            lines.append(_line((name, runs, *felt, *drill)))
+            runs, *run_cells = _whole(summary) if number == 0 else [""] * 5
+            outage_cells = (
+                _seconds(fault.last_failure),
+                _after(heal, summary),
+                _seconds(fault.longest_gap),
+                _failed(fault),
+            )
+            lines.append(_line((name, runs, *outage_cells, *run_cells)))
     return "\n".join([*lines, "", *_verdict(summaries)]) + "\n"
 
 
 def pairs(rows: Sequence[Row]) -> Iterator[tuple[Row, Row | None]]:
-    """Each fault with the heal that follows it, if one does."""
+    """Yield each fault row with the heal row that follows it, or with None."""
     for number, row in enumerate(rows):
         if row.kind is MarkKind.FAULT:
             following = rows[number + 1] if number + 1 < len(rows) else None
@@ -53,7 +58,7 @@ def _seconds(found: Spread) -> str:
 
 
 def _after(heal: Row | None, summary: Summary) -> str:
-    """In how many runs a new request failed after the heal, and the last of them at worst."""
+    """Format the number of runs in which a new request failed after healing, and the latest such failure."""
     if heal is None:
         return NOTHING
     return f"{heal.failing} of {summary.runs or summary.void}: {heal.last_failure.high:.2f}" if heal.failing else "0"
@@ -64,29 +69,29 @@ def _failed(row: Row) -> str:
 
 
 def _whole(summary: Summary) -> list[str]:
-    """The columns about whole runs: how many, p99, share of five minutes, redundancy, what was lost."""
+    """Return the cells that cover whole runs: run count, p99, latency budget, time to redundancy and lost writes."""
     p99 = {operation: seconds.high for operation, seconds, _ in summary.latency}
-    again = summary.redundancy
+    redundancy = summary.redundancy
     return [
         counted(summary),
         " / ".join(f"{p99[operation] * 1000:.0f}" if operation in p99 else NOTHING for operation in Operation),
         f"{summary.used.middle * 100:.0f} / {summary.used.high * 100:.0f} %",
-        f"{again.middle:.1f} / {again.high:.1f}" if again else "never",
+        f"{redundancy.middle:.1f} / {redundancy.high:.1f}" if redundancy else "never",
         f"{summary.lost} of {summary.acknowledged}",
     ]
 
 
 def _verdict(summaries: Sequence[Summary]) -> Iterator[str]:
-    """Totals; then floors and targets that did not hold, apart from each other."""
-    runs, void = sum(one.runs for one in summaries), sum(one.void for one in summaries)
-    lost, acknowledged = sum(one.lost for one in summaries), sum(one.acknowledged for one in summaries)
-    yield f"{runs} runs, {void} void; {lost} of {acknowledged} acknowledged writes are lost."
+    """Yield the totals, then the findings grouped by verdict."""
+    runs, inconclusive = sum(summary.runs for summary in summaries), sum(summary.void for summary in summaries)
+    lost, acknowledged = sum(summary.lost for summary in summaries), sum(summary.acknowledged for summary in summaries)
+    yield f"{runs} valid runs, {inconclusive} inconclusive. {lost} of {acknowledged} acknowledged writes were lost."
     for verdict, title in (
-        (Verdict.FAILED, "Floors that did not hold"),
-        (Verdict.VOID, "Runs that say nothing"),
-        (Verdict.MISSED, "Targets that were missed"),
+        (Verdict.FAILED, "Violated SLOs"),
+        (Verdict.VOID, "Inconclusive runs"),
+        (Verdict.MISSED, "Missed targets"),
     ):
-        found = [(one.fault.name, finding.text) for one in summaries for finding in one.findings
+        findings = [(summary.fault.name, finding.text) for summary in summaries for finding in summary.findings
                  if finding.verdict is verdict]  # fmt: skip
-        yield f"\n{title}: {'' if found else 'none'}"
-        yield from (f"- {name}: {text}" for name, text in found)
+        yield f"\n{title}: {'' if findings else 'none'}"
+        yield from (f"- {name}: {text}" for name, text in findings)

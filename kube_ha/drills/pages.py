@@ -1,4 +1,4 @@
-"""The report's page of finished drills: their records read and drawn."""
+"""Build the HTML report from finished drills and their saved records."""
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
@@ -18,23 +18,23 @@ def page(
     scenario: str,
     limit: Floor | None,
 ) -> str:
-    """The page of all drills in `found`, by fault; `summaries` are in the same order."""
-    drilled = [one for runs in found.values() for one in runs]
-    cpu = max((one.trace.probe_cpu for one in drilled), default=0.0)
-    qps = max((one.run.load_qps for one in drilled), default=0)
-    about = [
+    """Return the report for `results`, which holds the runs by fault. `summaries` are in the same order."""
+    all_results = [result for runs in found.values() for result in runs]
+    cpu = max((result.trace.probe_cpu for result in all_results), default=0.0)
+    qps = max((result.run.load_qps for result in all_results), default=0)
+    facts = [
         f"stack {stack}, scenario {scenario}",
-        f"{len(drilled)} runs, finished {_when(drilled)}",
-        f"the probe sends {max((_rate(one) for one in drilled), default=0):.0f} requests/s"
-        f" and took at most {cpu:.0%} of a core",
-        f"load of {qps} requests/s beside it" if qps else "no load beside it",
-        f"floors: no lost write{_of(limit)}",
+        f"{len(all_results)} runs, finished {_when(all_results)}",
+        f"the probe sent {max((_rate(result) for result in all_results), default=0):.0f} requests/s and used at most"
+        f" {cpu:.0%} of a core",
+        f"background load of {qps} requests/s" if qps else "no background load",
+        f"SLOs: no lost writes{_of(limit)}",
     ]
-    shown = [
-        report.Shown(summary, [_figure(number, one) for number, one in enumerate(found[summary.fault.name], 1)])
+    sections = [
+        report.Shown(summary, [_figure(number, result) for number, result in enumerate(found[summary.fault.name], 1)])
         for summary in summaries
     ]
-    return report.render(stack, about, shown)
+    return report.render(stack, facts, sections)
 
 
 def _of(limit: Floor | None) -> str:
@@ -44,13 +44,12 @@ def _of(limit: Floor | None) -> str:
 
 
 def _when(drilled: Sequence[Drilled]) -> str:
-    """From the first run to the last."""
-    times = sorted(datetime.fromtimestamp(one.at, UTC).strftime("%Y-%m-%d %H:%M") for one in drilled)
+    times = sorted(datetime.fromtimestamp(result.at, UTC).strftime("%Y-%m-%d %H:%M") for result in drilled)
     return f"{times[0]} to {times[-1]} UTC" if times else "never"
 
 
 def _rate(drilled: Drilled) -> float:
-    return sum(one.baseline.intended_rate for one in drilled.run.felt)
+    return sum(stream.baseline.intended_rate for stream in drilled.run.felt)
 
 
 def _figure(number: int, drilled: Drilled) -> tuple[str, str]:

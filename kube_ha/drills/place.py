@@ -1,4 +1,4 @@
-"""The drilled cluster: a stack of the local cloud, or a cluster of a cloud by its inventory."""
+"""The cluster that drills run on: a local stack, or a cloud cluster described by an inventory file."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,40 +14,38 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 
 class Inventory(BaseModel):
-    """A cluster in an account that the credentials of the environment are for."""
+    """A cloud cluster in the account that the environment's credentials give access to."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     cloud: Literal["aws"]
     region: str = Field(min_length=1)
     cluster: str = Field(min_length=1)
-    """The stack: value of the tag `kube-ha:cluster` of all that is its own."""
+    """Stack name, which is the value of the `kube-ha:cluster` tag on the cluster's resources."""
 
 
 def read_inventory(path: Path) -> Inventory:
-    """The inventory in a file.
-
-    Raises:
-        DrillError: not one; names the file and the key.
-    """
+    """Read an inventory file. Raise DrillError, naming the file and the key, if it is unreadable or invalid."""
     try:
         return Inventory.model_validate(read_yaml(path))
     except (OSError, UnreadableError, ValidationError) as error:
-        raise DrillError(f"{path}: an inventory says cloud (aws), region and cluster: {words(error)}") from error
+        raise DrillError(
+            f"{path}: expected an inventory with cloud (aws), region and cluster: {words(error)}"
+        ) from error
 
 
 @dataclass(frozen=True)
 class Place:
-    """A stack of the local cloud; with an inventory, what that says instead."""
+    """A local stack, or the cloud cluster in `inventory` if that is set."""
 
     stack: str
     inventory: Path | None = None
 
     def injector(self, kubeconfig: Path) -> Injector:
-        """Its fault injector.
+        """Return the fault injector for the cluster.
 
         Raises:
-            DrillError, InjectionError: there is no such place, or it is another clone's.
+            DrillError, InjectionError: The cluster is not found, or the stack belongs to another checkout.
         """
         if self.inventory is None:
             try:
@@ -55,25 +53,25 @@ class Place:
             except ownership.StrangerError as error:
                 raise InjectionError(str(error)) from None
             return LocalInjector(self.stack)
-        # An SDK takes most of a second to import, which drills of the local cloud do not need.
+        # Import here, because the AWS SDK takes almost a second to load and local drills do not need it.
         from kube_ha.drills.aws import connect  # noqa: PLC0415
 
-        listed = read_inventory(self.inventory)
-        return connect(listed.region, listed.cluster, kubeconfig)
+        inventory = read_inventory(self.inventory)
+        return connect(inventory.region, inventory.cluster, kubeconfig)
 
 
 def place(stack: str, listed: Path | None, harm: str | None) -> Place:
-    """The place that is meant; one with an inventory only if `harm` names its cluster.
+    """Return the cluster selected by the command-line options. With an inventory, `harm` must name its cluster.
 
     Raises:
-        DrillError: it does not, or there is no inventory to be read.
+        DrillError: `harm` does not match, or the inventory is invalid.
     """
     if listed is None:
         return Place(stack)
     cluster = read_inventory(listed).cluster
     if harm != cluster:
         raise DrillError(
-            f"--harm: got {harm or 'nothing'}; machines of cluster {cluster!r} are stopped and cut off only with"
-            f" --harm {cluster}."
+            f"drills stop and disconnect machines of cluster {cluster!r}. To confirm, pass --harm {cluster}"
+            f" (got {harm or 'nothing'})."
         )
     return Place(cluster, listed)

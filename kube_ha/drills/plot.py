@@ -1,4 +1,4 @@
-"""One drill as an SVG: availability of every stream, latency, leaders and what was done, over one time axis. Pure."""
+"""Draw one drill as an SVG: stream availability, latency, etcd leaders and fault events on a shared time axis."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -20,18 +20,18 @@ MILLISECONDS: Final = (1, 10, 100, 1000, 10000)
 
 
 class Axis:
-    """Monotonic seconds → x; the zero that people read is the first mark."""
+    """Maps monotonic seconds to x coordinates. Labels are relative to the first mark."""
 
     def __init__(self, start: float, end: float, zero: float) -> None:
         self.start, self.end, self.zero = start, end, zero
 
     def x(self, at: float) -> float:
-        """Horizontal position, kept inside the plot."""
+        """Return the x coordinate of a time, clamped to the plot."""
         share = (min(max(at, self.start), self.end) - self.start) / (self.end - self.start)
         return round(LEFT + share * (WIDTH - LEFT), 1)
 
     def ticks(self) -> Iterator[tuple[float, str]]:
-        """Positions and labels of about ten round times."""
+        """Yield the positions and labels of about ten round times."""
         length = self.end - self.start
         step = next((step for step in (1, 2, 5, 10, 20, 30, 60, 120) if length / step <= 14), 300)
         first = int((self.start - self.zero) // step) + 1
@@ -46,7 +46,7 @@ def draw(
     start: float,
     end: float,
 ) -> str:
-    """The drill as an SVG element, styled by the page that it is in."""
+    """Return the drill as an SVG element. The containing page provides the styles."""
     axis = Axis(start, end, marks[0].at)
     streams: dict[str, list[Record]] = defaultdict(list)
     for record in records:
@@ -56,11 +56,11 @@ def draw(
     height = bottom + LATENCY_HEIGHT + 44
     parts = [f'<svg viewBox="0 0 {WIDTH} {height}" role="img" aria-label="Availability and latency over time">']
     parts += _faults(axis, marks, end, height - 20)
-    for row, (name, found) in enumerate(sorted(streams.items())):
-        parts += _availability(axis, name, found, TOP + ROW * row)
+    for row, (name, stream_records) in enumerate(sorted(streams.items())):
+        parts += _availability(axis, name, stream_records, TOP + ROW * row)
     parts += _leaders(axis, leaders, TOP + ROW * len(streams))
-    through = [record for record in records if record.via == "endpoint"]
-    parts += _latency(axis, latencies(through, start, end), bottom + 22)
+    endpoint_records = [record for record in records if record.via == "endpoint"]
+    parts += _latency(axis, latencies(endpoint_records, start, end), bottom + 22)
     parts += [f'<text class="tick" x="{x}" y="{height - 6}">{label}</text>' for x, label in axis.ticks()]
     return "".join([*parts, "</svg>"])
 
@@ -72,7 +72,7 @@ def _faults(axis: Axis, marks: Sequence[Mark], end: float, height: float) -> Ite
         if mark.kind is MarkKind.FAULT:
             yield f'<rect class="during" x="{x}" y="24" width="{width:.1f}" height="{height - 24:.1f}"/>'
         yield f'<line class="{mark.kind}" x1="{x}" x2="{x}" y1="20" y2="{height}"/>'
-        # Labels of marks that follow each other closely would lie on each other on one line.
+        # Alternate between two lines, so that labels of close marks do not overlap.
         yield f'<text class="mark" x="{x}" y="{10 + 10 * (number % 2)}">{escape(mark.label)}</text>'
 
 
@@ -105,6 +105,6 @@ def _latency(axis: Axis, found: Sequence[Latency], y: float) -> Iterator[str]:
         at = height(tick / 1000)
         yield f'<line class="grid" x1="{LEFT}" x2="{WIDTH}" y1="{at}" y2="{at}"/>'
         yield f'<text class="row" x="{LEFT - 8}" y="{at + 4}">{tick} ms</text>'
-    for kind, values in (("p50", [one.p50 for one in found]), ("p99", [one.p99 for one in found])):
-        points = " ".join(f"{axis.x(one.at)},{height(value)}" for one, value in zip(found, values, strict=True))
+    for kind, values in (("p50", [point.p50 for point in found]), ("p99", [point.p99 for point in found])):
+        points = " ".join(f"{axis.x(point.at)},{height(value)}" for point, value in zip(found, values, strict=True))
         yield f'<polyline class="{kind}" points="{points}"/>'

@@ -1,7 +1,7 @@
-"""The open-loop probe: requests sent at intended times, whatever became of the last answer.
+"""The open-loop probe. It sends requests on a fixed schedule, without waiting for earlier responses.
 
-A process of its own (`python -m kube_ha.drills.probe`), so that what the drill does never delays a request. The plan
-comes as one JSON line on standard input; the probe runs until standard input ends, and so never outlives its drill.
+The probe is a separate process (`python -m kube_ha.drills.probe`), so the drill's own work never delays a request. It
+reads its plan as one JSON line on standard input and runs until standard input closes, so it cannot outlive the drill.
 """
 
 import asyncio
@@ -24,26 +24,27 @@ from kube_ha.drills.transport import Answer, ConnectError, Conversation, Message
 
 NAMESPACE: Final = "kube-ha-drill"
 REGISTERS: Final = 4
-"""Few enough that clients meet in one register, enough that patches rarely conflict."""
+"""Number of registers: few enough that clients share them, and enough that patches rarely conflict."""
 LABEL: Final = "kube-ha.dev/drill"
-"""Which part of a drill's objects one belongs to."""
+"""Label that groups a drill's objects."""
 HEALTH: Final = "/health"
 """The path that the application's clients request."""
 JOURNALS: Final = 4
-"""Parts of the journal: an API server deletes what has a label one after another, and so several parts at once."""
+"""Number of journal partitions. An API server deletes a labeled set sequentially, so partitions allow parallel cleanup.
+"""
 
 STAGGER_SECONDS: Final = 0.004
-"""Between the first requests of two streams: those of one interval would otherwise come all at once."""
+"""Offset between streams, so that streams with the same interval do not send at the same moment."""
 
 PRIORITY: Final = -15
-"""Niceness, where that is allowed: a client on a machine of its own would not wait for the cluster's processes."""
+"""Nice value, applied if permitted. A real client would not compete with the cluster's processes for CPU."""
 
 TIMEOUTS: Final = {Connection.NEW: 1.0, Connection.KEPT: 1.0, Connection.PATIENT: 60.0}
 
 
 @dataclass(frozen=True)
 class Stream:
-    """Requests of one kind, one every `interval` seconds."""
+    """A sequence of identical requests, one every `interval` seconds."""
 
     via: str
     host: str
@@ -52,28 +53,26 @@ class Stream:
     operation: Operation
     interval: float
     timeout: float | None = None
-    """Seconds to wait for an answer. The default depends on the kind of connection."""
+    """Seconds to wait for a response. The default depends on the connection type."""
 
 
 @dataclass(frozen=True)
 class Plan:
-    """The probe's streams of requests, and the file for its records."""
-
     kubeconfig: str
     records: str
     streams: tuple[Stream, ...]
 
 
 def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace: float = 1.0) -> tuple[Stream, ...]:
-    """The streams of a drill.
+    """Return the request streams of a drill.
 
-    Through the endpoint every 50 ms, a write and a read in turn, for clients with new and with kept connections; what
-    only explains (each master by itself, patient clients) less often. Twice as much takes the last quarter of two cores
-    that hold a whole region, and the drill would measure a machine that is full (measured). For the same reason `pace`
-    makes all intervals longer where a region has more machines than that.
+    Clients with new and with kept connections each alternate a write and a read through the endpoint every 50 ms.
+    Diagnostic streams (patient clients, and direct requests to each control plane node) are slower. Twice this rate
+    would saturate a two-core host that runs the whole cluster, and the drill would then measure the host. For the same
+    reason, `pace` lengthens all intervals for larger clusters.
     """
     host, port = endpoint
-    through = [
+    endpoint_streams = [
         Stream(ENDPOINT, host, port, Connection.NEW, Operation.CREATE, 0.1),
         Stream(ENDPOINT, host, port, Connection.NEW, Operation.READ, 0.1),
         Stream(ENDPOINT, host, port, Connection.KEPT, Operation.WRITE, 0.1),
@@ -81,37 +80,34 @@ def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace
         Stream(ENDPOINT, host, port, Connection.PATIENT, Operation.WRITE, 0.4),
         Stream(ENDPOINT, host, port, Connection.PATIENT, Operation.READ, 0.4),
     ]
-    at = [
+    direct_streams = [
         Stream(name, *address, Connection.NEW, operation, 1.0)
         for name, address in sorted(masters.items())
         for operation in (Operation.WRITE, Operation.READ)
     ]
-    return tuple(replace(stream, interval=stream.interval * pace) for stream in (*through, *at))
+    return tuple(replace(stream, interval=stream.interval * pace) for stream in (*endpoint_streams, *direct_streams))
 
 
 def of_application(address: str, port: int, pace: float) -> tuple[Stream, ...]:
-    """The streams of an application's clients."""
     kinds = (Connection.NEW, Connection.KEPT)
     return tuple(Stream(APPLICATION, address, port, kind, Operation.READ, 0.1 * pace) for kind in kinds)
 
 
 def register(number: int) -> str:
-    """Name of the ConfigMap that is a register."""
     return f"register-{number % REGISTERS}"
 
 
 def journal(value: int) -> str:
-    """Label of the part of the journal that an entry is in."""
+    """Return the label value of the journal partition for an entry."""
     return f"journal-{value % JOURNALS}"
 
 
 def entry(value: int) -> str:
-    """Name of the ConfigMap that is an entry of the journal."""
     return f"entry-{value:08d}"
 
 
 class Probe:
-    """Runs streams and writes their records."""
+    """Sends the requests of streams and writes their records."""
 
     def __init__(self, access: kubeconfig.Access, output: TextIO) -> None:
         self._tls: ssl.SSLContext = access.tls()
@@ -121,10 +117,10 @@ class Probe:
         self._values: Iterator[int] = itertools.count(1)
         self._running: set[asyncio.Task[None]] = set()
         self.late = 0.0
-        """Seconds by which a request was begun later than intended, at most: what the probe itself adds."""
+        """The largest delay behind the schedule, in seconds. This is the error that the probe itself adds."""
 
     async def drive(self, stream: Stream, first: float) -> None:
-        """Start one request of `stream` at each intended time from `first` on, for ever."""
+        """Start one request of `stream` at each scheduled time from `first` onward, until cancelled."""
         pool = self._pool(stream)
         for turn in itertools.count():
             intended = first + turn * stream.interval
@@ -140,7 +136,7 @@ class Probe:
         return Pool(stream.host, stream.port, None if stream.via == APPLICATION else self._tls)
 
     async def end(self) -> None:
-        """Give up what is open, and have it on record."""
+        """Cancel the pending requests and record them."""
         for task in self._running:
             task.cancel()
         await asyncio.gather(*self._running)
@@ -150,11 +146,11 @@ class Probe:
         key = entry(written) if stream.operation is Operation.CREATE and written else register(turn)
         message = self._message(stream, key, written)
         attempt = Attempt(pool, stream.connection)
-        outcome, detail, answer = await attempt.run(message, stream.timeout or TIMEOUTS[stream.connection])
+        outcome, detail, response = await attempt.run(message, stream.timeout or TIMEOUTS[stream.connection])
         end = time.monotonic()
         value = written
-        if answer is not None and stream.operation is Operation.READ and stream.via != APPLICATION:
-            value = register_value(answer.json())
+        if response is not None and stream.operation is Operation.READ and stream.via != APPLICATION:
+            value = register_value(response.json())
         self._output.write(
             Record(
                 stream.via,
@@ -187,13 +183,13 @@ class Probe:
 
 
 def register_value(configmap: dict[str, Any]) -> int | None:
-    """The value in a register's ConfigMap; None before the first write."""
+    """Return the value in a register's ConfigMap, or None before the first write."""
     value = configmap.get("data", {}).get("value")
     return None if value is None else int(value)
 
 
 class Attempt:
-    """One request on one connection; knows afterwards whether it was ever sent."""
+    """One request on one connection. `sent` is the send time, or None if the request was never sent."""
 
     def __init__(self, pool: Pool, connection: Connection) -> None:
         self._pool = pool
@@ -202,26 +198,26 @@ class Attempt:
         self.sent: float | None = None
 
     async def run(self, message: Message, seconds: float) -> tuple[Outcome, str, Answer | None]:
-        """Outcome, detail, and the answer if it was a good one."""
+        """Return the outcome, a detail text, and the response if it was successful."""
         try:
             async with asyncio.timeout(seconds):
-                answer = await self._exchange(message)
+                response = await self._exchange(message)
         except TimeoutError:
-            return self._end(Outcome.TIMED_OUT, f"no answer in {seconds:g} s" if self.sent else "no connection")
+            return self._end(Outcome.TIMED_OUT, f"no response within {seconds:g} s" if self.sent else "no connection")
         except ConnectError as error:
             return self._end(Outcome.REFUSED, str(error))
         except (OSError, EOFError, ValueError) as error:
             return self._end(Outcome.UNKNOWN, f"{type(error).__name__}: {error}")
         except asyncio.CancelledError:
-            # The drill is over; swallowed so that a write that may still happen is in the history.
-            return self._end(Outcome.UNKNOWN, "open when the drill ended")
-        if self._kept and answer.keep and self._wire:
+            # The drill is over. Suppress the cancellation, so that the history includes a write that may still happen.
+            return self._end(Outcome.UNKNOWN, "pending when the drill ended")
+        if self._kept and response.keep and self._wire:
             self._pool.give_back(self._wire)
         elif self._wire:
             self._wire.abort()
-        if 200 <= answer.status < 300:
-            return Outcome.ACKNOWLEDGED, str(answer.status), answer
-        return (Outcome.REFUSED if answer.status < 500 else Outcome.UNKNOWN), str(answer.status), None
+        if 200 <= response.status < 300:
+            return Outcome.ACKNOWLEDGED, str(response.status), response
+        return (Outcome.REFUSED if response.status < 500 else Outcome.UNKNOWN), str(response.status), None
 
     async def _exchange(self, message: Message) -> Answer:
         self._wire = await (self._pool.take() if self._kept else self._pool.connect())
@@ -235,48 +231,46 @@ class Attempt:
 
 
 async def run(plan: Plan) -> Probe:
-    """Probe until standard input ends; what is still open then is recorded as unknown. The probe that did it."""
+    """Run the probe until standard input closes, and return it. Pending requests are recorded as unknown."""
     with Path(plan.records).open("w", encoding="utf-8", buffering=1) as output:
         probe = Probe(kubeconfig.load(Path(plan.kubeconfig)), output)
         start = time.monotonic() + 0.1
         async with asyncio.TaskGroup() as group:
-            drives = [
+            tasks = [
                 group.create_task(
                     probe.drive(stream, start + stream.interval * (number % 2) / 2 + STAGGER_SECONDS * number)
                 )
                 for number, stream in enumerate(plan.streams)
             ]
             await asyncio.to_thread(sys.stdin.read)
-            for drive in drives:
-                drive.cancel()
+            for task in tasks:
+                task.cancel()
         await probe.end()
     return probe
 
 
 def encode(plan: Plan) -> str:
-    """A plan as the one line that the probe reads."""
     return json.dumps(asdict(plan)) + "\n"
 
 
 def decode(line: str) -> Plan:
-    """The plan in a line of `encode`."""
     document = json.loads(line)
-    made = (
+    decoded_streams = (
         Stream(
             **(stream | {"connection": Connection(stream["connection"]), "operation": Operation(stream["operation"])})
         )
         for stream in document["streams"]
     )
-    return Plan(document["kubeconfig"], document["records"], tuple(made))
+    return Plan(document["kubeconfig"], document["records"], tuple(decoded_streams))
 
 
 def main() -> None:
-    """Read the plan, probe, and say on standard output what that took, without the start of the interpreter."""
+    """Run the plan from standard input. Print the CPU usage, excluding interpreter startup, and the largest delay."""
     plan = decode(sys.stdin.readline())
     begin, started = time.monotonic(), time.process_time()
     with contextlib.suppress(OSError):
         os.setpriority(os.PRIO_PROCESS, 0, PRIORITY)
-        # The probe is a session of its own, and among sessions the kernel weighs by this instead (sched(7)).
+        # The probe has its own session, and the kernel schedules sessions by their autogroup nice value (sched(7)).
         Path("/proc/self/autogroup").write_text(str(PRIORITY), encoding="ascii")
     probe = asyncio.run(run(plan))
     seconds = time.monotonic() - begin

@@ -1,4 +1,4 @@
-"""Reading back from every etcd member what was acknowledged."""
+"""Read the acknowledged writes back from every etcd member."""
 
 import json
 import time
@@ -30,22 +30,22 @@ CATCH_UP_SECONDS: Final = 20.0
 
 
 def read_back(records: Iterable[Record], cluster: Cluster, injector: Injector) -> Durability:
-    """The acknowledged entries that each member holds, and whether all members hold the same.
+    """Check that every member has all acknowledged entries and that all members have the same data.
 
-    If no member can be asked directly, each API server is asked instead.
+    If commands cannot run on the machines, query each API server instead.
 
     Raises:
-        InjectionError, ApiError: a member, or an API server, cannot be asked.
+        InjectionError, ApiError: A member or API server cannot be queried.
     """
     entries = journal.acknowledged(records)
     if not injector.inside:
-        return journal.compare(entries, {one.name: _listed(one, cluster) for one in cluster.of("master")}, {})
+        return journal.compare(entries, {master.name: _listed(master, cluster) for master in cluster.of("master")}, {})
     members = [machine for machine in cluster.machines if machine.member]
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
         hashes = _hashes(members, injector, pool)
-        listed = pool.map(partial(_entries, injector), members)
-        held = {member.name: names for member, names in zip(members, listed, strict=True)}
-    return journal.compare(entries, held, hashes)
+        entry_sets = pool.map(partial(_entries, injector), members)
+        stored = {member.name: names for member, names in zip(members, entry_sets, strict=True)}
+    return journal.compare(entries, stored, hashes)
 
 
 def _listed(master: Machine, cluster: Cluster) -> frozenset[str]:
@@ -55,26 +55,26 @@ def _listed(master: Machine, cluster: Cluster) -> frozenset[str]:
 
 
 def _entries(injector: Injector, member: Machine) -> frozenset[str]:
-    """Entries that this member itself has, whatever the others have."""
-    listed = _etcdctl(member, injector, "get", PREFIX, "--prefix", "--keys-only", "--consistency=s")
-    return frozenset(line.rsplit("/", 1)[1] for line in listed.splitlines() if line)
+    """Return the entries in this member's own data, using a serializable read."""
+    output = _etcdctl(member, injector, "get", PREFIX, "--prefix", "--keys-only", "--consistency=s")
+    return frozenset(line.rsplit("/", 1)[1] for line in output.splitlines() if line)
 
 
 def _hashes(members: list[Machine], injector: Injector, pool: ThreadPoolExecutor) -> dict[str, int]:
-    """HashKV of each member at a revision that all have; comparable only once all compacted equally far."""
-    until = time.monotonic() + CATCH_UP_SECONDS
+    """Return each member's HashKV at a common revision. Retry until all have the same compaction revision."""
+    deadline = time.monotonic() + CATCH_UP_SECONDS
     revision = max(status["header"]["revision"] for status in pool.map(partial(_status, injector), members))
     while True:
         try:
-            found = list(pool.map(partial(_hash, injector, revision), members))
+            responses = list(pool.map(partial(_hash, injector, revision), members))
         except InjectionError:
-            # A member that has not caught up with the revision refuses; it is given the time to.
-            if time.monotonic() > until:
+            # A member rejects the request until it has caught up with the revision.
+            if time.monotonic() > deadline:
                 raise
             time.sleep(0.5)
             continue
-        if len({answer.get("compact_revision") for answer in found}) == 1 or time.monotonic() > until:
-            return {member.name: answer["hash"] for member, answer in zip(members, found, strict=True)}
+        if len({response.get("compact_revision") for response in responses}) == 1 or time.monotonic() > deadline:
+            return {member.name: response["hash"] for member, response in zip(members, responses, strict=True)}
         time.sleep(0.5)
 
 
@@ -84,9 +84,9 @@ def _status(injector: Injector, member: Machine) -> dict[str, Any]:
 
 
 def _hash(injector: Injector, revision: int, member: Machine) -> dict[str, Any]:
-    said = _etcdctl(member, injector, "endpoint", "hashkv", f"--rev={revision}", "-w", "json")
-    answer: dict[str, Any] = json.loads(said)[0]["HashKV"]
-    return answer
+    output = _etcdctl(member, injector, "endpoint", "hashkv", f"--rev={revision}", "-w", "json")
+    response: dict[str, Any] = json.loads(output)[0]["HashKV"]
+    return response
 
 
 def _etcdctl(member: Machine, injector: Injector, *words: str) -> str:

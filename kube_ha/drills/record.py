@@ -1,4 +1,4 @@
-"""The probe's output: one record per request, on disk as it ends."""
+"""The probe's output: one record per request, written to disk when the request ends."""
 
 import json
 from collections.abc import Iterator
@@ -8,61 +8,58 @@ from pathlib import Path
 from typing import Final
 
 ENDPOINT: Final = "endpoint"
-"""How records name the load balancers' address, which clients of the API use."""
+"""Value of `Record.via` for requests through the cluster's API endpoint."""
 APPLICATION: Final = "application"
-"""How they name an application on the workers."""
+"""Value of `Record.via` for requests to the test application on the workers."""
 
 
 class Outcome(StrEnum):
-    """How a request ended, as its client knows it."""
+    """The outcome of a request, as seen by the client."""
 
     ACKNOWLEDGED = "acknowledged"
-    """A 2xx answer: a write is durable from here on."""
+    """The response was 2xx. A write must be durable from this point on."""
     REFUSED = "refused"
-    """Never sent (no connection), or answered 4xx: a write did not happen."""
+    """The request was never sent, or the response was 4xx. A write did not happen."""
     TIMED_OUT = "timed out"
-    """No answer in the client's time. A write that was sent may have happened, or may still."""
+    """No response arrived before the timeout. A write that was sent may have happened or may still happen."""
     UNKNOWN = "unknown"
-    """The connection broke after the request was sent, or the answer was 5xx. A write may have happened."""
+    """The connection broke after the request was sent, or the response was 5xx. A write may have happened."""
 
 
 class Operation(StrEnum):
-    """A request's kind."""
-
     CREATE = "create"
-    """A new object of its own: its key must be in every member afterwards (the journal)."""
+    """Create a journal entry. Every etcd member must contain its key afterwards."""
     WRITE = "write"
-    """Sets a register to a value that nobody else ever writes."""
+    """Set a register to a unique value."""
     READ = "read"
-    """Reads a register."""
 
 
 class Connection(StrEnum):
-    """The kind of client."""
+    """The way a client uses connections."""
 
     NEW = "new"
-    """TCP and TLS anew for every request, 1 s for all of it."""
+    """A new TCP and TLS connection for each request, with a total timeout of 1 s."""
     KEPT = "kept"
-    """Connections are reused; 1 s a request; a connection that timed out is closed."""
+    """Reused connections, with a 1 s timeout per request. A connection is closed after a timeout."""
     PATIENT = "patient"
-    """One HTTP/2 connection is shared and a request has 60 s: a client of client-go with its defaults."""
+    """One shared HTTP/2 connection, with a 60 s timeout per request, like client-go with its defaults."""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One request. Times are seconds of the machine's monotonic clock, equal in all processes."""
+    """One request. Times are seconds on the host's monotonic clock, which all processes share."""
 
     via: str
-    """`endpoint`, `application`, or the master's name that was asked directly."""
+    """Destination: `endpoint`, `application`, or the name of a control plane node that was queried directly."""
     connection: Connection
     operation: Operation
     key: str
     value: int | None
-    """Written, or read; None for a read without an answer or of a register never written."""
+    """The value written or read. None for a failed read or for a register that was never written."""
     intended: float
-    """When the open-loop schedule wanted it sent: latencies count from here."""
+    """Scheduled send time. Latency is measured from this time."""
     sent: float | None
-    """When the request was handed to an established connection; None: it never was."""
+    """Time when the request was passed to an established connection, or None if it was never sent."""
     end: float
     outcome: Outcome
     detail: str
@@ -70,26 +67,21 @@ class Record:
 
     @property
     def stream(self) -> str:
-        """Name of the stream: who was asked, on which kind of connection, for what."""
+        """Stream name, as destination/connection/operation."""
         return f"{self.via}/{self.connection}/{self.operation}"
 
     @property
     def acknowledged(self) -> bool:
-        """Whether the client got what it asked for."""
         return self.outcome is Outcome.ACKNOWLEDGED
 
     def line(self) -> str:
-        """The record as one line of a records file."""
+        """Encode the record as one line of a records file."""
         fields = [getattr(self, name) for name in self.__slots__]
         return json.dumps(fields, separators=(",", ":")) + "\n"
 
 
 def parse(line: str) -> Record:
-    """The record in one line of a records file.
-
-    Raises:
-        ValueError: the line is not a record.
-    """
+    """Parse one line of a records file. Raise ValueError if the line is invalid."""
     via, connection, operation, key, value, intended, sent, end, outcome, detail = json.loads(line)
     return Record(
         via, Connection(connection), Operation(operation), key, value, intended, sent, end, Outcome(outcome), detail
@@ -97,7 +89,7 @@ def parse(line: str) -> Record:
 
 
 def read(path: Path) -> Iterator[Record]:
-    """The records in a file, in the order in which the requests ended; a torn last line is left out."""
+    """Yield a file's records in the order in which the requests ended. An incomplete last line is skipped."""
     with path.open(encoding="utf-8") as lines:
         for line in lines:
             if line.endswith("\n"):

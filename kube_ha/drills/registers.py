@@ -1,4 +1,4 @@
-"""The objects that a drill works on: registers and the journal, before and after."""
+"""Create, read and delete the ConfigMaps that a drill uses as registers and journal entries."""
 
 import http.client
 import time
@@ -15,23 +15,23 @@ from kube_ha.waiting import retried
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"
-"""Label of the registers."""
+"""Label value of the registers."""
 PARTS: Final = (REGISTER, *map(probe.journal, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
 RETRY_SECONDS: Final = 0.5
 PATIENCE: Final = 60.0
 REQUEST_SECONDS: Final = 60.0
-"""When an API server gives a request up; one request deletes the journal entry by entry."""
+"""The API server's own request timeout. One delete request removes journal entries one at a time."""
 CLEAR_SECONDS: Final = 300.0
-"""For several of them: on a busy machine thousands of entries take longer than one, and what is deleted is deleted."""
+"""Time limit for all delete attempts. On a busy host, deleting thousands of entries takes several requests."""
 
 
 def prepare(api: Api) -> None:
-    """A namespace with registers that were never written, and an empty journal.
+    """Create the drill's namespace with empty registers and an empty journal.
 
     Raises:
-        UnreadyError: the credentials may not do that.
-        UnhealthyError: the API does not answer.
+        UnreadyError: The credentials lack permission.
+        UnhealthyError: A request failed for another reason.
     """
     try:
         api.ensure("/api/v1/namespaces", {"metadata": {"name": probe.NAMESPACE}})
@@ -40,16 +40,12 @@ def prepare(api: Api) -> None:
             metadata = {"name": probe.register(number), "labels": {probe.LABEL: REGISTER}}
             api.call("POST", CONFIGMAPS, {"metadata": metadata})
     except ApiError as error:
-        kind = UnreadyError if error.status in FORBIDDEN else UnhealthyError
-        raise kind(f"a drill needs to write ConfigMaps in namespace {probe.NAMESPACE}: {error}") from error
+        error_type = UnreadyError if error.status in FORBIDDEN else UnhealthyError
+        raise error_type(f"cannot write the drill's ConfigMaps in namespace {probe.NAMESPACE}: {error}") from error
 
 
 def clear(api: Api) -> None:
-    """Remove every register and entry of the journal.
-
-    Raises:
-        ApiError: the API did not.
-    """
+    """Delete all registers and journal entries. Raise ApiError on failure."""
     with ThreadPoolExecutor(max_workers=len(PARTS)) as pool:
         list(pool.map(partial(_clear, api), PARTS))
 
@@ -60,10 +56,10 @@ def _clear(api: Api, part: str) -> None:
 
 
 def final_reads(cluster: Cluster) -> Sequence[Record]:
-    """Each register as each master has it when all is over: part of the history.
+    """Read every register from every control plane node after the drill, to complete the histories.
 
     Raises:
-        ApiError: a master does not answer within a minute.
+        ApiError: A node did not respond within a minute.
     """
     reads = []
     for master in cluster.of("master"):
@@ -71,22 +67,24 @@ def final_reads(cluster: Cluster) -> Sequence[Record]:
         for number in range(probe.REGISTERS):
             key, begin = probe.register(number), time.monotonic()
             value = probe.register_value(_patiently(api, f"{CONFIGMAPS}/{key}"))
-            how = (Connection.NEW, Operation.READ)
+            request_type = (Connection.NEW, Operation.READ)
             end = time.monotonic()
-            reads.append(Record(master.name, *how, key, value, begin, begin, end, Outcome.ACKNOWLEDGED, "final"))
+            reads.append(
+                Record(master.name, *request_type, key, value, begin, begin, end, Outcome.ACKNOWLEDGED, "final")
+            )
     return reads
 
 
 def _patiently(api: Api, path: str) -> Any:
-    """Read it, with retries while the node is coming back."""
-    until = time.monotonic() + PATIENCE
+    """Read an object, retrying while the node recovers."""
+    deadline = time.monotonic() + PATIENCE
     while True:
         try:
             return api.call("GET", path)
         except ApiError as error:
             if error.status == http.client.NOT_FOUND:
-                # A cluster that lost even the register reads as one that never wrote to it; its history says so.
+                # Treat a lost register as never written. The linearizability check then reports the loss.
                 return {}
-            if time.monotonic() > until:
+            if time.monotonic() > deadline:
                 raise
         time.sleep(0.5)

@@ -1,4 +1,4 @@
-"""The report: one HTML file that needs nothing else, readable at a glance."""
+"""Render the drill report as one self-contained HTML file."""
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
@@ -49,63 +49,61 @@ PAGE: Final = Template(
     '<h1>$headline</h1><p class="dim">$about</p>$worst$table$key$faults</html>\n'
 )
 
-HELD: Final = "Every floor and every target held."
+HELD: Final = "All SLOs and targets were met."
 HELD_IN_AN_OUTAGE: Final = (
-    "An outage is expected: nothing was lost, and all came back; the client-visible outage is not judged."
+    "No data was lost and the cluster recovered. This fault is expected to cause an outage, so the outage is"
+    " not evaluated."
 )
 KEY: Final = (
     '<p class="key dim"><span><i style="background:var(--ok)"></i>all requests acknowledged</span>'
     '<span><i style="background:var(--some)"></i>some</span><span><i style="background:var(--bad)"></i>none</span>'
     '<span><i style="background:#3478c6"></i>p50</span><span><i style="background:#b44fc4"></i>p99 latency</span>'
-    "<span>shaded: the fault lasts</span></p>"
-    '<p class="dim">Failed: a floor, which is an SLO, did not hold. Missed a target: every floor held, a goal'
-    " of our own did not. Void: the load or the probe was not there, so client-visible outage is unknown. New, kept"
-    " and patient are clients that connect for each request, that keep connections and wait 1 s, and that have the"
-    " defaults of client-go. None: no request failed.</p>"
+    "<span>shaded: the fault is active</span></p>"
+    '<p class="dim">Failed: an SLO was violated. Missed a target: all SLOs were met, but a stricter goal was not.'
+    " Void: the run is inconclusive, because the load or the probe did not keep its rate. New clients connect for"
+    " each request. Kept clients reuse connections and have a 1 s timeout. Patient clients use the defaults of"
+    " client-go. None: no request failed.</p>"
 )
 
 
 @dataclass(frozen=True)
 class Shown:
-    """A fault on the page."""
-
     summary: Summary
     figures: Sequence[tuple[str, str]]
-    """Caption and SVG of each run that is shown."""
+    """Caption and SVG of each run."""
 
 
 def render(title: str, about: Sequence[str], shown: Sequence[Shown]) -> str:
-    """The page; `about` are facts of the whole drill (what was drilled, when, at which load)."""
+    """Return the HTML page. `facts` describe the whole session, such as the stack, the time and the load."""
     return PAGE.substitute(
         title=escape(title),
         style=STYLE,
         headline=_headline(shown),
         about=" · ".join(escape(fact) for fact in about),
-        worst=_worst([one.summary for one in shown]),
-        table=_table([one.summary for one in shown]),
+        worst=_worst([section.summary for section in shown]),
+        table=_table([section.summary for section in shown]),
         key=KEY,
-        faults="".join(_fault(one) for one in shown),
+        faults="".join(_fault(section) for section in shown),
     )
 
 
 def _headline(shown: Sequence[Shown]) -> str:
-    counts: Mapping[Verdict, int] = Counter(one.summary.verdict for one in shown)
+    counts: Mapping[Verdict, int] = Counter(section.summary.verdict for section in shown)
     worst_first = reversed(list(Verdict))
-    return ", ".join(f"{counts[verdict]} {verdict}" for verdict in worst_first if counts[verdict]) or "nothing drilled"
+    return ", ".join(f"{counts[verdict]} {verdict}" for verdict in worst_first if counts[verdict]) or "no drills run"
 
 
 def badge(verdict: Verdict) -> str:
-    """A verdict as a coloured word."""
     return f'<span class="badge {verdict.split()[0]}">{verdict}</span>'
 
 
 def _worst(summaries: Sequence[Summary]) -> str:
-    """Failed and void findings, before anything else."""
+    """Render the failed and inconclusive findings, which appear at the top of the page."""
     return "".join(
-        f"<p>{badge(finding.verdict)} <a href=#{escape(one.fault.name)}>{escape(one.fault.name)}</a>:"
+        f"<p>{badge(finding.verdict)} <a href=#{escape(summary.fault.name)}>{escape(summary.fault.name)}</a>:"
         f" {escape(finding.text)}</p>"
-        for one in summaries
-        for finding in one.findings
+        for summary in summaries
+        for finding in summary.findings
         if finding.verdict in {Verdict.FAILED, Verdict.VOID}
     )
 
@@ -114,9 +112,9 @@ def _table(summaries: Sequence[Summary]) -> str:
     head = (
         "<div class=wide><table><tr><th>Fault</th><th class=l>Verdict</th><th>Runs</th><th class=l>Mark</th>"
         "<th>Last failed<br>new request, s<br>min / median / p95 / max</th>"
-        "<th>Longest gap<br>of writes, s<br>min / median / p95 / max</th>"
+        "<th>Longest<br>write gap, s<br>min / median / p95 / max</th>"
         "<th>Failed<br>new · kept · patient</th><th>p99 in the<br>drill, ms,<br>worst</th>"
-        "<th>Of five<br>minutes' slow<br>requests, worst</th><th>Full<br>redundancy, s,<br>median</th>"
+        "<th>Latency<br>budget used,<br>worst</th><th>Full<br>redundancy, s,<br>median</th>"
         "<th>Lost</th></tr>"
     )
     return head + "".join(row for summary in summaries for row in _rows(summary)) + "</table></div>"
@@ -124,7 +122,7 @@ def _table(summaries: Sequence[Summary]) -> str:
 
 def _rows(summary: Summary) -> Iterator[str]:
     name = escape(summary.fault.name)
-    whole = f"{summary.redundancy.middle:.0f}" if summary.redundancy else "never"
+    redundancy = f"{summary.redundancy.middle:.0f}" if summary.redundancy else "never"
     for number, row in enumerate(summary.rows):
         shares = " · ".join(f"{share:.1%}" for _, share in row.failed)
         first = number == 0
@@ -134,13 +132,13 @@ def _rows(summary: Summary) -> Iterator[str]:
             f"<td class='l mark'>{escape(row.label)}</td><td>{row.last_failure}</td><td>{row.longest_gap}</td>"
             f"<td>{shares}</td><td>{f'{summary.p99 * 1000:.0f}' if first else ''}</td>"
             f"<td>{_bar(summary.used.high) if first else ''}</td>"
-            f"<td>{whole if first else ''}</td>"
+            f"<td>{redundancy if first else ''}</td>"
             f"<td>{f'{summary.lost} of {summary.acknowledged}' if first else ''}</td></tr>"
         )
 
 
 def _bar(share: float) -> str:
-    """A share of what is allowed, as a bar that is full at all of it."""
+    """Render the used fraction of a budget as a bar that is full at 100%."""
     return (
         f'<span class="used {"over" if share > 1 else "within"}" style="--share:{min(share, 1):.0%}">{share:.0%}</span>'
     )
@@ -158,20 +156,24 @@ def _fault(shown: Shown) -> str:
     latency = " · ".join(
         f"{operation} {seconds.high * 1000:.0f} ms, {share.high:.0%}" for operation, seconds, share in summary.latency
     )
-    worst = f'<p class="dim">p99 in the drill, and used of five minutes\' slow requests, at worst: {latency}</p>'
-    served = " · ".join(f"{one.verb} {one.share:.1%} of {one.requests}" for one in summary.served)
-    within = f'<p class="dim">API servers answered within {BUCKET_SECONDS:g} s: {served}</p>' if served else ""
+    worst = f'<p class="dim">Worst p99 during the drill, and five-minute latency budget used: {latency}</p>'
+    served = " · ".join(f"{counts.verb} {counts.share:.1%} of {counts.requests}" for counts in summary.served)
+    within = (
+        f'<p class="dim">Requests that API servers completed within {BUCKET_SECONDS:g} s: {served}</p>'
+        if served
+        else ""
+    )
     title = f"<h2 id={escape(summary.fault.name)}>{escape(summary.fault.title)}</h2>"
     return f"{title}{findings}{worst}{within}{_clients(summary)}{figures}"
 
 
 def _clients(summary: Summary) -> str:
-    """Each kind of client after each mark, for who asks further."""
+    """Render a collapsed table with the results for each client type after each mark."""
     head = (
-        "<details><summary>Each kind of client</summary><div class=wide><table><tr><th>Mark</th>"
+        "<details><summary>Results by client type</summary><div class=wide><table><tr><th>Mark</th>"
         "<th class=l>Client</th><th>Failed</th><th>Failed<br>in a row</th>"
         "<th>Last failure, s<br>min / median / p95 / max</th><th>Longest gap, s<br>min / median / p95 / max</th>"
-        "<th>Until what was open at the mark<br>had ended, s</th></tr>"
+        "<th>Slowest request in flight<br>at the mark, s</th></tr>"
     )
     rows = (
         f"<tr><td>{escape(row.label) if number == 0 else ''}</td>"

@@ -1,4 +1,4 @@
-"""How quickly API servers answered by their own histogram: the share of requests within a bucket that exists. Pure."""
+"""Compute the fraction of fast requests from the API servers' own latency histograms."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -7,26 +7,26 @@ from typing import Final
 
 METRIC: Final = "apiserver_request_duration_seconds"
 BUCKET_SECONDS: Final = 0.4
-"""The largest bucket below the SLO's 0.5 s, for which there is none."""
+"""The largest histogram bucket below the 0.5 s SLO. There is no bucket at 0.5 s."""
 LONG_RUNNING: Final = frozenset({"WATCH", "WATCHLIST", "CONNECT", "PROXY"})
-"""Verbs whose requests last as long as their clients like."""
+"""Verbs of long-running requests, whose duration depends on the client."""
 STARTED: Final = "process_start_time_seconds"
 
 
 @dataclass(frozen=True)
 class Counts:
-    """An API server's counters since it started."""
+    """An API server's request counters since it started."""
 
     started: float = 0.0
-    """When that was, in seconds of Unix time: another value is another process, which counts from 0."""
+    """Process start time as a Unix timestamp. A different value means that the counters were reset."""
     requests: Mapping[str, int] = field(default_factory=dict)
     quick: Mapping[str, int] = field(default_factory=dict)
-    """Per verb: all, and those that took no longer than the bucket."""
+    """Number of requests that took at most `BUCKET_SECONDS`, by verb."""
 
 
 @dataclass(frozen=True)
 class Served:
-    """Requests of one verb during a drill, at all API servers."""
+    """Requests of one verb during a drill, summed over all API servers."""
 
     verb: str
     requests: int
@@ -34,12 +34,11 @@ class Served:
 
     @property
     def share(self) -> float:
-        """Share of the requests that were quick."""
+        """Fraction of the requests that took at most `BUCKET_SECONDS`."""
         return self.quick / self.requests if self.requests else 1.0
 
 
 def counts(metrics: str) -> Counts:
-    """The counters in an API server's metrics page."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     started = 0.0
@@ -54,25 +53,28 @@ def counts(metrics: str) -> Counts:
 
 
 def served(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[Served, ...]:
-    """The requests served between the two, by verb. Those of a process that ended in between are unknown."""
+    """Return the requests between two samples, by verb. Processes that exited in between are not counted."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
-    for name, now in after.items():
-        then = before.get(name, Counts())
-        same = then.started == now.started
-        for total, found, earlier in ((requests, now.requests, then.requests), (quick, now.quick, then.quick)):
-            for verb, count in found.items():
-                total[verb] += count - (earlier.get(verb, 0) if same else 0)
+    for name, current in after.items():
+        previous = before.get(name, Counts())
+        same_process = previous.started == current.started
+        for total, current_counts, previous_counts in (
+            (requests, current.requests, previous.requests),
+            (quick, current.quick, previous.quick),
+        ):
+            for verb, count in current_counts.items():
+                total[verb] += count - (previous_counts.get(verb, 0) if same_process else 0)
     return tuple(Served(verb, requests[verb], quick[verb]) for verb in sorted(requests) if requests[verb])
 
 
 def merged(runs: Iterable[Iterable[Served]]) -> tuple[Served, ...]:
-    """The sum over runs, by verb."""
+    """Sum the counts of several runs, by verb."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
-    for one in (one for run in runs for one in run):
-        requests[one.verb] += one.requests
-        quick[one.verb] += one.quick
+    for verb_counts in (verb_counts for run in runs for verb_counts in run):
+        requests[verb_counts.verb] += verb_counts.requests
+        quick[verb_counts.verb] += verb_counts.quick
     return tuple(Served(verb, requests[verb], quick[verb]) for verb in sorted(requests))
 
 

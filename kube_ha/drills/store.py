@@ -1,4 +1,4 @@
-"""Finished drills on disk: `<output>/<fault>/<number>/` holds records.jsonl and run.json."""
+"""Store finished drills on disk. `<output>/<fault>/<number>/` holds records.jsonl and run.json."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -15,58 +15,71 @@ _DRILLED: Final = TypeAdapter(Drilled)
 
 
 class StoreError(Exception):
-    """A stored run cannot be read; names the file."""
+    """A run cannot be stored or read. The message names the path."""
 
 
 def folder(output: Path, fault: str) -> Path:
-    """A folder for the next run of a fault, made; one whose run was not finished is used again.
+    """Create and return the directory for a fault's next run. The directory of an unfinished run is reused.
 
     Raises:
-        StoreError: it cannot be made.
+        StoreError: The directory cannot be created.
     """
-    made = next(place for number in count(1) if not ((place := output / fault / str(number)) / RUN).exists())
+    directory = next(
+        candidate for number in count(1) if not ((candidate := output / fault / str(number)) / RUN).exists()
+    )
     try:
-        made.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise StoreError(f"{made}: cannot be made ({error.strerror}). Name another OUTPUT.") from error
-    return made
+        raise StoreError(
+            f"cannot create {directory}: {error.strerror}. Choose another directory with --output."
+        ) from error
+    return directory
 
 
 def save(drilled: Drilled) -> None:
-    """Write a finished drill beside its records: all of it, or nothing."""
+    """Atomically write a drill result next to its records."""
     file = drilled.records.parent / RUN
-    fresh = file.with_suffix(".new")
-    fresh.write_bytes(_DRILLED.dump_json(drilled, indent=1))
-    fresh.replace(file)
+    temporary = file.with_suffix(".new")
+    temporary.write_bytes(_DRILLED.dump_json(drilled, indent=1))
+    temporary.replace(file)
 
 
 def load(output: Path) -> Mapping[str, Sequence[Drilled]]:
-    """Finished drills by fault, the oldest first.
+    """Return the finished drills by fault, oldest first.
 
     Raises:
-        StoreError: one was written by another version of the drills.
+        StoreError: A run was written by an incompatible version.
     """
     runs = [(file.parent.parent.name, _read(file)) for file in output.glob(f"*/*/{RUN}")]
-    found: dict[str, list[Drilled]] = {}
-    for name, drilled in sorted(runs, key=lambda one: one[1].at):
-        found.setdefault(name, []).append(drilled)
-    return found
+    results: dict[str, list[Drilled]] = {}
+    for name, result in sorted(runs, key=lambda run: run[1].at):
+        results.setdefault(name, []).append(result)
+    return results
 
 
 def comparable(found: Mapping[str, Sequence[Drilled]]) -> Mapping[str, Sequence[Drilled]]:
-    """Those that were made under the conditions of the newest: its stack and program, and its fault's own newest."""
+    """Return the runs that have the same conditions as their fault's newest run.
+
+    Faults are omitted unless their stack and program match the newest run overall.
+    """
     if not found:
         return {}
-    newest = max((runs[-1] for runs in found.values()), key=lambda one: one.at).conditions
-    same = {name: [one for one in runs if one.conditions == runs[-1].conditions] for name, runs in found.items()}
-    now = (newest.stack, newest.program)
-    return {name: runs for name, runs in same.items() if (runs[0].conditions.stack, runs[0].conditions.program) == now}
+    newest = max((runs[-1] for runs in found.values()), key=lambda run: run.at).conditions
+    matching = {name: [run for run in runs if run.conditions == runs[-1].conditions] for name, runs in found.items()}
+    current = (newest.stack, newest.program)
+    return {
+        name: runs
+        for name, runs in matching.items()
+        if (runs[0].conditions.stack, runs[0].conditions.program) == current
+    }
 
 
 def _read(file: Path) -> Drilled:
     try:
-        drilled = _DRILLED.validate_json(file.read_bytes())
+        result = _DRILLED.validate_json(file.read_bytes())
     except ValidationError as error:
-        raise StoreError(f"{file}: written by another version of the drills. Name another OUTPUT.") from error
-    # The folder may have been moved since, and its path is relative to where the drill was started.
-    return replace(drilled, records=file.with_name(drilled.records.name))
+        raise StoreError(
+            f"{file} was written by another version of kube-ha. Choose another directory with --output."
+        ) from error
+    # The stored path is relative to the drill's working directory, and the output may have been moved.
+    return replace(result, records=file.with_name(result.records.name))

@@ -1,4 +1,4 @@
-"""Carrying out a step that does harm."""
+"""Execute the steps that inject faults."""
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -11,37 +11,36 @@ from kube_ha.drills.injector import Injector
 
 
 def words(step: Inject, targets: Sequence[str]) -> str:
-    """The step as people say it."""
     match step:
         case Cut(how=how):
-            what = f"cut ({how})"
+            action = f"cut ({how})"
         case Signal(program=program, signal=signal):
-            what = f"SIG{signal} to {program} on"
+            action = f"SIG{signal} to {program} on"
         case Isolate():
-            what = "isolate from its peers"
-        case Slow(what=what_slows):
-            what = f"slow {what_slows} of"
+            action = "isolate from its peers"
+        case Slow(what=resource):
+            action = f"slow {resource} of"
         case Define(count=count):
             return f"{count} CustomResourceDefinitions"
         case Fill():
-            what = "fill the disk of"
+            action = "fill the disk of"
         case _:
-            what = type(step).__name__.lower().replace("poweroff", "power off")
-    return f"{what} {' and '.join(targets)}"
+            action = type(step).__name__.lower().replace("poweroff", "power off")
+    return f"{action} {' and '.join(targets)}"
 
 
 def strike(step: Inject, targets: Sequence[str], injector: Injector, api: Api) -> None:
-    """Do the step's harm to all its targets at once.
+    """Inject the step's fault into all targets in parallel.
 
     Raises:
-        InjectionError, ApiError: it could not be done to one of them.
+        InjectionError, ApiError: The injection failed for a target.
     """
     if isinstance(step, Define):
         define(api, step.count)
         return
-    act = _act(step, injector, api)
+    action = _act(step, injector, api)
     with ThreadPoolExecutor(max_workers=len(targets)) as pool:
-        list(pool.map(act, targets))
+        list(pool.map(action, targets))
 
 
 def _act(step: Inject, injector: Injector, api: Api) -> Callable[[str], None]:

@@ -1,4 +1,4 @@
-"""Numbers of a fault over its repeats, as both the page and the terminal show them. Pure."""
+"""Aggregate the runs of a fault into the statistics that the reports and the terminal table show."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ from kube_ha.drills.verdict import MarkKind, Window, percentile
 
 @dataclass(frozen=True)
 class Spread:
-    """Min, median, 95th percentile and max of a number over repeats."""
+    """Min, median, 95th percentile and max of a value over several runs."""
 
     low: float
     middle: float
@@ -23,7 +23,7 @@ class Spread:
     high: float
 
     def __str__(self) -> str:
-        # As the time of the last failure it would read as one at once.
+        # "0.00" would look like a failure at the moment of the fault.
         if self.high == 0:
             return "none"
         if self.low == self.high:
@@ -32,52 +32,52 @@ class Spread:
 
 
 def spread(values: Sequence[float]) -> Spread:
-    """The spread of one or more values."""
     return Spread(min(values), median(values), percentile(values, 0.95), max(values))
 
 
 @dataclass(frozen=True)
 class Client:
-    """The outage of one kind of client after a mark, over all repeats. Times are seconds."""
+    """The outage for one client type after a mark, over all runs. Times are in seconds."""
 
     connection: str
     operation: str
     failed: float
-    """Share of its requests, between 0 and 1."""
+    """Fraction of the client's requests that failed, from 0 to 1."""
     in_a_row: int
-    """Most requests that failed one after another."""
+    """Largest number of consecutive failed requests."""
     last_failure: Spread
     longest_gap: Spread
-    """Between acknowledged requests."""
+    """Longest time between acknowledged requests."""
     in_flight: Spread
-    """How long the slowest request took to end that was open at the mark."""
+    """Duration of the slowest request that was in flight at the mark."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """A mark of a fault (the fault itself, a heal), over all repeats. Times are seconds."""
+    """The results for one mark (a fault or a heal), over all runs. Times are in seconds."""
 
     kind: MarkKind
     label: str
     last_failure: Spread
-    """Of new requests through the endpoint, writes and reads, after the mark; where workers are hit, of new requests to
-    an application on them."""
+    """Time from the mark to the last failed new request through the endpoint, or to the application for worker faults.
+    """
     failing: int
-    """Runs in which one of these failed."""
+    """Number of runs in which a new request failed."""
     longest_gap: Spread
-    """Between acknowledged writes of new connections through the endpoint, or the application's answers."""
+    """Longest time between acknowledged writes on new connections, or between application responses for worker faults.
+    """
     failed: tuple[tuple[str, float], ...]
-    """Per kind of client: share of its requests that failed, over all repeats."""
+    """Fraction of failed requests over all runs, by client type."""
     clients: tuple[Client, ...]
 
 
 @dataclass(frozen=True)
 class Summary:
-    """A fault over all its repeats."""
+    """The results of all runs of a fault."""
 
     fault: Fault
     runs: int
-    """Those that say something; times, shares and percentiles are theirs, where there are any."""
+    """Number of conclusive runs. If there are any, the timing statistics use only these runs."""
     void: int
     verdict: Verdict
     findings: tuple[Finding, ...]
@@ -85,58 +85,59 @@ class Summary:
     acknowledged: int
     lost: int
     latency: tuple[tuple[str, Spread, Spread], ...]
-    """Per operation: 99th percentiles of the runs from the fault to the end of the drill, in seconds; and shares that
-    were used of what the SLO allows in five minutes."""
+    """Tuples of an operation, its p99 in seconds from the fault onward, and the latency budget that it used."""
     used: Spread
-    """Of each run, the share of what the SLO allows in five minutes that its worst operation used."""
+    """Fraction of the five-minute latency budget that the worst operation of each run used."""
     served: tuple[Served, ...]
-    """By verb, what API servers answered in all runs."""
+    """Requests that the API servers handled in all runs, by verb."""
     redundancy: Spread | None
-    """Seconds from the last mark until nothing was missing; None when a run never came to that."""
+    """Seconds from the last mark until full redundancy, or None if any run did not reach it."""
 
     @property
     def p99(self) -> float:
-        """Seconds: the 99th percentile of the worst operation in the worst run."""
+        """p99 latency in seconds of the worst operation in the worst run."""
         return max((seconds.high for _, seconds, _ in self.latency), default=0.0)
 
 
 def summarize(fault: Fault, runs: Sequence[Run], floor: Floor | None) -> Summary:
-    """The summary of one or more runs of a fault."""
     findings = judge(fault, runs, floor)
-    sound = [run for run in runs if not is_void(run)]
-    said = sound or runs
-    times = [run.redundancy_seconds for run in said if run.redundancy_seconds is not None]
+    conclusive = [run for run in runs if not is_void(run)]
+    measured_runs = conclusive or runs
+    times = [run.redundancy_seconds for run in measured_runs if run.redundancy_seconds is not None]
     return Summary(
         fault=fault,
-        runs=len(sound),
-        void=len(runs) - len(sound),
-        verdict=worst([one for one in findings if not (sound and one.verdict is Verdict.VOID)]),
-        findings=tuple(sorted(findings, key=lambda one: list(Verdict).index(one.verdict), reverse=True)),
-        rows=tuple(_row(said, index, fault.clients) for index in range(len(said[0].marks))),
+        runs=len(conclusive),
+        void=len(runs) - len(conclusive),
+        verdict=worst([item for item in findings if not (conclusive and item.verdict is Verdict.VOID)]),
+        findings=tuple(sorted(findings, key=lambda item: list(Verdict).index(item.verdict), reverse=True)),
+        rows=tuple(_row(measured_runs, index, fault.clients) for index in range(len(measured_runs[0].marks))),
         acknowledged=sum(run.durability.acknowledged for run in runs),
         lost=sum(len(set().union(*run.durability.lost.values())) for run in runs),
-        latency=tuple(_latency(said)),
-        used=spread([max((one.used for one in run.latency.values()), default=0.0) for run in said]),
-        served=merged(run.served for run in said),
-        redundancy=spread(times) if len(times) == len(said) else None,
+        latency=tuple(_latency(measured_runs)),
+        used=spread([max((item.used for item in run.latency.values()), default=0.0) for run in measured_runs]),
+        served=merged(run.served for run in measured_runs),
+        redundancy=spread(times) if len(times) == len(measured_runs) else None,
     )
 
 
 def counted(summary: Summary) -> str:
-    """How many runs there are, as people say it."""
-    return f"{summary.runs} and {summary.void} void" if summary.void else str(summary.runs)
+    return f"{summary.runs} and {summary.void} inconclusive" if summary.void else str(summary.runs)
 
 
 def _latency(runs: Sequence[Run]) -> Iterator[tuple[str, Spread, Spread]]:
     for operation in Operation:
-        found = [run.latency[operation] for run in runs if operation in run.latency]
-        if found:
-            yield operation, spread([one.p99 for one in found]), spread([one.used for one in found])
+        latencies = [run.latency[operation] for run in runs if operation in run.latency]
+        if latencies:
+            yield (
+                operation,
+                spread([latency.p99 for latency in latencies]),
+                spread([latency.used for latency in latencies]),
+            )
 
 
 def _row(runs: Sequence[Run], index: int, via: str) -> Row:
     last = [max(window.last_failure for window in run.after(index, via, Connection.NEW)) for run in runs]
-    # Of an application there are reads alone.
+    # Application clients only send reads.
     gaps = [
         run.windows(via, Connection.NEW, Operation.READ if via == APPLICATION else Operation.CREATE) for run in runs
     ]
@@ -146,7 +147,11 @@ def _row(runs: Sequence[Run], index: int, via: str) -> Row:
         last_failure=spread(last),
         failing=sum(seconds > 0 for seconds in last),
         longest_gap=spread([windows[index].longest_gap for windows in gaps]),
-        failed=tuple((kind, _share(found)) for kind in Connection if (found := _windows(runs, index, via, kind))),
+        failed=tuple(
+            (kind, _share(client_windows))
+            for kind in Connection
+            if (client_windows := _windows(runs, index, via, kind))
+        ),
         clients=tuple(_clients(runs, index, via)),
     )
 
@@ -166,7 +171,7 @@ def _clients(runs: Sequence[Run], index: int, via: str) -> Iterator[Client]:
 
 
 def _windows(runs: Sequence[Run], index: int, via: str, clients: str) -> list[Window]:
-    """The windows after a mark of all clients of a kind."""
+    """Return the windows after a mark for all clients of one type."""
     return [window for run in runs for window in run.after(index, via, clients)]
 
 

@@ -1,4 +1,4 @@
-"""The verdict as a terminal table."""
+"""Render drill results as a terminal table."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -13,56 +13,56 @@ COLUMNS: Final = (
     "verdict",
     "mark",
     "last failed new request",
-    "longest gap of writes",
+    "longest write gap",
     "failed: new / kept / patient",
     "p99 in the drill, ms",
-    "of five minutes' slow requests",
+    "latency budget used",
     "full redundancy",
     "lost",
 )
 NARROW: Final = (
     "verdict",
     "last failed new request",
-    "longest gap of writes",
-    "of five minutes' slow requests",
+    "longest write gap",
+    "latency budget used",
     "lost",
 )
-"""The columns for a narrow terminal; marks are then beside the fault."""
+"""Columns for a narrow terminal. Marks then appear in the fault column."""
 WIDE: Final = 150
-"""Columns of a terminal from which on the whole table can be read."""
+"""Minimum terminal width for the full table."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}
 
 
 def table(summaries: Sequence[Summary], width: int) -> Table:
-    """One row per mark of each fault, for a terminal of so many columns.
+    """Return a table with one row per mark of each fault, for a terminal that is `width` columns wide.
 
-    p99 and what was used of five minutes are of the worst run and operation.
+    p99 and the latency budget are from the worst run and operation.
     """
     wide = width >= WIDE
-    shown = COLUMNS if wide else NARROW
-    made = Table(title="Drills: seconds as min / median / p95 / max; full redundancy: median", pad_edge=wide)
-    made.add_column("fault", no_wrap=True)
-    for column in shown:
-        made.add_column(column, overflow="fold")
+    columns = COLUMNS if wide else NARROW
+    result = Table(title="Drills: seconds as min / median / p95 / max; full redundancy: median", pad_edge=wide)
+    result.add_column("fault", no_wrap=True)
+    for column in columns:
+        result.add_column(column, overflow="fold")
     for summary in summaries:
         for number, row in enumerate(summary.rows):
             first = number == 0
             cells = _cells(summary, row, first=first)
             name = summary.fault.name if first else "" if wide else f"… {row.label}"
-            made.add_row(name, *(cells[column] for column in shown))
-    return made
+            result.add_row(name, *(cells[column] for column in columns))
+    return result
 
 
 def _cells(summary: Summary, row: Row, *, first: bool) -> dict[str, str]:
-    """By column; what is said of whole runs stands in the first row of a fault only."""
-    of_mark = (
+    """Return a row's cells by column. Values that cover whole runs appear only in a fault's first row."""
+    mark_cells = (
         row.label,
         str(row.last_failure),
         str(row.longest_gap),
         " / ".join(f"{share:.1%}" for _, share in row.failed),
     )
     head, tail = (_head(summary), _tail(summary)) if first else (("", ""), ("", "", "", ""))
-    return dict(zip(COLUMNS, (*head, *of_mark, *tail), strict=True))
+    return dict(zip(COLUMNS, (*head, *mark_cells, *tail), strict=True))
 
 
 def _head(summary: Summary) -> tuple[str, ...]:

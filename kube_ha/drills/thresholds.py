@@ -1,4 +1,4 @@
-"""A drill's limits: floors that fail a run, targets that we set ourselves."""
+"""Limits for drills. Violating an SLO fails a run. Missing a target, which is stricter, is only reported."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -9,42 +9,43 @@ from kube_ha.drills.errors import DrillError
 from kube_ha.drills.verdict import MarkKind
 
 MIN_ACHIEVED: Final = 0.9
-"""Share of the intended rate that every stream must have had acknowledged before the fault, or the run is void."""
+"""Fraction of its scheduled rate that every stream must achieve before the fault. Otherwise the run is inconclusive."""
 
 MIN_BASELINE_SECONDS: Final = 3.0
-"""Less before the fault says nothing about the load."""
+"""Minimum measuring time before the fault. A shorter baseline cannot confirm the load."""
 
 MAX_LATE_SECONDS: Final = 0.25
-"""A probe that was later than this with a request measured its own machine: a sixth of what the targets allow."""
+"""Maximum probe delay, one sixth of the 1.5 s target. With longer delays, the probe measures its own host."""
 
 MAX_TAKEN: Final = 0.9
-"""Share of the processors that may be taken before the fault. When a local cluster and its probe took 99 % of two slow
-cores, clients saw a killed node until its successor had booted (docs/measurements.md)."""
+"""Maximum host CPU utilization before the fault. On a saturated host, clients notice a killed node until its
+replacement has booted (docs/measurements.md).
+"""
 
 MIN_COUNTED: Final = 100
-"""A 99th percentile of fewer requests than this is their slowest one."""
+"""Minimum number of requests for a p99. With fewer requests, the p99 is simply the slowest request."""
 
 
 @dataclass(frozen=True)
 class Floor:
-    """A run that is worse than this has failed."""
+    """The SLO limits that a run must meet."""
 
     failover_seconds: float
-    """Longest gap of acknowledged writes through the endpoint, and time of the last failed new request."""
+    """Limit for the longest write gap through the endpoint, and for the time to the last failed new request."""
 
 
 class Target(BaseModel):
-    """Our own goal for one window, for clients of the endpoint with new connections."""
+    """The project's goal for one window, for clients that open a new connection per request."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     last_failure_median: float | None = None
-    """Seconds after the mark, over repeats."""
+    """Limit in seconds for the time from the mark to the last failed new request, as a median over all runs."""
     last_failure_max: float | None = None
     failed: int | None = None
-    """Requests that may fail, of all endpoint streams with a timeout of 1 s."""
+    """Maximum number of failed requests, summed over the endpoint streams with a 1 s timeout."""
     in_a_row: int | None = None
-    """Requests of one such stream that may fail one after another; 1 is what a client that retries once hides."""
+    """Maximum number of consecutive failures in one such stream. A client that retries once tolerates 1."""
 
 
 FLOORS: Final = {
@@ -52,22 +53,19 @@ FLOORS: Final = {
     "production": Floor(failover_seconds=30.0),
     "critical": Floor(failover_seconds=30.0),
 }
-"""Per scenario. One node has no failover: in development only durability is judged. 30 s are the project's
-SLO; so is a 99th percentile of 500 ms, which kube_ha/drills/latency.py defines."""
+"""SLO limits by scenario. A development cluster has one node and no failover, so only durability is checked. The p99
+latency SLO of 500 ms is defined in kube_ha/drills/latency.py.
+"""
 
 TARGETS: Final = {
     MarkKind.FAULT: Target(last_failure_median=0.5, last_failure_max=1.5),
     MarkKind.HEAL: Target(failed=0),
 }
-"""Defaults for faults that declare none. Prototypes of this design reached them."""
+"""Default targets for steps that declare none."""
 
 
 def floor(scenario: str) -> Floor | None:
-    """The floor of a scenario; None where there is none.
-
-    Raises:
-        DrillError: unknown scenario.
-    """
+    """Return a scenario's SLO limits, or None if it has none. Raise DrillError if the scenario is unknown."""
     if scenario not in FLOORS:
-        raise DrillError(f"scenario: {scenario!r} is unknown; one of {', '.join(FLOORS)}.")
+        raise DrillError(f"unknown scenario {scenario!r}. Expected one of: {', '.join(FLOORS)}.")
     return FLOORS[scenario]

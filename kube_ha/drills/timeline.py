@@ -1,4 +1,4 @@
-"""Records as what can be drawn: runs of equal availability, and latencies over time. Pure."""
+"""Convert records to data for plots: intervals of equal availability, and latency over time."""
 
 from collections import defaultdict
 from collections.abc import Sequence
@@ -10,12 +10,12 @@ from kube_ha.drills.record import Record
 from kube_ha.drills.verdict import percentile
 
 AVAILABILITY_SECONDS: Final = 0.2
-"""Resolution of availability: two requests of the densest streams."""
+"""Resolution of availability. One bucket holds two requests of the fastest streams."""
 LATENCY_SECONDS: Final = 0.5
 
 
 class Availability(StrEnum):
-    """The outcomes of the requests that were due in a stretch of time."""
+    """How many of the requests scheduled in an interval were acknowledged."""
 
     ALL = "all"
     SOME = "some"
@@ -24,7 +24,7 @@ class Availability(StrEnum):
 
 @dataclass(frozen=True)
 class Stretch:
-    """A stretch of time of one availability, in monotonic seconds."""
+    """An interval with constant availability, in monotonic seconds."""
 
     begin: float
     end: float
@@ -33,7 +33,7 @@ class Stretch:
 
 @dataclass(frozen=True)
 class Latency:
-    """Latencies of acknowledged requests that were to be sent in `LATENCY_SECONDS` from `at` on, in seconds."""
+    """Latency in seconds of the acknowledged requests that were scheduled within `LATENCY_SECONDS` after `at`."""
 
     at: float
     p50: float
@@ -41,19 +41,22 @@ class Latency:
 
 
 def availability(records: Sequence[Record], start: float, end: float) -> list[Stretch]:
-    """Stretches between `start` and `end`; neighbours differ, and where nothing was to be sent there is none."""
+    """Return the availability intervals between `start` and `end`.
+
+    Adjacent intervals with equal availability are merged. Periods without scheduled requests are omitted.
+    """
     buckets: dict[int, list[bool]] = defaultdict(list)
     for record in records:
         if start <= record.intended < end:
             buckets[int((record.intended - start) / AVAILABILITY_SECONDS)].append(record.acknowledged)
-    # A stream that asks less often than once a bucket is not unavailable in between: its last answer holds on.
-    reach = max(1, round((end - start) / AVAILABILITY_SECONDS / max(1, len(buckets))))
+    # A slow stream has empty buckets. Extend each result over them, so that they do not look like gaps.
+    buckets_per_result = max(1, round((end - start) / AVAILABILITY_SECONDS / max(1, len(buckets))))
     stretches: list[Stretch] = []
-    for bucket, answers in sorted(buckets.items()):
-        share = sum(answers) / len(answers)
+    for bucket, outcomes in sorted(buckets.items()):
+        share = sum(outcomes) / len(outcomes)
         kind = Availability.ALL if share == 1 else Availability.SOME if share else Availability.NONE
         begin = start + bucket * AVAILABILITY_SECONDS
-        until = min(end, begin + reach * AVAILABILITY_SECONDS)
+        until = min(end, begin + buckets_per_result * AVAILABILITY_SECONDS)
         if stretches and stretches[-1].end >= begin - 1e-9:
             last = stretches.pop()
             if last.availability is kind:
@@ -65,12 +68,12 @@ def availability(records: Sequence[Record], start: float, end: float) -> list[St
 
 
 def latencies(records: Sequence[Record], start: float, end: float) -> list[Latency]:
-    """Percentiles over time; times without an acknowledged request are left out."""
+    """Return latency percentiles over time. Buckets without an acknowledged request are omitted."""
     buckets: dict[int, list[float]] = defaultdict(list)
     for record in records:
         if record.acknowledged and start <= record.intended < end:
             buckets[int((record.intended - start) / LATENCY_SECONDS)].append(record.end - record.intended)
     return [
-        Latency(start + bucket * LATENCY_SECONDS, percentile(found, 0.5), percentile(found, 0.99))
-        for bucket, found in sorted(buckets.items())
+        Latency(start + bucket * LATENCY_SECONDS, percentile(durations, 0.5), percentile(durations, 0.99))
+        for bucket, durations in sorted(buckets.items())
     ]

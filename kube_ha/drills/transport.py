@@ -1,4 +1,4 @@
-"""HTTP/1.1 over TLS with asyncio, with no more than a probe needs, and pools of kept connections."""
+"""A minimal asyncio HTTP/1.1 client with connection pools, for the probe and the load generator."""
 
 import asyncio
 import json
@@ -8,26 +8,23 @@ from typing import Any, Protocol
 
 
 class ConnectError(Exception):
-    """No connection was made, so the request was never sent."""
+    """The connection failed, so the request was never sent."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """Status and body of a response."""
-
     status: int
     body: bytes
     keep: bool
-    """Whether the server lets the connection be used again."""
+    """Whether the server allows the connection to be reused."""
 
     def json(self) -> Any:
-        """The body as JSON."""
         return json.loads(self.body)
 
 
 @dataclass(frozen=True)
 class Message:
-    """A request, before it is written as one version of HTTP or the other."""
+    """An HTTP request, independent of the protocol version."""
 
     method: str
     path: str
@@ -36,53 +33,51 @@ class Message:
     content: bytes
 
     def encode(self) -> bytes:
-        """As HTTP/1.1 has it."""
+        """Encode the request as HTTP/1.1."""
         lines = [f"{self.method} {self.path} HTTP/1.1", f"Host: {self.host}"]
         lines += [f"{name}: {value}" for name, value in self.headers.items()]
         return "\r\n".join(lines).encode() + b"\r\n\r\n" + self.content
 
 
 def request(method: str, path: str, host: str, headers: dict[str, str], body: Any = None) -> Message:
-    """A request; `body` is sent as JSON, a PATCH as a JSON merge patch."""
+    """Build a request. `body` is sent as JSON, or as a JSON merge patch for PATCH."""
     if body is None:
         return Message(method, path, host, headers, b"")
     content = json.dumps(body, separators=(",", ":")).encode()
-    kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-    return Message(method, path, host, headers | {"Content-Type": kind, "Content-Length": str(len(content))}, content)
+    content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+    return Message(
+        method, path, host, headers | {"Content-Type": content_type, "Content-Length": str(len(content))}, content
+    )
 
 
 class Conversation(Protocol):
-    """The channel of one request: a connection, or a stream of one."""
+    """The channel for one request: an HTTP/1.1 connection or an HTTP/2 stream."""
 
     async def exchange(self, message: Message) -> Answer:
-        """Send a request and read its answer.
+        """Send a request and read its response.
 
         Raises:
-            OSError, EOFError, ValueError: it broke; the request may have been carried out.
+            OSError, EOFError, ValueError: The channel broke. The server may have executed the request.
         """
 
     def abort(self) -> None:
-        """End it at once: nothing is waited for."""
+        """Close the channel immediately."""
 
 
 @dataclass
 class Wire:
-    """One established connection."""
-
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
 
     @property
     def dead(self) -> bool:
-        """Whether the peer is known to have closed it."""
         return self.reader.at_eof() or self.writer.is_closing()
 
     def abort(self) -> None:
-        """Close at once, with a reset: nothing is waited for."""
+        """Close the connection immediately with a reset."""
         self.writer.transport.abort()
 
     async def exchange(self, message: Message) -> Answer:
-        """See `Conversation`."""
         self.writer.write(message.encode())
         head = await self.reader.readuntil(b"\r\n\r\n")
         status_line, *lines = head.decode("latin-1").split("\r\n")
@@ -104,20 +99,16 @@ class Wire:
 
 @dataclass
 class Pool:
-    """Connections to one address: kept ones are handed out last in, first out, as Go's net/http does."""
+    """Connections to one address. Idle connections are reused last in, first out, as in Go's net/http."""
 
     host: str
     port: int
     tls: ssl.SSLContext | None
-    """None: plain HTTP."""
+    """TLS context, or None for plain HTTP."""
     idle: list[Wire] = field(default_factory=list)
 
     async def connect(self) -> Wire:
-        """A new connection.
-
-        Raises:
-            ConnectError: TCP or TLS was not established.
-        """
+        """Open a new connection. Raise ConnectError if TCP or TLS fails."""
         try:
             reader, writer = await asyncio.open_connection(self.host, self.port, ssl=self.tls)
         except (OSError, ssl.SSLError, EOFError) as error:
@@ -125,19 +116,15 @@ class Pool:
         return Wire(reader, writer)
 
     async def take(self) -> Conversation:
-        """An idle connection that is not known to be dead, else a new one.
-
-        Raises:
-            ConnectError: TCP or TLS was not established.
-        """
+        """Return an open idle connection, or a new connection. Raise ConnectError if TCP or TLS fails."""
         while self.idle:
-            wire = self.idle.pop()
-            if not wire.dead:
-                return wire
-            wire.abort()
+            connection = self.idle.pop()
+            if not connection.dead:
+                return connection
+            connection.abort()
         return await self.connect()
 
     def give_back(self, conversation: Conversation) -> None:
-        """Keep a connection whose exchange ended well."""
+        """Return a connection to the pool after a successful exchange."""
         if isinstance(conversation, Wire):
             self.idle.append(conversation)

@@ -1,8 +1,8 @@
-"""HAProxy and Keepalived as kubeadm's documents have them: what a drill's numbers are compared with. Pure.
+"""The reference setup for comparisons: HAProxy and Keepalived as in the kubeadm documentation.
 
-After "High Availability Considerations" of the kubernetes/kubeadm repository (docs/ha-considerations.md), with its
-values for everything that decides about a failover. HAProxy's log goes nowhere here, advertisements go to the other
-balancer instead of to a group, as ours do, and the check is written in Python, since the machines have no curl.
+The configuration follows "High Availability Considerations" (docs/ha-considerations.md in kubernetes/kubeadm),
+including every value that affects failover. There are three differences: HAProxy does not log, VRRP uses unicast as in
+kube-ha, and the check script uses Python instead of curl.
 """
 
 from typing import Final
@@ -22,11 +22,11 @@ unverified = ssl.create_default_context()
 unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
 urllib.request.urlopen("https://localhost:{API_PORT}/healthz", timeout=2, context=unverified)
 """
-"""The sample's check_apiserver.sh: fails unless the balancer's own HAProxy leads to an API server that is well."""
+"""Equivalent of the sample's check_apiserver.sh. It fails unless the local HAProxy reaches a healthy API server."""
 
 
 def haproxy(machine: Machine) -> str:
-    """The sample's haproxy.cfg."""
+    """Return the sample's haproxy.cfg."""
     servers = "\n".join(
         f"    server {master.name} {master.address}:{API_PORT} check verify none"
         for master in _balancing(machine).masters
@@ -66,10 +66,12 @@ backend apiserverbackend
 
 
 def keepalived(machine: Machine) -> str:
-    """The sample's keepalived.conf: the first balancer is the master, advertisements come once a second."""
+    """Return the sample's keepalived.conf. The first load balancer is the VRRP master and advertises every second."""
     balancing = _balancing(machine)
-    first = machine.name == balancing.balancers[0].name
-    peers = "\n".join(f"        {one.address}" for one in balancing.balancers if one.name != machine.name)
+    is_first = machine.name == balancing.balancers[0].name
+    peers = "\n".join(
+        f"        {balancer.address}" for balancer in balancing.balancers if balancer.name != machine.name
+    )
     return f"""\
 global_defs {{
     router_id LVS_DEVEL
@@ -85,10 +87,10 @@ vrrp_script check_apiserver {{
 }}
 
 vrrp_instance VI_1 {{
-    state {"MASTER" if first else "BACKUP"}
+    state {"MASTER" if is_first else "BACKUP"}
     interface {INTERFACE}
     virtual_router_id {ROUTER_ID}
-    priority {101 if first else 100}
+    priority {101 if is_first else 100}
     unicast_src_ip {machine.address}
     unicast_peer {{
 {peers}
@@ -109,5 +111,5 @@ vrrp_instance VI_1 {{
 
 def _balancing(machine: Machine) -> Balancing:
     if machine.balancing is None:
-        raise ValueError(f"{machine.name}: a {machine.role} without `balancing` is no load balancer")
+        raise ValueError(f"{machine.name} ({machine.role}) is not a load balancer: its document has no `balancing`")
     return machine.balancing

@@ -1,4 +1,4 @@
-"""The client-visible outage, from records and the times of faults alone."""
+"""Compute the client-visible outage from request records and fault times."""
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
@@ -12,86 +12,83 @@ from typing import Final
 from kube_ha.drills.record import Record
 
 OPEN_SECONDS: Final = 1.0
-"""For longer no client waits that has a timeout."""
+"""Longest time that a request with a short timeout can be in flight."""
 
 
 class MarkKind(StrEnum):
-    """The kind of event at a mark."""
-
     FAULT = "fault"
     HEAL = "heal"
 
 
 @dataclass(frozen=True)
 class Mark:
-    """A moment at which the drill did something to the cluster; each starts a window of its own."""
+    """The moment of a fault or a heal. Each mark starts a new measurement window."""
 
     at: float
-    """Monotonic seconds, just before the injection was called: nothing that the fault caused is earlier."""
+    """Monotonic time just before the injection call. No effect of the fault can be earlier."""
     done: float
-    """When the call returned."""
+    """Monotonic time when the injection call returned."""
     kind: MarkKind
     label: str
 
 
 @dataclass(frozen=True)
 class Window:
-    """One stream's failures between a mark and the next one."""
+    """The results of one stream between a mark and the next mark."""
 
     requests: int
     failed: int
     in_a_row: int
-    """Most requests in a row that failed: a client that retries once notices two."""
+    """Largest number of consecutive failed requests. A client that retries once notices two or more."""
     longest_gap: float
-    """Seconds between two consecutive acknowledgements, at its longest; it may reach over the window's edges."""
+    """Longest time in seconds between two acknowledgements. The gap may extend beyond the window."""
     last_failure: float
-    """Seconds after the mark at which the last request that failed was to be sent; 0 when none failed."""
+    """Seconds from the mark to the scheduled time of the last failed request, or 0 if none failed."""
     in_flight: float
-    """Longest time that a request open at the mark took to end, in seconds; 0 when none was open."""
+    """Longest duration in seconds of a request that was in flight at the mark, or 0 if there was none."""
     in_flight_failed: int
     p50: float
     p99: float
     slowest: float
-    """Latencies of acknowledged requests from the intended send, in seconds; 0 when none was acknowledged."""
+    """Maximum latency of acknowledged requests. Like p50 and p99, it is in seconds from the scheduled send time, or 0.
+    """
 
     @property
     def share_failed(self) -> float:
-        """Between 0 and 1."""
         return self.failed / self.requests if self.requests else 0.0
 
 
 @dataclass(frozen=True)
 class Baseline:
-    """A stream's requests before the first mark."""
+    """The results of one stream before the first mark."""
 
     intended_rate: float
     achieved_rate: float
-    """Requests a second: intended, and acknowledged."""
+    """Acknowledged requests per second."""
     p50: float
     p99: float
 
 
 @dataclass(frozen=True)
 class Felt:
-    """The failures of one stream in one drill."""
+    """The results of one stream in one drill."""
 
     stream: str
     baseline: Baseline
     windows: tuple[Window, ...]
-    """One per mark, in order."""
+    """One window per mark, in order."""
 
 
 def percentile(values: Sequence[float], share: float) -> float:
-    """The nearest-rank percentile, a value that was measured; 0 for no values."""
+    """Return the nearest-rank percentile, which is always a measured value, or 0 if there are no values."""
     return sorted(values)[max(0, ceil(share * len(values)) - 1)] if values else 0.0
 
 
 def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon: float) -> float:
-    """The longest time without an acknowledgement that touches [begin, end], in seconds.
+    """Return the longest time in seconds without an acknowledgement that overlaps [begin, end].
 
-    `acknowledged` are sorted ends of acknowledged requests. Before the first of them nothing is known, so a gap that
-    has no acknowledgement before it starts at `begin`; one that has none after it lasts until `horizon`, when the
-    records end.
+    `acknowledged` holds the sorted end times of acknowledged requests. A gap with no earlier acknowledgement starts at
+    `begin`. A gap with no later acknowledgement lasts until `horizon`, the end of the records.
     """
     inside = acknowledged[bisect_right(acknowledged, begin) : bisect_left(acknowledged, end)]
     before = acknowledged[: bisect_right(acknowledged, begin)][-1:] or [begin]
@@ -101,17 +98,17 @@ def longest_gap(acknowledged: Sequence[float], begin: float, end: float, horizon
 
 
 def felt(records: Iterable[Record], marks: Sequence[Mark], end: float) -> list[Felt]:
-    """Each stream's windows, sorted by name; `end` is when the last window ends.
+    """Return the results of each stream, sorted by name. The last window ends at `end`.
 
     Raises:
-        ValueError: no mark, or marks out of order.
+        ValueError: There are no marks, or the marks are out of order.
     """
     if not marks or any(later.at < earlier.at for earlier, later in pairwise(marks)):
-        raise ValueError(f"marks must be one or more, in order of time; got {[mark.at for mark in marks]}")
+        raise ValueError(f"expected one or more marks in chronological order, got {[mark.at for mark in marks]}")
     streams: dict[str, list[Record]] = defaultdict(list)
     for record in records:
         streams[record.stream].append(record)
-    return [_stream(name, found, marks, end) for name, found in sorted(streams.items())]
+    return [_stream(name, stream_records, marks, end) for name, stream_records in sorted(streams.items())]
 
 
 def _stream(name: str, records: Sequence[Record], marks: Sequence[Mark], end: float) -> Felt:
@@ -122,9 +119,9 @@ def _stream(name: str, records: Sequence[Record], marks: Sequence[Mark], end: fl
 
 
 def _before(record: Record, fault: float) -> bool:
-    """Whether a fault at that time has nothing to do with what became of a request.
+    """Return whether a request's outcome is independent of a fault at time `fault`.
 
-    A request in flight then may have failed because of it; a much older one had failed already.
+    A request in flight may have failed because of the fault, unless it is so old that it had already failed.
     """
     return record.end < fault or record.intended < fault - OPEN_SECONDS
 
@@ -153,11 +150,14 @@ def _window(records: Sequence[Record], acknowledged: Sequence[float], begin: flo
 
 def _in_a_row(records: Iterable[Record]) -> int:
     ordered = sorted(records, key=lambda record: record.intended)
-    return max((len(list(run)) for good, run in groupby(ordered, lambda one: one.acknowledged) if not good), default=0)
+    return max(
+        (len(list(run)) for succeeded, run in groupby(ordered, lambda request: request.acknowledged) if not succeeded),
+        default=0,
+    )
 
 
 def _baseline(records: Sequence[Record], until: float) -> Baseline:
-    before = [one for one in records if _before(one, until)]
+    before = [request for request in records if _before(request, until)]
     if not before:
         return Baseline(0.0, 0.0, 0.0, 0.0)
     seconds = until - min(record.intended for record in before)
@@ -172,8 +172,10 @@ def _latencies(records: Iterable[Record]) -> list[float]:
 
 
 def rates(found: Iterable[Felt]) -> Mapping[str, float]:
-    """Achieved share of the intended rate before the first mark, per stream."""
+    """Return the fraction of its scheduled rate that each stream achieved before the first mark."""
     return {
-        one.stream: one.baseline.achieved_rate / one.baseline.intended_rate if one.baseline.intended_rate else 0.0
-        for one in found
+        result.stream: result.baseline.achieved_rate / result.baseline.intended_rate
+        if result.baseline.intended_rate
+        else 0.0
+        for result in found
     }

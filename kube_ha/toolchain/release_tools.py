@@ -105,7 +105,6 @@ def etcd(release: Release) -> Tool:
 
 @cache
 def of_release(release: Release) -> tuple[Tool, ...]:
-    """Return the tools that depend on the Kubernetes or etcd version."""
     tools = (
         *(kubernetes(name, release) for name in KUBERNETES_BINARIES),
         coredns(release),

@@ -325,7 +325,6 @@ def tools() -> tuple[Tool, ...]:
 
 
 def command(binary: str) -> str:
-    """Return the command that installs `binary`."""
     return next((tool.command for tool in TOOLS if binary in tool.binaries), Tool.command)
 
 

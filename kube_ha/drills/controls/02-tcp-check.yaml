@@ -1,5 +1,5 @@
 name: tcp-check
-title: The load balancers ask control plane nodes for no more than a TCP connection
+title: The load balancers use only a TCP health check for control plane nodes
 alteration: {balancer: tcp-check}
 found: {what: last-failure, at-least: 30}
 fault:

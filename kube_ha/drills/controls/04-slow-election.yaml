@@ -1,10 +1,10 @@
 name: slow-election
-title: etcd waits for 5 s before it elects another leader
+title: etcd has an election timeout of 5 s
 alteration: {etcd: {heartbeat-interval: 500, election-timeout: 5000}}
 found: {what: longest-gap, at-least: 4}
 fault:
   name: slow-election
-  title: The machine of the etcd leader is cut off
+  title: The etcd leader's machine is cut off
   steps:
     - {do: cut, target: etcd-leader, how: link}
     - {do: wait, seconds: 25}

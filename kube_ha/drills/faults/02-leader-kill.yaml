@@ -1,4 +1,4 @@
 name: leader-kill
-title: The machine of the etcd leader dies
+title: The etcd leader's machine loses power
 steps:
   - {do: kill, target: etcd-leader}

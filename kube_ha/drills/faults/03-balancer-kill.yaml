@@ -1,5 +1,5 @@
 name: balancer-kill
-title: The load balancer that has the virtual address dies
+title: The active load balancer loses power
 needs: {balancers: 2}
 steps:
   - {do: kill, target: active-balancer}

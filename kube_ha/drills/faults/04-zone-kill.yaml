@@ -1,4 +1,4 @@
 name: zone-kill
-title: Every machine in the zone of the etcd leader dies at once
+title: All machines in the etcd leader's zone lose power
 steps:
   - {do: kill, target: machines-in-zone-of-etcd-leader}

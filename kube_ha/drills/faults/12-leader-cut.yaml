@@ -1,5 +1,5 @@
 name: leader-cut
-title: "The machine of the etcd leader is cut off: its link goes down"
+title: "The etcd leader's machine is cut off: its link goes down"
 steps:
   - {do: cut, target: etcd-leader, how: link}
   - {do: wait, seconds: 7}

@@ -1,5 +1,5 @@
 name: leader-silent
-title: "The machine of the etcd leader is cut off: packets vanish silently"
+title: "The etcd leader's machine is cut off: its packets are silently dropped"
 steps:
   - {do: cut, target: etcd-leader, how: silent}
   - {do: wait, seconds: 7}

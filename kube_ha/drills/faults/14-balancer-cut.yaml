@@ -1,5 +1,5 @@
 name: balancer-cut
-title: "The load balancer that has the virtual address is cut off: its link goes down"
+title: "The active load balancer is cut off: its link goes down"
 needs: {balancers: 2}
 steps:
   - {do: cut, target: active-balancer, how: link}

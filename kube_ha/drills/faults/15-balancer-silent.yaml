@@ -1,5 +1,5 @@
 name: balancer-silent
-title: "The load balancer that has the virtual address is cut off: packets vanish silently"
+title: "The active load balancer is cut off: its packets are silently dropped"
 needs: {balancers: 2}
 steps:
   - {do: cut, target: active-balancer, how: silent}

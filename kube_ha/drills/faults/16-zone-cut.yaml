@@ -1,5 +1,5 @@
 name: zone-cut
-title: "The zone of the etcd leader is cut off: its link goes down"
+title: "The etcd leader's zone is cut off: its link goes down"
 steps:
   - {do: cut, target: zone-of-etcd-leader, how: link}
   - {do: wait, seconds: 7}

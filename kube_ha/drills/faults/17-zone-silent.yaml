@@ -1,5 +1,5 @@
 name: zone-silent
-title: "The zone of the etcd leader is cut off: packets vanish silently"
+title: "The etcd leader's zone is cut off: its packets are silently dropped"
 steps:
   - {do: cut, target: zone-of-etcd-leader, how: silent}
   - {do: wait, seconds: 7}

@@ -1,5 +1,5 @@
 name: zone-of-balancer-cut
-title: The zone of the load balancer that has the virtual address is cut off
+title: The active load balancer's zone is cut off
 needs: {balancers: 2}
 steps:
   - {do: cut, target: zone-of-active-balancer, how: link}

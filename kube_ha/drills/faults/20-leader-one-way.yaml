@@ -1,5 +1,5 @@
 name: leader-one-way
-title: The machine of the etcd leader sends, but receives nothing
+title: The etcd leader's machine can send packets but not receive them
 steps:
   - {do: cut, target: etcd-leader, how: one-way}
   - {do: wait, seconds: 7}

@@ -1,5 +1,5 @@
 name: leader-isolated
-title: The etcd leader is cut from its followers while clients still reach it
+title: The etcd leader is cut off from its followers, but clients can still reach it
 steps:
   - {do: isolate, target: etcd-leader}
   - {do: wait, seconds: 7}

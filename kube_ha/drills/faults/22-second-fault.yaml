@@ -1,5 +1,5 @@
 name: second-fault
-title: The etcd leader's machine is cut off again 5 s after it came back
+title: The etcd leader's machine is cut off, and a second cut follows 5 s after healing
 steps:
   - {do: cut, target: etcd-leader, how: link}
   - {do: wait, seconds: 20}

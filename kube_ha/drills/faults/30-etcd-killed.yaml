@@ -1,5 +1,5 @@
 name: etcd-killed
-title: The process of the etcd leader is killed
+title: The etcd leader's process is killed
 needs: {masters: 1, members: 1}
 steps:
   - {do: signal, target: etcd-leader, program: etcd, signal: KILL}

@@ -1,4 +1,4 @@
 name: etcd-stopped
-title: The process of the etcd leader is told to stop
+title: The etcd leader's process is stopped gracefully
 steps:
   - {do: signal, target: etcd-leader, program: etcd, signal: TERM}

@@ -1,5 +1,5 @@
 name: etcd-paused
-title: The process of the etcd leader hangs
+title: The etcd leader's process hangs
 needs: {masters: 1, members: 1}
 steps:
   - {do: signal, target: etcd-leader, program: etcd, signal: STOP}

@@ -1,5 +1,5 @@
 name: haproxy-killed
-title: HAProxy is killed on the load balancer that has the virtual address
+title: HAProxy is killed on the active load balancer
 needs: {balancers: 2}
 steps:
   - {do: signal, target: active-balancer, program: haproxy, signal: KILL}

@@ -1,5 +1,5 @@
 name: keepalived-killed
-title: Keepalived is killed on the load balancer that has the virtual address
+title: Keepalived is killed on the active load balancer
 needs: {balancers: 2}
 steps:
   - {do: signal, target: active-balancer, program: keepalived, signal: KILL}

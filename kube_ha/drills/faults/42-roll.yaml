@@ -1,4 +1,4 @@
 name: roll
-title: Every machine is shut down gracefully and replaced, one after another
+title: All machines are shut down gracefully and replaced, one at a time
 steps:
   - {do: roll, target: everything, expect: {in_a_row: 1}}

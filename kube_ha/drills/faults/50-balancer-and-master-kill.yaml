@@ -1,5 +1,5 @@
 name: balancer-and-master-kill
-title: The load balancer that has the virtual address and a control plane node die at once
+title: The active load balancer and a control plane node lose power at the same time
 needs: {balancers: 2}
 steps:
   - {do: kill, target: active-balancer-and-master}

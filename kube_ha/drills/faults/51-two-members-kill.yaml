@@ -1,5 +1,5 @@
 name: two-members-kill
-title: Two etcd members in different zones die at once, the leader among them
+title: The etcd leader and a member in another zone lose power at the same time
 needs: {members: 5}
 steps:
   - {do: kill, target: two-members}

@@ -1,4 +1,4 @@
 name: member-wiped
-title: The machine of an etcd member dies and its data is lost
+title: An etcd member's machine fails and its data is lost
 steps:
   - {do: wipe, target: etcd-follower}

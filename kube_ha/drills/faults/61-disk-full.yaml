@@ -1,5 +1,5 @@
 name: disk-full
-title: The disk of an etcd member is full
+title: An etcd member's disk is full
 steps:
   - {do: fill, target: etcd-follower}
   - {do: wait, seconds: 10}

@@ -1,5 +1,5 @@
 name: slow-disk
-title: The disk of the etcd leader takes 20 writes a second
+title: The etcd leader's disk is limited to 20 writes per second
 steps:
   - {do: slow, target: etcd-leader, what: disk}
   - {do: wait, seconds: 10}

@@ -1,5 +1,5 @@
 name: slow-link
-title: The link of the etcd leader's machine carries 1 Mbit/s and holds what waits for 200 ms
+title: The etcd leader's link is limited to 1 Mbit/s with a 200 ms queue
 steps:
   - {do: slow, target: etcd-leader, what: link}
   - {do: wait, seconds: 10}

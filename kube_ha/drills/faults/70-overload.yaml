@@ -1,5 +1,5 @@
 name: overload
-title: 800 CustomResourceDefinitions are made at once
+title: 800 CustomResourceDefinitions are created at once
 outage: true
 named: true
 steps:

@@ -1,5 +1,5 @@
 name: everything-kill
-title: Every machine dies at once
+title: All machines lose power at the same time
 outage: true
 needs: {masters: 1, members: 1}
 steps:

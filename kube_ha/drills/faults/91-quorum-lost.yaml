@@ -1,5 +1,5 @@
 name: quorum-lost
-title: More than half of etcd's members are cut off, long enough for an alert
+title: A majority of etcd members is cut off long enough to trigger an alert
 outage: true
 named: true
 steps:

@@ -1,5 +1,5 @@
 name: apiservers-paused
-title: Every API server hangs, long enough for an alert
+title: All API servers hang long enough to trigger an alert
 outage: true
 named: true
 steps:

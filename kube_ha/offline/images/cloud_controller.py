@@ -1,6 +1,6 @@
-"""A cloud's controller manager as a container image for that cloud's masters: an artifact of its own.
+"""Provide a cloud controller manager image as a separate artifact for that cloud's control plane nodes.
 
-Machines of the local cloud have no cloud controller: nothing of it is in their image.
+The local cloud has no cloud controller manager, so the local machine image does not include it.
 """
 
 import sys
@@ -20,17 +20,17 @@ from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
 
 TOOLS: Final = {"aws": "aws-cloud-controller-manager"}
-"""Cloud → the tool of the table of versions."""
+"""Tool name in the version table, by cloud."""
 
 REPOSITORIES: Final = {"aws": "registry.k8s.io/provider-aws/cloud-controller-manager"}
-"""Cloud → what its project calls the image."""
+"""Official image repository, by cloud."""
 
 
 def build(cloud: str, architecture: str = "", installer: Installer | None = None) -> Artifact:
-    """Return the image for an architecture (default: this host's), and pull or build it if it is missing.
+    """Return the image for an architecture (default: the host's). Pull or build the image if it is missing.
 
     Raises:
-        WayError: the pull failed, or the registry is unreachable and substitutes are not allowed.
+        InstallMethodError: The pull failed, or the registry is unreachable and substitutes are not allowed.
     """
     architecture, installer = architecture or here().architecture, installer or Installer()
     reference = f"{REPOSITORIES[cloud]}:v{wanted(cloud).version}"
@@ -48,7 +48,7 @@ def build(cloud: str, architecture: str = "", installer: Installer | None = None
 
 
 def image(cloud: str, binary: Path, certificates: Path, architecture: str) -> oci.Image:
-    """The program, and whom it trusts when it asks the cloud."""
+    """Return an image with the controller binary and the CA bundle for calls to the cloud API."""
     path = f"usr/local/bin/{TOOLS[cloud]}"
     return oci.Image(
         reference=f"{REPOSITORIES[cloud]}:v{wanted(cloud).version}",
@@ -60,7 +60,6 @@ def image(cloud: str, binary: Path, certificates: Path, architecture: str) -> oc
 
 
 def wanted(cloud: str) -> Tool:
-    """The line of the table of versions."""
     return tool(TOOLS[cloud])
 
 

@@ -1,9 +1,8 @@
-"""The container images of a control plane, under the names that kubeadm asks for.
+"""Build the control plane's container images under the names that kubeadm expects.
 
-They are made here from the same sources as the official ones (the binaries of the table of versions), not pulled: an
-archive is then a file with a sha256 like every other artifact, a machine boots without a registry, and they exist where
-no registry can be reached. Differences: no shell, no package database; the sandbox's process is catatonit, the one
-that Podman uses for it; kube-proxy's nft comes from the machine's own Debian.
+The images are built from the pinned binaries instead of being pulled. Each archive is then a file with a SHA-256 like
+any other artifact, and machines boot without a registry. Unlike the official images, they have no shell and no package
+database, the pause process is catatonit (as in Podman), and kube-proxy uses nft from the machines' Debian.
 """
 
 import re
@@ -18,26 +17,24 @@ from kube_ha.toolchain.image.command import ImageError, run
 from kube_ha.toolchain.image.oci import File, Image, Link
 
 PAUSE: Final = "3.10.2"
-"""The version whose name the sandbox's image has: kubeadm 1.37 and containerd 2.4 ask for it."""
+"""Tag of the pause image that kubeadm 1.37 and containerd 2.4 expect."""
 
 CERTIFICATES: Final = "etc/ssl/certs/ca-certificates.crt"
 
 UNPRIVILEGED: Final = "65532:65532"
-"""The user of CoreDNS's official image."""
+"""User and group of the official CoreDNS image."""
 
 ADD_ONS: Final = (
     f"registry.k8s.io/networking/kube-network-policies:v{add_ons.NETWORK_POLICIES}",
     f"registry.k8s.io/metrics-server/metrics-server:v{add_ons.METRICS_SERVER}",
 )
-"""Those that kubeadm does not ask for."""
+"""Add-on images that kubeadm does not list."""
 
 CONTROL_PLANE: Final = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
 
 
 @dataclass(frozen=True)
 class Component:
-    """A container image, its short name and its version."""
-
     name: str
     version: str
     image: Image
@@ -50,12 +47,18 @@ def components(
     architecture: str,
     binary: Callable[[str], Path] = cache.binary,
 ) -> list[Component]:
-    """All images; `root` is the machines' root file system, `references` what they are called, `netfilter` what
-    kube-proxy starts, `binary` where a program is.
+    """Return the definitions of all images.
+
+    Args:
+        root: The machines' root file system.
+        references: Full names of the images.
+        netfilter: Files of the programs that kube-proxy runs.
+        architecture: OCI architecture name.
+        binary: Function that returns the host path of a binary.
 
     Raises:
-        MissingToolError: a binary has not been installed.
-        ImageError: an image has no name.
+        MissingToolError: A binary is not installed.
+        ImageError: `references` has no name for an image.
     """
 
     def component(
@@ -73,9 +76,11 @@ def components(
             ),
         )
 
-    def kubernetes(name: str, *more: File | Link) -> Component:
+    def kubernetes(name: str, *extra_content: File | Link) -> Component:
         path = f"usr/local/bin/{name}"
-        return component(name, versions.chosen.get().kubernetes, (f"/{path}",), program(path, binary(name)), *more)
+        return component(
+            name, versions.chosen.get().kubernetes, (f"/{path}",), program(path, binary(name)), *extra_content
+        )
 
     return [
         *(kubernetes(name) for name in CONTROL_PLANE),
@@ -106,43 +111,39 @@ def components(
 
 
 def sources() -> list[Path]:
-    """The binaries that go into images.
-
-    Raises:
-        MissingToolError: one has not been installed.
-    """
-    added = [binary for tool in add_ons.TOOLS for binary in tool.binaries]
-    return [cache.binary(name) for name in (*CONTROL_PLANE, "kube-proxy", "coredns", *added)]
+    """Return the host paths of the binaries in the images. Raise MissingToolError if a binary is not installed."""
+    add_on_binaries = [binary for tool in add_ons.TOOLS for binary in tool.binaries]
+    return [cache.binary(name) for name in (*CONTROL_PLANE, "kube-proxy", "coredns", *add_on_binaries)]
 
 
 def asked_by_kubeadm() -> list[str]:
-    """References of the images that kubeadm asks for: the tags are those that Kubernetes was released with."""
+    """Return the image references that kubeadm expects for the selected Kubernetes version."""
     version = f"--kubernetes-version=v{versions.chosen.get().kubernetes}"
-    listed = run(cache.binary("kubeadm"), "config", "images", "list", version)
-    return re.findall(r"^\S+/\S+:\S+$", listed, re.MULTILINE)
+    output = run(cache.binary("kubeadm"), "config", "images", "list", version)
+    return re.findall(r"^\S+/\S+:\S+$", output, re.MULTILINE)
 
 
 def aliases(references: Sequence[str]) -> dict[str, str]:
-    """kube-proxy and CoreDNS of the other releases → the image that runs in their place.
+    """Map the kube-proxy and CoreDNS references of other releases to this release's images.
 
-    In an upgrade a worker is of one version and these add-ons are of the other, and there may be no registry to ask.
+    During an upgrade, a worker and these add-ons can have different versions, and no registry may be reachable.
     """
-    found = {}
+    targets = {}
     for release in RELEASES:
         for name, version in (("kube-proxy", release.kubernetes), ("coredns", release.coredns)):
-            own = called(name, references)
-            found[f"{own.rpartition(':')[0]}:v{version}"] = own
-    return {alias: own for alias, own in found.items() if alias != own}
+            target = called(name, references)
+            targets[f"{target.rpartition(':')[0]}:v{version}"] = target
+    return {alias: target for alias, target in targets.items() if alias != target}
 
 
 def called(name: str, references: Sequence[str]) -> str:
-    """The reference of the image `name`."""
-    found = next((reference for reference in references if f"/{name}:" in reference), None)
-    if found is None:
-        raise ImageError(f"{name}: kubeadm config images list names no such image, only {', '.join(references)}")
-    return found
+    match = next((reference for reference in references if f"/{name}:" in reference), None)
+    if match is None:
+        raise ImageError(
+            f"image {name} not found in the output of `kubeadm config images list`: {', '.join(references)}"
+        )
+    return match
 
 
 def program(path: str, source: Path) -> File:
-    """An executable file."""
     return File(path=path, source=source, executable=True)

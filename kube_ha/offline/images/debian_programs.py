@@ -1,4 +1,4 @@
-"""Debian's programs as the content of an image, with every shared library that they load."""
+"""Collect Debian programs and their shared libraries as container image content."""
 
 import re
 from collections.abc import Sequence
@@ -9,15 +9,11 @@ from kube_ha.toolchain.image.command import ImageError, run, within
 from kube_ha.toolchain.image.oci import File, Link
 
 MERGED: Final = ("bin", "lib", "lib64", "sbin")
-"""Debian's merged /usr, which the loader's own path and the libraries' search path rely on."""
+"""Directories that link into /usr on Debian. The dynamic loader and the library search path rely on these links."""
 
 
 def content(root: Path, programs: Sequence[str]) -> list[File | Link]:
-    """Programs of a root file system, by their paths in it.
-
-    Raises:
-        ImageError: a shared library is missing.
-    """
+    """Return the programs at these paths in `root`, with their libraries. Raise ImageError if a library is missing."""
     libraries = shared_libraries(run(*within(root, "ldd", *(f"/{path}" for path in programs))))
     return [
         *(File(path=path, source=inside(root, path), executable=True) for path in programs),
@@ -27,21 +23,21 @@ def content(root: Path, programs: Sequence[str]) -> list[File | Link]:
 
 
 def shared_libraries(resolved: str) -> Sequence[str]:
-    """Paths of shared libraries, with the loader, as ldd prints them; paths through /lib are those of merged /usr.
+    """Return the library and loader paths in ldd's output, with /lib mapped to /usr/lib.
 
     Raises:
-        ImageError: one was not found.
+        ImageError: A library was not found.
     """
     if "not found" in resolved:
-        raise ImageError(f"a shared library is missing in the machine's root:\n{resolved}")
-    found = re.findall(r"(/\S+\.so\S*) \(0x", resolved)
-    return sorted({re.sub(r"^/lib(64)?/", r"/usr/lib\1/", path) for path in found})
+        raise ImageError(f"a shared library is missing from the machine's root file system:\n{resolved}")
+    paths = re.findall(r"(/\S+\.so\S*) \(0x", resolved)
+    return sorted({re.sub(r"^/lib(64)?/", r"/usr/lib\1/", path) for path in paths})
 
 
 def inside(root: Path, path: str) -> Path:
-    """The regular file that an absolute path of the root means, following its links there."""
-    found = root / path.removeprefix("/")
-    while found.is_symlink():
-        target = found.readlink()
-        found = root / str(target).removeprefix("/") if target.is_absolute() else found.parent / target
-    return found
+    """Resolve `path` to a regular file, following symbolic links as if `root` were the root directory."""
+    current = root / path.removeprefix("/")
+    while current.is_symlink():
+        target = current.readlink()
+        current = root / str(target).removeprefix("/") if target.is_absolute() else current.parent / target
+    return current

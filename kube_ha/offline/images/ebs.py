@@ -1,7 +1,8 @@
-"""The EBS CSI driver and its sidecars as container images, for rehearsals whose machines reach no registry.
+"""Build images of the EBS CSI driver and its sidecars, for emulated runs that cannot reach a registry.
 
-They are built from their projects' own sources, under the names that a cluster asks for. The driver is the newest that
-Go 1.26 builds and whose sources can be had, not the release that a cloud's cluster gets; both take the same options.
+The images are built from upstream sources and get the names that the cluster expects. The driver is the newest version
+whose source is available and builds with Go 1.26. It differs from the release on real clusters but accepts the same
+options.
 """
 
 from pathlib import Path
@@ -45,12 +46,12 @@ CALLED: Final = (
 
 
 def build(root: Path) -> list[Path]:
-    """Return the archives of the images, and build them if they are missing. `root` is a Debian with the programs.
+    """Return the image archives, building them if needed. `root` is a Debian tree with the driver's helper programs.
 
-    The result is empty if the official images were pulled: machines then get those from the stack's bucket.
+    The result is empty if the official images were pulled. Machines then download them from the stack's bucket.
 
     Raises:
-        WayError: one can be had in no way.
+        InstallMethodError: An image can be neither pulled nor built.
     """
     provided = cloud_artifacts.provide("aws", here().architecture, substitutes=True)
     if any(artifact.name == f"image-{DRIVER}" for artifact in provided):
@@ -58,7 +59,7 @@ def build(root: Path) -> list[Path]:
     references = {DRIVER: ebs.DRIVER_IMAGE, **ebs.SIDECARS}
     archives = {name: plain_images.place(f"{name}:{VERSION}", here().architecture) for name in references}
     if not all(archive.exists() for archive in archives.values()):
-        with store.lock(lambda who: say(f"waiting for {who}, which is installing tools …")):
+        with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
             binaries = Installer().install(TOOL).binaries
         for name, archive in archives.items():
             plain_images.write(image(name, references[name], binaries[name], root), archive)
@@ -66,7 +67,7 @@ def build(root: Path) -> list[Path]:
 
 
 def image(name: str, reference: str, binary: Path, root: Path) -> oci.Image:
-    """A program; the driver also has those that it calls, and whom it trusts when it asks AWS."""
+    """Return the image for one binary. The driver image also gets its helper programs and the CA bundle for AWS."""
     path = f"usr/bin/{name}"
     content: list[oci.File | oci.Link] = [program(path, binary)]
     if name == DRIVER:

@@ -1,4 +1,4 @@
-"""The container image that makes folders for volumes: local-path-provisioner, and the shell of its helpers."""
+"""The local-path-provisioner image, which also contains the shell for its helper pods."""
 
 from pathlib import Path
 from typing import Final
@@ -10,15 +10,15 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.image.oci import Image, Link
 
 PROGRAMS: Final = ("usr/bin/dash", "usr/bin/mkdir", "usr/bin/rm")
-"""A shell, and what the scripts call."""
+"""A shell and the programs that the helper scripts call."""
 
 
 def component(root: Path, architecture: str) -> Component:
-    """The image; `root` is the machines' root file system.
+    """Return the image definition. `root` is the machines' root file system.
 
     Raises:
-        MissingToolError: the program has not been installed.
-        ImageError: a shared library is missing.
+        MissingToolError: local-path-provisioner is not installed.
+        ImageError: A shared library is missing.
     """
     path = f"usr/bin/{cache.binary('local-path-provisioner').name}"
     content = (

@@ -1,4 +1,4 @@
-"""Debian's netfilter programs as the content of an image: what kube-proxy starts, and all that it loads."""
+"""Debian's netfilter programs and their libraries, as content for the kube-proxy image."""
 
 from pathlib import Path
 from typing import Final
@@ -16,19 +16,20 @@ XTABLES_NAMES: Final = (
     "ip6tables-restore",
     "ip6tables-save",
 )
-"""Names under which xtables-nft-multi is started."""
+"""Command names that link to xtables-nft-multi."""
 
 LINKS: Final = tuple(Link(path=f"usr/sbin/{name}", target=Path(XTABLES).name) for name in XTABLES_NAMES)
 
 PROGRAMS: Final = ("usr/sbin/nft", XTABLES, "usr/sbin/conntrack")
 
 PROTOCOLS: Final = "etc/protocols"
-"""Without it nft lists `6` where kube-proxy wrote `tcp`. kube-proxy then takes every Service for left over and deletes
-it, when it restarts and in its hourly full sync."""
+"""Without this file, nft lists `6` where kube-proxy wrote `tcp`. kube-proxy then treats every Service's rules as stale
+and deletes them at each restart and hourly full sync.
+"""
 
 
 def content(root: Path) -> list[File | Link]:
-    """Debian's netfilter programs with every shared library that they load."""
+    """Return the netfilter programs and extensions in `root`, with all their shared libraries."""
     extensions = sorted(str(path.relative_to(root)) for path in root.glob("usr/lib/*/xtables/*.so"))
     return [
         *debian_programs.content(root, [*PROGRAMS, *extensions]),

@@ -1,6 +1,7 @@
-"""Container images made where no registry can be reached: from the releases' binaries and Debian's packages.
+"""Build container images from release binaries and Debian packages when no registry is reachable.
 
-They are what the local cloud's masters have. No root is needed: packages are unpacked, nothing of them is run.
+These are the images that local control plane nodes use. The build does not need root, because packages are only
+unpacked.
 """
 
 import tempfile
@@ -18,19 +19,19 @@ from kube_ha.toolchain.install import Installer
 PURPOSE: Final = "images"
 
 REVISION: Final = 2
-"""Raise it when what goes into an image changes: archives are kept by name."""
+"""Increase this number when the content of an image changes, because archives are cached by name."""
 
 LOADED: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*", "usr/lib/*/xtables/*.so")
-"""The loader, and what Debian's programs load."""
+"""Glob patterns of the dynamic loader and the shared libraries."""
 
 
 def build(references: Sequence[str], architecture: str, installer: Installer) -> dict[str, Path]:
-    """Reference → the image's archive, made if it is not there.
+    """Return the archive path for each image reference, building the archives if any is missing.
 
     Raises:
-        WayError: a binary or a package can be had in no way.
+        InstallMethodError: A binary or package cannot be obtained.
     """
-    archives = {one: place(one, architecture) for one in references}
+    archives = {reference: place(reference, architecture) for reference in references}
     if not all(archive.exists() for archive in archives.values()):
         with tempfile.TemporaryDirectory() as folder:
             root = unpacked(architecture, Path(folder), installer)
@@ -41,12 +42,13 @@ def build(references: Sequence[str], architecture: str, installer: Installer) ->
 
 
 def place(reference: str, architecture: str) -> Path:
-    """The path of an image's archive."""
     return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-r{REVISION}-made-here.tar"
 
 
 def unpacked(architecture: str, root: Path, installer: Installer) -> Path:
-    """Debian's packages below a folder, with the certificates that their installation would put together."""
+    """Unpack the Debian packages into `root`, create the CA bundle that their installation would create, and return
+    `root`.
+    """
     with tempfile.TemporaryDirectory() as packages:
         files = debian_packages.fetch(architecture, PURPOSE, Path(packages), installer.fetcher, installer.substitutes)
         for package in files:
@@ -58,7 +60,7 @@ def unpacked(architecture: str, root: Path, installer: Installer) -> Path:
 
 
 def netfilter_of(root: Path) -> list[File | Link]:
-    """The programs that kube-proxy starts, and every library there is: only a run could tell which of them it loads."""
+    """Return kube-proxy's helper programs and all libraries, because the needed ones are known only at run time."""
     paths = {path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LOADED) for path in root.glob(pattern)}
     return [
         *(entry(root, path) for path in sorted(paths)),
@@ -68,7 +70,6 @@ def netfilter_of(root: Path) -> list[File | Link]:
 
 
 def entry(root: Path, path: Path) -> File | Link:
-    """A file or a link as an image has it."""
     name = str(path.relative_to(root))
     if path.is_symlink():
         return Link(path=name, target=str(path.readlink()))
@@ -76,23 +77,21 @@ def entry(root: Path, path: Path) -> File | Link:
 
 
 def write(image: oci.Image, archive: Path) -> None:
-    """An archive that appears complete."""
+    """Write the archive atomically."""
     archive.parent.mkdir(parents=True, exist_ok=True)
-    fresh = archive.with_suffix(".new")
-    oci.write(image, fresh)
-    fresh.replace(archive)
+    temporary = archive.with_suffix(".new")
+    oci.write(image, temporary)
+    temporary.replace(archive)
 
 
 def folder() -> Path:
-    """The folder of image archives."""
     return cache.root() / "images"
 
 
 def name_of(reference: str) -> str:
-    """The image's short name."""
     return reference.rpartition("/")[2].partition(":")[0]
 
 
 def version_of(reference: str) -> str:
-    """Without a leading v."""
+    """Return the image's tag without a leading "v"."""
     return reference.rpartition(":")[2].removeprefix("v")

@@ -1,10 +1,10 @@
-"""A mock provider in place of an official plugin: `python -u kube_ha/offline/plugins NAME <the engine's address>`."""
+"""Run a mock provider in place of an official plugin: `python -u kube_ha/offline/plugins NAME ENGINE_ADDRESS`."""
 
 import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
-# This folder's modules may shadow others: they are imported as kube_ha.offline.plugins.… alone.
+# Modules in this directory could shadow other modules, so import them only through kube_ha.offline.plugins.
 sys.path.remove(str(Path(__file__).resolve().parent))
 
 from kube_ha.local.provider.interrupts import end_at_once
@@ -20,15 +20,15 @@ from kube_ha.offline.plugins.stand_in import Plugin, StandIn, serve
 
 
 def plugin(name: str) -> Plugin:
-    """By the name of the official one, whose version it says that it has."""
-    official, module = version(f"pulumi-{name}"), f"kube_ha.offline.plugins.{name.replace('-', '_')}"
+    """Return the mock for the official provider `name`. The mock reports the version of the installed SDK."""
+    sdk_version, module = version(f"pulumi-{name}"), f"kube_ha.offline.plugins.{name.replace('-', '_')}"
     match name:
         case "aws":
-            provider: Plugin = import_module(f"{module}.provider").AwsStandIn(official)
+            provider: Plugin = import_module(f"{module}.provider").AwsStandIn(sdk_version)
             return provider
         case "azure-native" | "gcp":
-            return PublishedStandIn(import_module(f"{module}.package").package(official))
-    return StandIn(official, import_module(f"{module}.kinds").KINDS)
+            return PublishedStandIn(import_module(f"{module}.package").package(sdk_version))
+    return StandIn(sdk_version, import_module(f"{module}.kinds").KINDS)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-"""The state of mock providers without an emulator: a folder with a file per resource, which outlives the plugins' own
-processes, so that a rehearsal can look into it and take something away.
+"""State of the mock providers that have no emulator: a directory with one file per resource.
+
+The state outlives the plugin processes, so an emulated run can inspect and delete resources.
 """
 
 import json
@@ -14,82 +15,75 @@ FOLDER_VARIABLE: Final = "KUBE_HA_LEDGER"
 
 
 class LedgerError(Exception):
-    """The cloud would say no: something is there already, or is not there."""
+    """The real cloud would reject the request, for example because a resource already exists or is not found."""
 
 
 @dataclass(frozen=True)
 class Entry:
-    """A resource that was made."""
+    """A resource that a mock provider created."""
 
     identity: str
     type: str
-    """Its token: `gcp:container/cluster:Cluster`."""
+    """Type token, such as `gcp:container/cluster:Cluster`."""
     state: dict[str, Any]
     """Inputs and outputs."""
 
 
 @dataclass(frozen=True)
 class Ledger:
-    """The resources of a pretended cloud."""
+    """The resources of a mock cloud."""
 
     folder: Path
 
     @classmethod
     def here(cls) -> Self:
-        """The one that the environment names.
+        """Return the ledger named by the environment.
 
         Raises:
-            LedgerError: it names none: nobody must take a stand-in for the cloud.
+            LedgerError: The variable is not set. This prevents a mock provider from being mistaken for the real cloud.
         """
         folder = os.environ.get(FOLDER_VARIABLE)
         if not folder:
             raise LedgerError(
-                f"{FOLDER_VARIABLE} is not set: this plugin is a mock provider, for `make rehearse`. Remove "
-                "it from where plugins are, and the official one is used."
+                f"{FOLDER_VARIABLE} is not set. This plugin is a mock provider for `kube-ha emulate`. Delete"
+                " it from the Pulumi plugin directory to use the official provider."
             )
         return cls(Path(folder))
 
     def add(self, identity: str, kind: str, state: dict[str, Any]) -> None:
-        """Remember a resource that is new."""
         if self.file(identity, kind).exists():
             raise LedgerError(f"{identity} exists already")
         self.write(identity, kind, state)
 
     def change(self, identity: str, kind: str, state: dict[str, Any]) -> None:
-        """Remember what became of a resource."""
         if not self.file(identity, kind).exists():
             raise LedgerError(f"{identity} does not exist")
         self.write(identity, kind, state)
 
     def remove(self, identity: str, kind: str) -> None:
-        """Forget a resource and its parts; one that is gone already is no error, as it is none to a provider."""
+        """Delete a resource and its child resources. As in real providers, a missing resource is not an error."""
         self.file(identity, kind).unlink(missing_ok=True)
-        for part in self.entries():
-            if part.identity.lower().startswith(f"{identity.lower()}/"):
-                self.file(part.identity, part.type).unlink(missing_ok=True)
+        for child in self.entries():
+            if child.identity.lower().startswith(f"{identity.lower()}/"):
+                self.file(child.identity, child.type).unlink(missing_ok=True)
 
     def find(self, identity: str, kind: str) -> Entry | None:
-        """The resource with an identity; None where there is none."""
         file = self.file(identity, kind)
         return entry(file) if file.exists() else None
 
     def entries(self, kind: str = "") -> Iterator[Entry]:
-        """Everything, or everything of a type."""
+        """Yield all resources, or only the resources of type `kind`."""
         for file in sorted(self.folder.glob("*.json")):
             try:
-                found = entry(file)
+                resource = entry(file)
             except FileNotFoundError:
-                continue  # the engine deletes several at once
-            if kind in ("", found.type):
-                yield found
+                continue  # The engine deletes resources in parallel.
+            if kind in ("", resource.type):
+                yield resource
 
     def must_have(self, identities: Iterable[str]) -> None:
-        """Refuse references to what is not there.
-
-        Raises:
-            LedgerError: naming each.
-        """
-        known = {found.identity.lower() for found in self.entries()}
+        """Raise LedgerError, listing the missing IDs, unless all of these resources exist."""
+        known = {resource.identity.lower() for resource in self.entries()}
         missing = sorted({identity for identity in identities if identity.lower() not in known})
         if missing:
             raise LedgerError(f"refers to {', '.join(missing)}, which does not exist")
@@ -97,14 +91,13 @@ class Ledger:
     def write(self, identity: str, kind: str, state: dict[str, Any]) -> None:
         file = self.file(identity, kind)
         file.parent.mkdir(parents=True, exist_ok=True)
-        draft = file.with_suffix(".draft")
-        draft.write_text(json.dumps({"identity": identity, "type": kind, "state": state}))
-        draft.replace(file)  # whoever reads meanwhile reads all or nothing
+        temporary = file.with_suffix(".draft")
+        temporary.write_text(json.dumps({"identity": identity, "type": kind, "state": state}))
+        temporary.replace(file)  # The rename is atomic, so readers never see a partial file.
 
     def file(self, identity: str, kind: str) -> Path:
         return self.folder / f"{sha256(f'{kind} {identity.lower()}'.encode()).hexdigest()[:32]}.json"
 
 
 def entry(file: Path) -> Entry:
-    """A resource as its file has it."""
     return Entry(**json.loads(file.read_text()))

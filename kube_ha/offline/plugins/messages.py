@@ -1,4 +1,4 @@
-"""Property bags between the engine's messages and dictionaries."""
+"""Convert properties between the Pulumi engine's protobuf messages and dictionaries."""
 
 from typing import Any
 
@@ -6,20 +6,18 @@ from google.protobuf import json_format, struct_pb2
 
 
 def plain(properties: Any) -> dict[str, Any]:
-    """A message as a dictionary."""
     decoded: dict[str, Any] = whole(json_format.MessageToDict(properties))
     return decoded
 
 
 def struct(properties: Any) -> struct_pb2.Struct:
-    """A dictionary as a message."""
     message = struct_pb2.Struct()
     message.update(properties)
     return message
 
 
 def whole(value: Any) -> Any:
-    """Numbers without a fraction as integers: the engine's have none of their own."""
+    """Recursively convert whole floats to integers, because protobuf Struct values have no integer type."""
     if isinstance(value, dict):
         return {name: whole(item) for name, item in value.items()}
     if isinstance(value, list):

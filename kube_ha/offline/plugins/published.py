@@ -1,5 +1,6 @@
-"""A stand-in for a provider whose cloud nothing emulates: it holds every property that a program asks for against what
-the cloud publishes about its own API, and remembers what it made.
+"""A mock provider for clouds that have no emulator.
+
+It validates resource properties against the cloud's published API specification and records the resources in a ledger.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -24,61 +25,62 @@ from kube_ha.offline.plugins.stand_in import (
 )
 
 Config = Mapping[str, str]
-"""The provider's own settings, without its package's prefix; what is not text is JSON."""
+"""Provider configuration, with keys that omit the package prefix. Values that are not strings are JSON-encoded."""
 
 
 @dataclass(frozen=True)
 class Problem:
-    """A value that the cloud would refuse."""
+    """A property value that the cloud would reject."""
 
     path: str
-    """As the program spells it: `nodeConfig.diskType`."""
+    """Property path, such as `nodeConfig.diskType`."""
     reason: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class Kind:
-    """A resource type that can be checked."""
+    """A resource type that the mock provider can validate."""
 
     checked_against: str
-    """The cloud's published source, in words, for a rehearsal's report."""
+    """Description of the API specification that is used, for the report of an emulated run."""
     check: Callable[[Properties], Iterable[Problem]]
-    """Everything that is wrong with inputs of which some may be unknown."""
+    """Function that returns all problems with the inputs. Some input values may be unknown."""
     identify: Callable[[Properties, Config], str]
-    """The identity that the cloud gives it."""
+    """Function that returns the resource ID that the cloud would assign."""
     outputs: Callable[[str, Properties, Config], Properties] = lambda identity, inputs, config: {}
-    """From identity and inputs to what the provider adds to them; the same each time."""
+    """Deterministic function that returns the additional outputs, given the ID, inputs and configuration."""
     unforeseen: frozenset[str] = frozenset()
-    """Properties that are given in one form and shown in another, which a preview does not know."""
+    """Input properties that the provider returns in another form, so they are unknown during a preview."""
     named: str | None = "name"
-    """Property that gets a name where the program gives none."""
+    """Property that gets a generated name if the program does not set it."""
     fixed: frozenset[str] = frozenset()
-    """Properties that cannot be changed: another value is another resource."""
+    """Immutable properties. Changing one of them replaces the resource."""
     needs: Callable[[Properties, Config], Iterable[str]] = lambda inputs, config: ()
-    """Identities of what must be there that its properties name without saying all of it."""
+    """Function that returns the IDs of required resources that the inputs refer to by something other than a full ID.
+    """
     guarded: Callable[[Properties], str] = lambda state: ""
-    """Why it refuses to be deleted; empty where it does not."""
+    """Function that returns why the resource cannot be deleted, or an empty string if it can."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Package:
-    """The types that a mock provider covers."""
+    """The resource types and functions that a mock provider supports."""
 
     name: str
-    """As the engine spells it: `azure-native`."""
+    """Pulumi package name, such as `azure-native`."""
     version: str
-    """Of the SDK, which warns when a plugin is older than itself."""
+    """SDK version to report. The SDK warns if the plugin is older."""
     kinds: Mapping[str, Kind]
     lookups: Mapping[str, Callable[[Properties, Config], Properties]] = field(default_factory=dict)
-    """Functions of the provider."""
+    """Provider functions, by token."""
     auto_name: Callable[[str], str]
-    """From a resource's name in the program to the one it gets in the cloud."""
+    """Function that generates a physical name from a logical resource name."""
     refers_to: Callable[[str], str | None]
-    """The identity that a text names; None where it is some other text."""
+    """Function that returns the resource ID that a string refers to, or None if the string is not a reference."""
 
 
 class PublishedStandIn(Plugin):
-    """Refuses what the published API does not take, references to what is not there, and types it cannot check."""
+    """A mock provider that rejects invalid properties, references to missing resources, and unsupported types."""
 
     refusals = (LedgerError, ValueError)
 
@@ -102,10 +104,10 @@ class PublishedStandIn(Plugin):
     def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
         kind, inputs = self.kind(request.type, context), own(request.properties)
         if request.preview:
-            hidden = {name: UNKNOWN for name in kind.unforeseen if name in request.properties.fields}
-            return provider_pb2.CreateResponse(properties=struct({**plain(request.properties), **hidden}))
+            unknowns = {name: UNKNOWN for name in kind.unforeseen if name in request.properties.fields}
+            return provider_pb2.CreateResponse(properties=struct({**plain(request.properties), **unknowns}))
 
-        def make() -> tuple[str, Properties]:
+        def create() -> tuple[str, Properties]:
             ledger = Ledger.here()
             ledger.must_have([*self.references(inputs), *kind.needs(inputs, self.config)])
             identity = kind.identify(inputs, self.config)
@@ -113,7 +115,7 @@ class PublishedStandIn(Plugin):
             ledger.add(identity, request.type, state)
             return identity, state
 
-        identity, state = self.carried_out(context, make)
+        identity, state = self.carried_out(context, create)
         return provider_pb2.CreateResponse(id=identity, properties=struct(state))
 
     def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
@@ -139,32 +141,34 @@ class PublishedStandIn(Plugin):
         kind = self.kind(request.type, context)
 
         def remove() -> None:
-            if refusal := kind.guarded(plain(request.properties)):
-                raise LedgerError(f"{request.id}: {refusal}")
+            if reason := kind.guarded(plain(request.properties)):
+                raise LedgerError(f"{request.id}: {reason}")
             Ledger.here().remove(request.id, request.type)
 
         self.carried_out(context, remove)
         return empty_pb2.Empty()
 
     def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
-        lookup = covered(self.package.lookups, request.tok, context, "not covered; what is:")
+        lookup = covered(
+            self.package.lookups, request.tok, context, "not supported by the mock provider. Supported functions:"
+        )
         return answer(self.carried_out(context, lambda: lookup(plain(request.args), self.config)))
 
     def kind(self, token: str, context: grpc.ServicerContext) -> Kind:
-        return covered(self.package.kinds, token, context, "cannot be checked; what can be:")
+        return covered(self.package.kinds, token, context, "cannot be validated by the mock provider. Supported types:")
 
     def references(self, value: Any) -> Iterable[str]:
-        """Identities that the texts of a value name."""
+        """Return the resource IDs that the strings in a nested value refer to."""
         match value:
             case dict():
-                return [found for item in value.values() for found in self.references(item)]
+                return [identity for item in value.values() for identity in self.references(item)]
             case list():
-                return [found for item in value for found in self.references(item)]
-            case str() if named := self.package.refers_to(value):
-                return [named]
+                return [identity for item in value for identity in self.references(item)]
+            case str() if reference := self.package.refers_to(value):
+                return [reference]
         return []
 
 
 def own(properties: Any) -> dict[str, Any]:
-    """A resource's properties without what the SDK adds for itself."""
+    """Return a resource's properties without the SDK's internal `__` properties."""
     return {name: value for name, value in plain(properties).items() if name[:2] != "__"}

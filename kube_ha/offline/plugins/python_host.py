@@ -1,8 +1,8 @@
-"""Puts the Python language host beside a pulumi that was built from Go modules.
+"""Install a Python language host next to a Pulumi CLI that was built from Go modules.
 
-The official download carries its own. Ours is the program of `kube_ha/offline/plugins/language_host` in a virtual
-environment of its own, in the cache: it must outlive the clone that it was installed from. It runs programs through
-Pulumi's own launcher, which the build copies from the SDK's source.
+The official download includes a language host. The substitute is `kube_ha/offline/plugins/language_host`, installed in
+its own virtual environment in the cache so that it outlives the checkout. It runs programs through Pulumi's own
+launcher, which the build copies from the SDK source.
 """
 
 import hashlib
@@ -24,7 +24,7 @@ LOCK = shipped("requirements.lock")
 
 
 def fingerprint() -> str:
-    """A hash of the host's inputs: its sources, and the Python that runs it."""
+    """Return a hash of the language host's sources and the Python interpreter that runs it."""
     digest = hashlib.sha256(f"{sys.base_prefix} {sys.version} {beside()}".encode())
     for path in sorted(SOURCES.glob("*.py")):
         digest.update(path.read_bytes())
@@ -32,53 +32,55 @@ def fingerprint() -> str:
 
 
 def host() -> Tool:
-    """Our host, of today's sources."""
+    """Return the tool entry for the current sources of the language host."""
     return Tool(name=NAME, version=f"{PULUMI}-{fingerprint()}", binaries={NAME: NAME}, match=Match.NEVER)
 
 
 def beside() -> Path:
-    """The folder in which pulumi looks for it first."""
+    """Return the path next to the CLI where Pulumi first looks for the language host."""
     return cache.folder(tool_named("pulumi")) / NAME
 
 
 def official() -> bool:
-    """Whether the cache has no pulumi, or one that brought its own host."""
+    """Return whether no substitute is needed: Pulumi is not cached, or it includes its own language host."""
     return not beside().with_name("pulumi").exists() or (beside().exists() and not beside().is_symlink())
 
 
 def ready() -> bool:
-    """Whether there is nothing to do."""
-    ours = cache.folder(host())
-    return official() or (beside().is_symlink() and beside().readlink() == ours / NAME and (ours / NAME).exists())
+    """Return whether the language host is up to date or not needed."""
+    directory = cache.folder(host())
+    return official() or (
+        beside().is_symlink() and beside().readlink() == directory / NAME and (directory / NAME).exists()
+    )
 
 
 def ensure() -> None:
-    """Put the host beside pulumi where pulumi was built and has no host of its own.
+    """Install the substitute language host if the cached Pulumi CLI has none.
 
     Raises:
-        WayError: the host's environment could not be made.
+        InstallMethodError: The virtual environment cannot be created.
     """
     if ready():
         return
-    ours = host()
-    if not (cache.folder(ours) / "venv/bin/python").exists():
-        with step(f"{NAME} {PULUMI}: virtual environment"), store.partial(ours) as made:
-            make(made, cache.folder(ours))
-            store.publish(ours, made, store.Receipt(source="kube_ha/offline/plugins/language_host", seconds=0))
-    store.replace_link(beside(), cache.folder(ours) / NAME)
+    tool = host()
+    if not (cache.folder(tool) / "venv/bin/python").exists():
+        with step(f"{NAME} {PULUMI}: virtual environment"), store.partial(tool) as staging:
+            make(staging, cache.folder(tool))
+            store.publish(tool, staging, store.Receipt(source="kube_ha/offline/plugins/language_host", seconds=0))
+    store.replace_link(beside(), cache.folder(tool) / NAME)
 
 
 def make(into: Path, final: Path) -> None:
-    """Make the host in `into`; its launcher names the folder that it will have in the end."""
+    """Build the language host in `staging`. Its launcher refers to the `final` directory."""
     python = into / "venv/bin/python"
     run([sys.executable, "-m", "uv", "venv", "--quiet", "--python", sys.executable, str(into / "venv")])
-    # The lock as constraints: its versions and its hashes, of what the SDK needs.
+    # Use the lock file as constraints, to pin the versions and hashes of the SDK's dependencies.
     install = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--python", str(python)]
     run([*install, "--constraint", str(LOCK), "pulumi"])
     package = next((into / "venv/lib").glob("python3*/site-packages")) / "language_host"
     shutil.copytree(SOURCES, package, ignore=shutil.ignore_patterns("__pycache__"))
     launcher = into / NAME
-    # -I: neither the program's folder nor the user's environment may change what the host imports.
+    # -I prevents the program's directory and the user's environment from changing what the host imports.
     launcher.write_text(
         f'#!/bin/sh\nexport KUBE_HA_PYTHON_EXEC="{beside()}-exec"\n'
         f'exec "{final}/venv/bin/python" -I -u -m language_host "$@"\n'

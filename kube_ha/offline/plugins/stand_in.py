@@ -1,7 +1,8 @@
-"""A stand-in for an official provider plugin that cannot be downloaded: the same types, made for real.
+"""Base classes for mock providers, which replace official provider plugins that cannot be downloaded.
 
-The official plugin is always preferred (kube_ha/toolchain/plugins.py). A stand-in covers what this program uses, keeps
-the official property names, and refuses what it does not cover, so that a state can move to the official plugin.
+The official plugin is always preferred (kube_ha/toolchain/plugins.py). A mock provider implements the types that
+kube-ha uses, keeps the official property names, and rejects everything else, so that a stack's state can move to the
+official plugin.
 """
 
 import secrets
@@ -20,7 +21,7 @@ from kube_ha.local.provider.lifetime import follow
 from kube_ha.offline.plugins.messages import struct
 
 UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
-"""The engine's placeholder in a preview for a value that is not known yet (sdk/go/common/resource/plugin/rpc.go)."""
+"""The engine's placeholder for a value that is unknown during a preview (sdk/go/common/resource/plugin/rpc.go)."""
 
 Properties = Mapping[str, Any]
 Entry = TypeVar("Entry")
@@ -28,26 +29,24 @@ Entry = TypeVar("Entry")
 
 @dataclass(frozen=True)
 class Kind:
-    """A resource type of a stand-in."""
-
     inputs: frozenset[str]
-    """Property names that are covered."""
+    """Names of the supported input properties."""
     make: Callable[[Properties], Properties]
-    """Inputs to outputs, without the inputs themselves; `id` among them names the resource."""
+    """Function that returns the outputs for the inputs, without repeating the inputs. The outputs must include `id`."""
     expired: Callable[[Properties], bool] = lambda state: False
-    """Whether a resource with these outputs is due to be made anew."""
+    """Function that returns whether a resource with these outputs must be recreated."""
 
 
 class Plugin(provider_pb2_grpc.ResourceProviderServicer):
-    """The base of all mock providers. `version` is that of the SDK, which warns when a plugin is older than itself."""
+    """Base class of all mock providers. `version` is the SDK version, because the SDK warns if the plugin is older."""
 
     refusals: tuple[type[Exception], ...] = ()
-    """By which its cloud says no."""
+    """Exception types that mean that the mock cloud rejected a request."""
 
     def __init__(self, version: str) -> None:
         self.version = version
         self.config: dict[str, str] = {}
-        """The provider's own settings, without its package's prefix; what is not text is JSON."""
+        """Provider configuration, with keys that omit the package prefix. Non-string values are JSON-encoded."""
 
     def GetPluginInfo(self, request: Any, context: grpc.ServicerContext) -> Any:
         return plugin_pb2.PluginInfo(version=self.version)
@@ -69,7 +68,7 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
         return empty_pb2.Empty()
 
     def carried_out(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
-        """The action's result; a refusal reaches the user as the resource's own."""
+        """Run `action` and return its result. Report a rejection as an error of the resource."""
         try:
             return action()
         except self.refusals as error:
@@ -77,14 +76,14 @@ class Plugin(provider_pb2_grpc.ResourceProviderServicer):
 
 
 def covered(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, refusal: str) -> Entry:
-    """A mock provider's entry for a type or a function; else the request ends with `refusal`, and all that it has."""
+    """Return the entry for a type or function token, or abort with `message` and the supported tokens."""
     if token not in known:
         context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: {refusal} {', '.join(sorted(known))}")
     return known[token]
 
 
 def changed(request: Any) -> list[str]:
-    """Names of the inputs that a request for a difference changes, without those to ignore and the SDK's own."""
+    """Return the names of the changed inputs in a Diff request, without ignored and SDK-internal properties."""
     old, new, ignored = request.old_inputs.fields, request.news.fields, set(request.ignoreChanges)
     return sorted(
         name for name in {*old, *new} if old.get(name) != new.get(name) and name not in ignored and name[:2] != "__"
@@ -92,16 +91,17 @@ def changed(request: Any) -> list[str]:
 
 
 def difference(names: Sequence[str], replaces: Sequence[str] = ()) -> provider_pb2.DiffResponse:
-    """The answer that these properties change, and that some of them take a new resource."""
+    """Return a Diff response for the changed properties `names`. Properties in `replaces` force a replacement."""
     changes = provider_pb2.DiffResponse.DIFF_SOME if names else provider_pb2.DiffResponse.DIFF_NONE
     return provider_pb2.DiffResponse(changes=changes, replaces=replaces, diffs=names)
 
 
 def uncovered(inputs: struct_pb2.Struct, accepted: frozenset[str]) -> list[provider_pb2.CheckFailure]:
-    """A refusal of each property that a stand-in knows nothing of."""
+    """Return a check failure for each property that the mock provider does not support."""
     return [
         provider_pb2.CheckFailure(
-            property=name, reason=f"not covered by the mock provider; accepted: {', '.join(sorted(accepted))}"
+            property=name,
+            reason=f"not supported by the mock provider. Supported properties: {', '.join(sorted(accepted))}",
         )
         for name in inputs.fields
         if name not in accepted and not name.startswith("__")
@@ -109,14 +109,12 @@ def uncovered(inputs: struct_pb2.Struct, accepted: frozenset[str]) -> list[provi
 
 
 def auto_name(name: str) -> str:
-    """A name as official providers bridged from Terraform give it: the resource's own and seven random digits."""
+    """Return the logical name plus seven random hex digits, as Terraform-bridged providers do."""
     return f"{name}-{secrets.token_hex(4)[:7]}"
 
 
 def with_name(request: Any, named: str | None, auto_name: Callable[[str], str]) -> struct_pb2.Struct:
-    """The inputs of a request for a check. If the program gives no name, the property `named` is the one that the
-    resource has, or a new one made from its name in the program.
-    """
+    """Return the inputs of a Check request. If `name_property` is unset, keep the resource's name or generate one."""
     inputs = struct_pb2.Struct()
     inputs.CopyFrom(request.news)
     if named and named not in inputs.fields:
@@ -126,14 +124,13 @@ def with_name(request: Any, named: str | None, auto_name: Callable[[str], str]) 
 
 
 def answer(properties: Properties) -> provider_pb2.InvokeResponse:
-    """The result of a function of the provider."""
     response = provider_pb2.InvokeResponse()
-    getattr(response, "return").CopyFrom(struct(properties))  # a word that Python keeps to itself
+    getattr(response, "return").CopyFrom(struct(properties))  # `return` is a Python keyword.
     return response
 
 
 class StandIn(Plugin):
-    """Serves `kinds`: type token → kind. Nothing is updated in place; what changes is replaced."""
+    """A mock provider for `kinds`, which maps type tokens to types. Every change replaces the resource."""
 
     def __init__(self, version: str, kinds: Mapping[str, Kind]) -> None:
         super().__init__(version)
@@ -169,7 +166,7 @@ class StandIn(Plugin):
 
 
 def serve(provider: provider_pb2_grpc.ResourceProviderServicer) -> None:
-    """Serve until the engine ends us or is gone; prints the port, as every plugin does."""
+    """Print the port, as the plugin protocol requires, and serve until the engine stops the plugin or exits."""
     server = grpc.server(futures.ThreadPoolExecutor(8))
     provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server)
     port = server.add_insecure_port("127.0.0.1:0")
