@@ -115,7 +115,7 @@ class Network(Protocol):
         """Delete the route for `cidr` if it still points to the machine that has, or had, the address `via`."""
 
     def blackhole(self, cidr: str) -> None:
-        """Drop traffic to the cluster's pod range `cidr` that matches no node's route, so that it stays in the network."""
+        """Drop traffic to the pod range `cidr` that matches no node's route, so that it stays in the network."""
 
 
 class Lifecycle(Protocol):

@@ -101,7 +101,6 @@ class Step:
     name: ClassVar[str]
 
     def applies(self, machine: Machine) -> bool:
-        """Return whether the step is needed on this machine."""
         return True
 
     def run(self, context: Context) -> None:

@@ -41,7 +41,6 @@ from kube_ha.node.boot.machine import Machine
 
 
 def contents() -> tuple[Step, ...]:
-    """Return all steps in the order in which they run."""
     return (
         Kernel(),  # Apply the kernel settings that pods and etcd need.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.

@@ -49,8 +49,6 @@ class Heard(NamedTuple):
 
 
 class Writer:
-    """The uploader for one watch."""
-
     def __init__(self, context: Context, watch: Watch) -> None:
         self._context, self._watch = context, watch
         members, own_name = context.machine.etcd.members, context.machine.name
@@ -83,7 +81,6 @@ class Writer:
         self._bytes += len(heard.event)
 
     def _left(self) -> float:
-        """Return the seconds until this member's turn to upload."""
         if not self._waiting:
             return float("inf")
         if self._bytes >= SEGMENT_BYTES * self._patience:

@@ -33,8 +33,6 @@ ACTIVE_SECONDS: Final = 60.0
 
 
 class Changes(Step):
-    """The step that records the writes made since the last snapshot."""
-
     name = SUBJECT
 
     def __init__(self) -> None:

@@ -23,7 +23,6 @@ KINDS: Final = ("storageclasses", "csidrivers", "ingressclasses", "priorityclass
 VOLATILE: Final = ("creationTimestamp", "generation", "managedFields", "resourceVersion", "uid")
 
 OF_A_MACHINE: Final = ("role", "name", "zone", "address", "artifacts", "balancing")
-"""The fields of the machine document that differ between the machines of a stack."""
 
 DAY_SECONDS: Final = 86400.0
 

@@ -42,7 +42,6 @@ class Comparison:
     different: Sequence[str]
     """Objects with the same resourceVersion but different content, which indicates corruption."""
     stranger: bool
-    """Whether the snapshot belongs to another cluster."""
 
     @property
     def good(self) -> bool:

@@ -14,7 +14,6 @@ from kube_ha.node.kubernetes import revival
 from kube_ha.node.kubernetes.revival import DEFINITION, VOLUME, Object, Revival, kind
 
 TOGETHER: Final = 100
-"""Number of objects per kubectl command."""
 KINDS_TOGETHER: Final = 20
 ENDING_SECONDS: Final = 60.0
 """How long to wait for a deletion in progress. Pods have a default grace period of 30 s."""
@@ -68,7 +67,6 @@ def unless_kind_is_gone() -> Iterator[None]:
 
 
 def counterpart(kubectl: Kubectl, one: Object) -> Object | None:
-    """Return the live object with the same kind, namespace and name, if it exists."""
     _, namespace, name = revival.identity(one)
     with unless_kind_is_gone():
         return kubectl.get(f"{resource(one)}/{name}", f"--namespace={namespace}")

@@ -16,7 +16,7 @@ DEFINITIONS_TOGETHER: Final = 25
 
 
 def resources(kubectl: Kubectl, *options: str) -> list[str]:
-    """Return the lines of `kubectl api-resources`. Ignore unavailable aggregated APIs, whose objects are not in etcd."""
+    """Return the lines of `kubectl api-resources`. Ignore unavailable aggregated APIs, whose data is not in etcd."""
     try:
         return kubectl("api-resources", *options).splitlines()
     except KubectlError as error:

@@ -147,7 +147,6 @@ def _operation(one: Change) -> bytes:
 
 
 def _revision(answer: bytes) -> int:
-    """Return the revision in a response header."""
     header = dict(fields(answer)).get(1)
     revision = dict(fields(header)).get(3) if isinstance(header, bytes) else None
     return revision if isinstance(revision, int) else 0

@@ -69,8 +69,6 @@ class Orders:
 
 
 class MemberRestore:
-    """An etcd member's part of a restore."""
-
     def __init__(self) -> None:
         self.orders = Orders()
         self._prepared_since: dict[int, float] = {}
@@ -248,7 +246,6 @@ def _change(
 
 
 def say(cloud: Cloud, key: str, what: Stored | None = None) -> None:
-    """Write an object unless it already exists. The first write wins."""
     try:
         cloud.put(key, what.encode() if what else b"{}", if_absent=True)
     except ConflictError:

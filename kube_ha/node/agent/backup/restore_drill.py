@@ -49,8 +49,6 @@ BAD: Final = (DamagedError, BrokenSnapshotError, ThrowawayError, KubectlError, V
 
 
 class RestoreDrill(Step):
-    """The step that runs a restore test daily and on request."""
-
     name = "restore-drill"
 
     def __init__(self) -> None:
@@ -119,10 +117,10 @@ def drill(context: Context, name: str | None) -> str:
         raise NotYetError(f"reading {name} timed out, so the restore test is inconclusive: {error}") from None
     except BAD as error:
         proven, message = False, " ".join(str(error).split()) or type(error).__name__
-    change_log_error = disproof(context, name) if proven and context.machine.snapshots.changes else None
+    replay_error = disproof(context, name) if proven and context.machine.snapshots.changes else None
     proof = Proof(
         time=time.time(), machine=context.machine.name, proven=proven, seconds=time.monotonic() - started,
-        message=message if change_log_error != "" else f"{message}; replaying the change log reproduces the snapshot", changes=change_log_error or "",
+        message=message if replay_error != "" else f"{message}; change log verified", changes=replay_error or "",
     )  # fmt: skip
     context.cloud.put(snapshot_store.keys.proof(name), proof.encode())
     context.log(
@@ -189,7 +187,6 @@ def kit(context: Context) -> Kit:
 
 
 def last_proof(context: Context, found: Catalogue) -> Proof | None:
-    """Return the result for the newest snapshot that has been tested."""
     tested = [snapshot.name for snapshot in found.snapshots if snapshot.name in found.proofs]
     return store(context).proof(tested[-1]) if tested else None
 

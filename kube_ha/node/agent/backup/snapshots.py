@@ -45,8 +45,6 @@ CLOCK_SECONDS: Final = 60.0
 
 
 class Snapshots(Step):
-    """The step that takes scheduled and requested snapshots and prunes old snapshots."""
-
     name = "snapshots"
 
     def __init__(self) -> None:

@@ -50,14 +50,12 @@ def lock_of(context: Context) -> ClusterLock:
 
 
 def lock_seconds(address: str) -> float:
-    """Return a lock duration that covers saving, verifying or uploading the database. The lock is confirmed in between."""
+    """Return a lock duration that covers one phase: saving, verifying or uploading the database."""
     return patience(size_at(address).file_bytes)
 
 
 def serves(address: str) -> bool:
-    """Return whether the member at `address` is part of a quorum. Ignore the NOSPACE alarm, which does not block
-    snapshots.
-    """
+    """Return whether the member at `address` is part of a quorum. A NOSPACE alarm does not block snapshots."""
     return answers(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
 
 

@@ -37,8 +37,6 @@ class ThrowawayError(Exception):
 
 @dataclass(frozen=True)
 class Kit:
-    """The binaries and keys for a temporary control plane."""
-
     etcd: Path
     etcdutl: Path
     api_server: Path
@@ -100,7 +98,6 @@ def keys(kit: Kit, folder: Path) -> None:
 
 
 def read_only() -> dict[str, object]:
-    """Return the ABAC policy that gives the only user read-only access."""
     everything = {"namespace": "*", "resource": "*", "apiGroup": "*", "nonResourcePath": "*"}
     return {
         "apiVersion": "abac.authorization.kubernetes.io/v1beta1",

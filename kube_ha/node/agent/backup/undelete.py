@@ -31,8 +31,6 @@ SHOWN: Final = 20
 
 
 class Undelete(Looking):
-    """The step that handles undelete and object history requests."""
-
     name = "undelete"
     pause_seconds = ROUND_SECONDS
 
@@ -113,7 +111,6 @@ def wanted(context: Context, name: str, request: Request) -> Revival | None:
 
 
 def shortened(lines: Sequence[str]) -> list[str]:
-    """Return the first `MAX_REPORT_LINES` lines, followed by a count of the omitted lines."""
     return [*lines[:SHOWN], *([f"… and {len(lines) - SHOWN} more"] if len(lines) > SHOWN else [])]
 
 

@@ -1,4 +1,4 @@
-"""Shows how an object changed between revisions. A temporary API server decodes the objects, which are mostly protobuf."""
+"""Shows how an object changed between revisions. A temporary API server decodes the stored protobuf."""
 
 import json
 from itertools import pairwise
@@ -40,7 +40,6 @@ def where(kubectl: Kubectl, kind: str, namespace: str) -> str:
 
 
 def at(kubectl: Kubectl, place: str, name: str, revision: int) -> dict[str, Any] | None:
-    """Return the object at a revision, or None if it did not exist."""
     query = f"fieldSelector=metadata.name%3D{name}&resourceVersion={revision}&resourceVersionMatch=Exact"
     response = json.loads(kubectl("get", f"--raw={place}?{query}"))
     items = response.get("items") or ()

@@ -14,7 +14,7 @@ Kept = TypeVar("Kept", bound=Stored)
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
-    """Return the cluster record and its ETag, or (None, None) if it is missing. Raises `NotYetError` if it is invalid."""
+    """Return the cluster record and its ETag, or (None, None) if missing. Raises `NotYetError` if invalid."""
     key = Keys(uid).record
     try:
         content, etag = store.get(key)

@@ -32,7 +32,6 @@ class KubectlTimeoutError(KubectlError):
 
 
 LATE: Final = ("Client.Timeout", "context deadline exceeded", "request did not complete within", "i/o timeout")
-"""Error texts with which kubectl and the API server report a timeout."""
 
 
 class Kubectl:
@@ -86,7 +85,6 @@ class Kubectl:
 
 
 def listed(objects: Iterable[dict[str, Any]]) -> str:
-    """Return the objects as one JSON `List`."""
     return json.dumps({"apiVersion": "v1", "kind": "List", "items": list(objects)})
 
 

@@ -22,7 +22,7 @@ class Log:
             self._write_console(self._console, line)
 
     def changed(self, subject: str, event: str) -> None:
-        """Write the event unless it repeats the last event for `subject`. Use this for checks that run on every tick."""
+        """Write the event unless it repeats the last event for `subject`. Use this in periodic checks."""
         if self._last.get(subject) != event:
             self._last[subject] = event
             self(subject, event)

@@ -10,7 +10,7 @@ ANSWER_SECONDS: Final = 1.0
 
 
 def gauge(address: str, name: str, seconds: float = ANSWER_SECONDS) -> float | None:
-    """Return a gauge's value, or None if the agent or the gauge is unavailable. `name` excludes the `kube_ha_` prefix."""
+    """Return a gauge's value, or None if it is unavailable. `name` excludes the `kube_ha_` prefix."""
     try:
         with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/metrics", timeout=seconds) as response:
             lines = response.read().decode().splitlines()

@@ -1,4 +1,4 @@
-"""An in-process, read-only Kubernetes API client for frequent checks. Each kubectl call would cost 0.1 s of CPU time."""
+"""An in-process, read-only Kubernetes API client for frequent checks. A kubectl call costs 0.1 s of CPU time."""
 
 import base64
 import http.client
@@ -70,7 +70,6 @@ class Reader:
         return decoded
 
     def items(self, path: str, **parameters: str) -> list[dict[str, Any]]:
-        """Return the items of a list."""
         return list((self.get(path, **parameters) or {}).get("items") or ())
 
     def count(self, path: str) -> int:

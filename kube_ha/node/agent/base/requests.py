@@ -8,7 +8,6 @@ from kube_ha.node.etcd.snapshots import Request, RequestKind, Response, Snapshot
 
 
 def pending(context: Context, kind: RequestKind) -> Request | None:
-    """Return the pending request of this kind, if there is one."""
     key = SnapshotKeys(context.machine.uid).request(kind)
     try:
         return Request.model_validate_json(context.cloud.get(key)[0])

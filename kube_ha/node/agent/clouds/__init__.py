@@ -13,7 +13,6 @@ class UnknownCloudError(ValueError):
 
 
 def connect(cloud: str, bucket: str) -> Cloud:
-    """Return the adapter for `cloud`, using the cluster's bucket."""
     adapter = platforms.named(cloud).connect
     if adapter is None:
         raise UnknownCloudError(

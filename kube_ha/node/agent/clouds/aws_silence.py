@@ -1,4 +1,4 @@
-"""A circuit breaker for AWS clients. An unresponsive service costs one timeout per loop, so etcd checks keep running."""
+"""A circuit breaker for AWS clients. An unresponsive service costs one timeout per loop, so etcd checks still run."""
 
 import time
 from typing import Any, Final

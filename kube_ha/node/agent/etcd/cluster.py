@@ -1,4 +1,4 @@
-"""etcd as membership sees it: this machine's process, and whatever the other members agree on."""
+"""The etcd operations that membership needs: control of the local process, and requests to the other members."""
 
 import shutil
 import subprocess
@@ -27,36 +27,36 @@ from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
 
 LOG_SECONDS: Final = 30.0
-"""How long etcd may take until it has a write-ahead log: a join reads the member list from the others first."""
+"""Timeout for etcd to create its write-ahead log. A joining member first fetches the member list."""
 
 LIST_SECONDS: Final = 2.0
-"""How long one member is waited for when a quorum is looked for: etcdctl waits all of it for a dead one, too."""
+"""Timeout per member when searching for a quorum. etcdctl waits the full time for a dead member."""
 
 SERVING: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""Whether a member is part of a quorum. Alarms are raised for all members at once, and take none out of it."""
+"""Health path that checks whether a member is part of a quorum. It ignores alarms, which apply to all members."""
 
 LIVING: Final = "/livez"
-"""Whether a member has compared its data with the others' and is there, with a quorum or without."""
+"""Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
-"""How long the one before is waited for. A start takes a second; one that is there is not waited for at all."""
+"""Maximum wait for each member that starts before this member. A start takes about a second."""
 
 HEALTH_SECONDS: Final = 1.5
-"""Longer than an election at 100/1000."""
+"""Health check timeout. It is longer than an election with a 100 ms heartbeat and a 1000 ms election timeout."""
 
 SPARE_BYTES: Final = 256 * 1024**2
-"""Beside a restored database: two files of the write-ahead log for it, and two for the member that still serves."""
+"""Space needed in addition to a restored database: two WAL files for it, and two for the running member."""
 
 UNSAFE: Final = (
     "unhealthy cluster", "not enough started members", "in sync with leader", "too many learner members",
-    # Also the answer to an addition right after a removal that the answering member has not applied.
+    # etcd also returns this for an add that follows a removal which the responding member has not applied.
     "member not found",
 )  # fmt: skip
-"""etcd's errors when it refuses a change for now (server/etcdserver/errors of etcd)."""
+"""Error texts with which etcd temporarily rejects a membership change (etcd: server/etcdserver/errors)."""
 
 
 class SnapshotError(Exception):
-    """This member cannot restore the ordered snapshot; trying again would not help."""
+    """This member cannot restore the ordered snapshot, and a retry would not help."""
 
     def __init__(self, order: RestoreOrder, message: str) -> None:
         super().__init__(message)
@@ -65,7 +65,7 @@ class SnapshotError(Exception):
 
 @dataclass
 class EtcdCluster:
-    """`joining.Cluster` with real processes."""
+    """The implementation of `joining.Cluster` that uses systemd and etcdctl."""
 
     me: machine.Peer
     etcd: machine.Etcd
@@ -73,7 +73,7 @@ class EtcdCluster:
     folders: Folders
     volume: Path
     scratch: Path
-    """A folder on the machine's own disk."""
+    """A working directory on the machine's root disk."""
     binaries: Path
     services: Services
     cloud: Cloud
@@ -83,11 +83,10 @@ class EtcdCluster:
 
     @property
     def etcdctl(self) -> Etcdctl:
-        """With this machine's own client certificate."""
         return etcdctl(self.binaries, self.files)
 
     def quorum(self, static: Static) -> Quorum | None:
-        """Asks every other member, and takes only an answer that bears this generation's cluster ID."""
+        """Query all other members, and accept only a response with this generation's cluster ID."""
         addresses = {urlsplit(url).hostname or "" for url in static.members.values()}
         addresses |= {member.address for member in self.etcd.members}
         return self._quorum(sorted(client_url(address) for address in addresses - {self.me.address}), static)
@@ -109,35 +108,35 @@ class EtcdCluster:
         )
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        """Write configuration and unit, start, and wait for the log (`joining.Cluster.start`)."""
+        """Write the configuration and the unit, start etcd, and wait for its write-ahead log."""
         path = self.folders.path(data)
-        with_log = self.folders.has_log(data)
-        if not with_log:
+        has_log = self.folders.has_log(data)
+        if not has_log:
             self.folders.clear(data)
         first = Start(path, initial_cluster, static.token, existing)
-        # A log that is not of an existing cluster was restored just now, from the same snapshot on all.
-        compares = with_log and existing
-        changed = self._configure(Start.with_log(path, compares=compares) if with_log else first)
+        # Skip the corruption check after a restore, because all members start from the same snapshot.
+        check_corruption = has_log and existing
+        changed = self._configure(Start.with_log(path, compares=check_corruption) if has_log else first)
         changed |= self.services.install(
             UNIT, unit(self.binaries / "etcd", self.files, self.volume, path, self.hand_over)
         )
-        # Options of a member that runs change with its machine, not under its feet, unless it is to become another.
-        if changed and not with_log and self.services.active(UNIT):
+        # A running member keeps its options until the machine is replaced. Stop it only if it gets a new identity.
+        if changed and not has_log and self.services.active(UNIT):
             self.services.stop(UNIT)
-        if compares and not self.services.active(UNIT):
+        if check_corruption and not self.services.active(UNIT):
             self._await_turn()
         self.services.start(UNIT, wait=False)
         self._await_log(data)
         self._configure(Start.with_log(path))
 
     def _configure(self, start: Start) -> bool:
-        """Write the configuration file; whether it was another one before."""
+        """Write the configuration file and return whether it changed."""
         return write(
             self.files.configuration, configuration(self.me, self.etcd, self.files, start).encode(), mode=0o640
         )
 
     def stop(self) -> None:
-        # A machine that has not started etcd yet has no such unit.
+        # The unit does not exist until etcd has been started once.
         if self.services.active(UNIT):
             self.services.stop(UNIT)
 
@@ -146,12 +145,12 @@ class EtcdCluster:
             self.services.kill(UNIT)
 
     def take_lead(self, member: Voter) -> None:
-        # A leader that is removed is missed for an election, as it is where this fails.
+        # Removing the leader forces an election. A failed transfer costs no more than that, so ignore errors.
         with suppress(EtcdctlError):
-            own = self.etcdctl.status(client_url(self.me.address))
-            if own.leader_id == member.member_id:
+            status = self.etcdctl.status(client_url(self.me.address))
+            if status.leader_id == member.member_id:
                 leader = client_url(urlsplit(member.peer_url).hostname or "")
-                self.etcdctl.move_leader(leader, own.member_id)
+                self.etcdctl.move_leader(leader, status.member_id)
 
     def remove(self, member_id: int) -> None:
         with _unsafe_is_not_yet():
@@ -160,8 +159,8 @@ class EtcdCluster:
     def add_learner(self, name: str, peer_url: str) -> tuple[int, str]:
         with _unsafe_is_not_yet():
             member_id, members = self.etcdctl.add_learner(self._endpoints, name, peer_url)
-        # While members are told to go back none can join. With one in their list that has not started they keep their
-        # data as it is all the same.
+        # No member can join while a downgrade is enabled. Cancelling it is safe now: the members keep their storage
+        # version while the list contains a member that has not started.
         self.etcdctl.cancel_downgrade(self._endpoints)
         return member_id, initial_cluster(members, member_id, name)
 
@@ -176,24 +175,26 @@ class EtcdCluster:
         if self.folders.restored(data).exists():
             return
         self.folders.discard_restores()
-        places = [folder / "snapshot.restoring" for folder in (self.volume, self.scratch)]
+        candidates = [folder / "snapshot.restoring" for folder in (self.volume, self.scratch)]
         try:
             self.scratch.mkdir(parents=True, exist_ok=True)
-            for place in places:
-                place.unlink(missing_ok=True)
-            # The volume holds a full database twice, the old one and the restored one, but not three times.
-            snapshot = max(places, key=lambda place: shutil.disk_usage(place.parent).free)
+            for candidate in candidates:
+                candidate.unlink(missing_ok=True)
+            # Download to the disk with more free space. The volume fits two copies of a full database, but not three.
+            snapshot = max(candidates, key=lambda candidate: shutil.disk_usage(candidate.parent).free)
             self.cloud.download(order.snapshot, str(snapshot))
             if (digest := sha256_of(snapshot)) != order.sha256:
-                raise SnapshotError(order, f"{order.snapshot}: sha256 is {digest}, the order says {order.sha256}")
+                raise SnapshotError(
+                    order, f"{order.snapshot}: sha256 is {digest}, but the restore order expects {order.sha256}"
+                )
             self._restore_file(order, snapshot, self.folders.restoring(data), member)
         except NotFoundError:
             raise SnapshotError(order, f"{order.snapshot} is not in the object store") from None
         except OSError as error:
-            raise SnapshotError(order, f"no copy of {order.snapshot}: {error}") from None
+            raise SnapshotError(order, f"cannot download {order.snapshot}: {error}") from None
         finally:
-            for place in places:
-                place.unlink(missing_ok=True)
+            for candidate in candidates:
+                candidate.unlink(missing_ok=True)
         self.folders.keep_restored(data)
 
     def _restore_file(self, order: RestoreOrder, snapshot: Path, target: Path, member: str) -> None:
@@ -201,8 +202,8 @@ class EtcdCluster:
         if free < needed:
             raise SnapshotError(
                 order,
-                f"{self.volume} has {free >> 20} MiB free and the restore takes {needed >> 20}:"
-                f" delete old data in {self.volume / SET_ASIDE}",
+                f"{self.volume} has {free >> 20} MiB free, but the restore needs {needed >> 20} MiB. Delete"
+                f" old data in {self.volume / SET_ASIDE}",
             )
         command = [
             str(self.binaries / "etcdutl"), "snapshot", "restore", str(snapshot),
@@ -213,27 +214,27 @@ class EtcdCluster:
             "--initial-advertise-peer-urls", order.members[member],
             "--bump-revision", str(order.bump),
             "--mark-compacted",
-            # Of a member's own database etcd made no checksum; the order's was compared.
+            # A copied database has no etcd checksum. The checksum in the order was already verified.
             *(["--skip-hash-check"] if is_bare(snapshot) else []),
         ]  # fmt: skip
-        answer = subprocess.run(command, capture_output=True, text=True, check=False)
-        if answer.returncode != 0:
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode != 0:
             self.folders.discard_restores()
-            said = answer.stderr.strip().splitlines() or [str(answer.returncode)]
-            raise SnapshotError(order, f"etcdutl snapshot restore {order.snapshot}: {said[-1][-300:]}")
+            error_lines = result.stderr.strip().splitlines() or [str(result.returncode)]
+            raise SnapshotError(order, f"etcdutl snapshot restore {order.snapshot}: {error_lines[-1][-300:]}")
 
     def _first_list(self, endpoints: Sequence[str], cluster_id: int) -> tuple[ListedMember, ...] | None:
-        """The first answer will do, since a quorum agreed on it; members that are cut off are not waited for."""
+        """Return the first member list with the right cluster ID. A quorum agreed on it, so do not wait for others."""
         if not endpoints:
             return None
         pool = ThreadPoolExecutor(len(endpoints))
         try:
-            asked = {pool.submit(self._list, endpoint): endpoint for endpoint in endpoints}
-            for done in as_completed(asked):
-                answer = done.result()
-                if answer is not None and answer.cluster_id == cluster_id:
-                    self._endpoints = (asked[done],)
-                    return answer.members
+            futures = {pool.submit(self._list, endpoint): endpoint for endpoint in endpoints}
+            for future in as_completed(futures):
+                response = future.result()
+                if response is not None and response.cluster_id == cluster_id:
+                    self._endpoints = (futures[future],)
+                    return response.members
             return None
         finally:
             pool.shutdown(wait=False)
@@ -245,35 +246,38 @@ class EtcdCluster:
             return None
 
     def _await_turn(self) -> None:
-        """Without a quorum, let the members before this one start first, so that they answer when it compares."""
-        others = sorted((one for one in self.etcd.members if one.name != self.me.name), key=lambda one: one.name)
-        before = [one for one in others if one.name < self.me.name]
-        ready = [metrics_url(one.address, LIVING) for one in before[-1:]]
-        ready += [metrics_url(one.address, SERVING) for one in others]
-        deadline = time.monotonic() + TURN_SECONDS * len(before)
+        """If there is no quorum, let earlier members start first, so that they can answer the corruption check."""
+        others = sorted(
+            (member for member in self.etcd.members if member.name != self.me.name), key=lambda member: member.name
+        )
+        earlier = [member for member in others if member.name < self.me.name]
+        ready = [metrics_url(member.address, LIVING) for member in earlier[-1:]]
+        ready += [metrics_url(member.address, SERVING) for member in others]
+        deadline = time.monotonic() + TURN_SECONDS * len(earlier)
         while time.monotonic() < deadline and not any_at_once(self.fetch_health, ready):
             time.sleep(0.1)
 
     def _await_log(self, data: Data) -> None:
         deadline = time.monotonic() + LOG_SECONDS
         while not self.folders.has_log(data):
-            # The unit's own condition: it starts without a log only what is prepared.
+            # Without a log, the unit starts only if the data directory is prepared, so waiting would not help.
             if self.folders.nonce(data) is None:
-                raise NotYetError(f"{self.folders.path(data)} was emptied while etcd was started on it")
+                raise NotYetError(f"{self.folders.path(data)} was wiped while etcd was starting")
             if time.monotonic() > deadline:
-                raise NotYetError(f"etcd has no write-ahead log after {LOG_SECONDS:.0f} s: journalctl -u {UNIT}")
+                raise NotYetError(
+                    f"etcd has no write-ahead log after {LOG_SECONDS:.0f} s. Check its log: journalctl -u {UNIT}"
+                )
             time.sleep(0.05)
 
 
 def etcdctl(binaries: Path, files: Files) -> Etcdctl:
-    """With the client certificate that is among `files`."""
     return Etcdctl(binaries / "etcdctl", files.authority("client"), files.certificate("client"), files.key("client"))
 
 
 def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
-    """A joining member's initial cluster: all others by name, itself by the name that the list lacks yet."""
+    """Return `--initial-cluster` for a joining member, whose name is not in the member list yet."""
     names = {member.id: own_name if member.id == own_id else member.name for member in members.members}
-    # A member that never started has no name; etcd compares peer URLs only.
+    # A member that never started has no name. etcd compares only peer URLs.
     return ",".join(
         f"{names[member.id] or f'{member.id:x}'}={url}" for member in members.members for url in member.peer_urls
     )
@@ -281,7 +285,7 @@ def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
 
 @contextmanager
 def _unsafe_is_not_yet() -> Iterator[None]:
-    """etcd refuses a change that its members' connections do not look safe for; they have to be up for 5 s."""
+    """Turn etcd's temporary rejections into `NotYetError`. etcd requires members to be connected for 5 s."""
     try:
         yield
     except EtcdctlError as error:
@@ -291,9 +295,8 @@ def _unsafe_is_not_yet() -> Iterator[None]:
 
 
 def answers(url: str, timeout: float) -> bool:
-    """Whether an HTTP GET is answered with 200 in time."""
     try:
-        with urllib.request.urlopen(url, timeout=timeout) as answer:  # noqa: S310 the URL is built from the document
-            return bool(answer.status == 200)
+        with urllib.request.urlopen(url, timeout=timeout) as response:  # noqa: S310 the URL is built from the document
+            return bool(response.status == 200)
     except (urllib.error.URLError, OSError):
         return False

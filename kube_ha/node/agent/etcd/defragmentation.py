@@ -1,4 +1,4 @@
-"""Gives etcd's free pages back, one member at a time, never the leader."""
+"""Defragments etcd one member at a time. A leader transfers its leadership first."""
 
 import time
 import urllib.request
@@ -17,44 +17,39 @@ from kube_ha.node.etcd.lock import ClusterLock, LockedError
 CHECK_SECONDS: Final = 60.0
 
 MINIMUM_BYTES: Final = 256 * 1024**2
-"""Below this there is nothing worth a pause."""
+"""Smaller databases are not worth the pause that defragmentation causes."""
 
 USED_SHARE: Final = 0.5
-"""A database that uses less than this share of its file is fragmented."""
+"""A database is fragmented if it uses less than this fraction of its file."""
 
 LOCK_SECONDS: Final = 180.0
-"""Longer than etcdctl waits for a defragmentation; the lock is confirmed until that has ended."""
+"""Lock duration, longer than etcdctl's defragmentation timeout. The lock is confirmed until etcd finishes."""
 
 
 @dataclass(frozen=True)
 class Size:
-    """A member's database size and state, from its metrics."""
-
     file_bytes: float
     used_bytes: float
     leader: bool
 
     @property
     def fragmented(self) -> bool:
-        """Whether defragmenting is worth it."""
         return self.file_bytes > MINIMUM_BYTES and self.used_bytes < self.file_bytes * USED_SHARE
 
 
 class Defragmentation:
-    """Looks at the size now and then, and acts."""
-
     def __init__(self) -> None:
         self._checked = time.monotonic()
 
     def tick(self, context: Context, cluster: EtcdCluster, lock: ClusterLock) -> None:
-        """Called at every tick of a healthy member."""
+        """Check the database size if a check is due. Call this only while the member is healthy."""
         if time.monotonic() - self._checked < CHECK_SECONDS:
             return
         self._checked = time.monotonic()
-        own = size_at(context.machine.address)
-        context.metrics.set("etcd_database_bytes", own.file_bytes)
-        context.metrics.set("etcd_database_used_bytes", own.used_bytes)
-        if own.fragmented:
+        local_size = size_at(context.machine.address)
+        context.metrics.set("etcd_database_bytes", local_size.file_bytes)
+        context.metrics.set("etcd_database_used_bytes", local_size.used_bytes)
+        if local_size.fragmented:
             self._defragment(context, cluster, lock)
 
     @staticmethod
@@ -66,7 +61,10 @@ class Defragmentation:
                     others = [member.address for member in context.machine.etcd.members if member != cluster.me]
                     if any(size_at(address).fragmented for address in others):
                         return
-                    context.log("etcd", f"before its defragmentation: {hand_over(cluster.etcdctl, endpoint)}")
+                    context.log(
+                        "etcd",
+                        f"transferring leadership before defragmentation: {hand_over(cluster.etcdctl, endpoint)}",
+                    )
                 context.log("etcd", "defragmenting")
                 defragment(context, cluster.etcdctl)
         except LockedError:
@@ -74,46 +72,46 @@ class Defragmentation:
 
 
 def defragment(context: Context, etcdctl: Etcdctl) -> None:
-    """Defragment this machine's member under the cluster's lock, and keep that until the member answers again: etcd
-    goes on when whoever asked has given up, and another one that begins would leave too few to serve.
+    """Defragment the local member, and keep confirming the cluster lock until the member responds again.
+
+    etcd continues defragmenting after the client times out. If another member started too, quorum could be lost.
 
     Raises:
-        EtcdctlError: it did not, or not in etcdctl's time.
-        LockLostError: somebody took the lock over.
+        EtcdctlError: The command failed or timed out.
+        LockLostError: Another machine took the lock.
     """
-    end = time.monotonic() + patience(size_at(context.machine.address).file_bytes)
+    deadline = time.monotonic() + patience(size_at(context.machine.address).file_bytes)
     try:
         etcdctl.defragment(client_url(context.machine.address))
     finally:
-        while not lives(context.machine.address) and time.monotonic() < end:
+        while not lives(context.machine.address) and time.monotonic() < deadline:
             context.lock.confirm()
             time.sleep(1)
 
 
 def lives(address: str) -> bool:
-    """Whether the member at `address` reads its own data: none does that is being defragmented."""
+    """Return whether the member at `address` can read its data. This fails during defragmentation."""
     return answers(metrics_url(address, LIVING), timeout=2)
 
 
 def size_at(address: str) -> Size:
-    """The size of the database of the member at `address`; nothing in use where it does not answer."""
+    """Return the database size of the member at `address`, or zeros if the member does not respond."""
     try:
-        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as answer:  # noqa: S310
-            return parse(answer.read().decode().splitlines())
+        with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310
+            return parse(response.read().decode().splitlines())
     except OSError:
         return Size(0, 0, leader=False)
 
 
 def parse(lines: Iterable[str]) -> Size:
-    """Read the three gauges out of etcd's metrics."""
-    wanted = {
+    gauges = {
         "etcd_mvcc_db_total_size_in_bytes": 0.0,
         "etcd_mvcc_db_total_size_in_use_in_bytes": 0.0,
         "etcd_server_is_leader": 0.0,
     }
     for line in lines:
         name, _, value = line.partition(" ")
-        if name in wanted:
-            wanted[name] = float(value)
-    file_bytes, used_bytes, leader = wanted.values()
+        if name in gauges:
+            gauges[name] = float(value)
+    file_bytes, used_bytes, leader = gauges.values()
     return Size(file_bytes, used_bytes, leader=bool(leader))

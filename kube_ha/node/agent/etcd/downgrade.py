@@ -1,4 +1,4 @@
-"""Has etcd's members ready for the version that the stack wants, before one of them gets it (`node/etcd/downgrade`)."""
+"""Prepares the etcd members for the stack's etcd version before a machine is replaced (`node/etcd/downgrade`)."""
 
 import re
 from collections.abc import Iterator
@@ -13,62 +13,70 @@ from kube_ha.node.etcd.downgrade import Member, Task, minor, task
 from kube_ha.node.etcd.etcd import Files, client_url
 
 TOO_NEW: Final = re.compile(r"invalid downgrade; server version is lower|version \S+ is not supported")
-"""etcd's error for data that a newer version has written."""
+"""Pattern of etcd's errors for data that a newer version wrote."""
 
 
 def prepare(context: Context, *, joins: bool = False) -> None:
-    """Called under the cluster's lock: while all others are well, or when this member `joins` and is not listed.
+    """Enable or cancel a downgrade as needed, and return only when the desired etcd version can start.
+
+    Call this with the cluster lock held: either while all other members are healthy, or with `joins` while this member
+    is not in the member list.
 
     Raises:
-        NotYetError: etcd would not start in that version now; tried again later.
-        CloudError: the store does not say which one is wanted.
+        NotYetError: The desired version cannot open the data yet.
+        CloudError: The desired version cannot be read from the object store.
     """
-    told = size.read(context.cloud)
-    if told is None or told.etcd is None or not context.machine.carries_member:
+    desired = size.read(context.cloud)
+    if desired is None or desired.etcd is None or not context.machine.carries_member:
         return
     etcdctl, endpoints = client(context, own=not joins)
     try:
-        match task(minor(told.etcd), list(members(etcdctl, endpoints))):
+        match task(minor(desired.etcd), list(members(etcdctl, endpoints))):
             case Task.NOTHING:
                 return
             case Task.ENABLE:
-                etcdctl.enable_downgrade(endpoints, told.etcd)
-                context.log("etcd", f"its members were told to go back to {told.etcd}")
+                etcdctl.enable_downgrade(endpoints, desired.etcd)
+                context.log("etcd", f"enabled the downgrade to {desired.etcd}")
             case Task.CANCEL:
                 etcdctl.cancel_downgrade(endpoints)
-                context.log("etcd", "its members were told to go back no further")
+                context.log("etcd", "cancelled the downgrade")
             case Task.WAIT:
                 pass
     except EtcdctlError as error:
         raise NotYetError(str(error)) from None
-    raise NotYetError(f"waiting until etcd's data is in a format that {told.etcd} opens")
+    raise NotYetError(f"waiting for etcd to convert its data to a format that version {desired.etcd} can open")
 
 
 def came_too_early(context: Context, output: str) -> bool:
-    """Whether this machine got the older etcd that the stack wants before its data was ready, as one does that dies in
-    that moment; `output` is etcd's. The others change no format while it is listed and away, so it has to join anew.
+    """Return whether this machine got the older etcd before the data was converted. `output` is etcd's log.
+
+    This happens if a machine fails at the start of a downgrade. The other members do not convert their data while this
+    member is listed but down, so this member must rejoin.
 
     Raises:
-        NotYetError: it did, and nobody else has the data.
+        NotYetError: The data is too new, and no other member is available.
     """
-    if not TOO_NEW.search(output) or (told := size.read(context.cloud)) is None or told.etcd is None:
+    if not TOO_NEW.search(output) or (desired := size.read(context.cloud)) is None or desired.etcd is None:
         return False
     others = list(members(*client(context, own=False)))
     if not others:
-        raise NotYetError("a newer etcd wrote this data: set kube-ha:etcd.version to what it was, then go back again")
-    return any(one.version > minor(told.etcd) for one in others)
+        raise NotYetError(
+            "a newer etcd version wrote this data. Set kube-ha:etcd.version to its previous value, then retry"
+            " the downgrade"
+        )
+    return any(member.version > minor(desired.etcd) for member in others)
 
 
 def client(context: Context, *, own: bool) -> tuple[Etcdctl, list[str]]:
-    """etcdctl, and the members' endpoints with this machine's or without."""
-    asked = [one for one in context.machine.etcd.members if own or one.name != context.machine.name]
+    """Return an etcdctl client and the members' endpoints. `own` includes the local member."""
+    selected = [member for member in context.machine.etcd.members if own or member.name != context.machine.name]
     etcdctl = client_of(context.paths.binaries, Files(context.paths.etcd_configuration))
-    return etcdctl, [client_url(one.address) for one in asked]
+    return etcdctl, [client_url(member.address) for member in selected]
 
 
 def members(etcdctl: Etcdctl, endpoints: list[str]) -> Iterator[Member]:
-    """Those that answer. A machine whose own does not may be replaced all the more."""
+    """Yield the versions of the members that respond. An unresponsive member must not block its own replacement."""
     for endpoint in endpoints:
         with suppress(EtcdctlError):
-            said = etcdctl.status(endpoint)
-            yield Member(minor(said.version), minor(said.storage_version), minor(said.downgrade_target) or None)
+            status = etcdctl.status(endpoint)
+            yield Member(minor(status.version), minor(status.storage_version), minor(status.downgrade_target) or None)

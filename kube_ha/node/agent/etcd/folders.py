@@ -1,8 +1,8 @@
-"""The folders on a member's volume. A folder's name says whose data it is, so that the two cannot part.
+"""The data directories on a member's volume. Each name includes the owner's identity, so they cannot diverge.
 
-/var/lib/etcd/<uid>-<generation>-<member ID>/          etcd's data folder
-/var/lib/etcd/<uid>-<generation>-<member ID>.nonce     prepared: a mark is about to be written, etcd never ran
-/var/lib/etcd/set-aside/<time>-<folder>/               never deleted by a machine
+/var/lib/etcd/<uid>-<generation>-<member ID>/        etcd's data directory
+/var/lib/etcd/<uid>-<generation>-<member ID>.nonce   marks the directory as prepared; etcd has not run on it
+/var/lib/etcd/set-aside/<time>-<directory>/          old data, which the agent never deletes
 """
 
 import re
@@ -25,41 +25,38 @@ _NAME: Final = re.compile(r"(?P<uid>.+)-(?P<generation>[0-9]+)-(?P<member_id>[0-
 
 
 class Folders:
-    """The volume mounted at `volume`."""
-
     def __init__(self, volume: Path) -> None:
         self._volume = volume
 
     def data(self, uid: str) -> Data | None:
-        """etcd's data folder: this cluster's newest generation, else that of any cluster.
+        """Return the data of this cluster's newest generation, or else the data of any other cluster.
 
-        Data is what has a write-ahead log: etcd votes and acknowledges nothing before it has one.
+        Only directories with a write-ahead log count. etcd does not vote or acknowledge writes before it has a log.
         """
-        found = [data for path in self._volume.iterdir() if (data := _parse(path)) and _has_log(path)]
-        return max(found, key=lambda data: (data.uid == uid, data.generation), default=None)
+        candidates = [data for path in self._volume.iterdir() if (data := _parse(path)) and _has_log(path)]
+        return max(candidates, key=lambda data: (data.uid == uid, data.generation), default=None)
 
     def has_log(self, data: Data) -> bool:
-        """Whether etcd ever ran on `data`."""
+        """Return whether etcd has ever run on `data`."""
         return _has_log(self.path(data))
 
     def cluster_id(self, data: Data) -> int | None:
-        """Of which cluster `data` is, by etcd's own number; None where its log does not say."""
+        """Return etcd's cluster ID from the write-ahead log, or None if it cannot be read."""
         return wal.cluster_id(_log(self.path(data)))
 
     def path(self, data: Data) -> Path:
-        """etcd's data folder for `data`."""
         return self._volume / f"{data.uid}-{data.generation}-{data.member_id:x}"
 
     def restored(self, data: Data) -> Path:
-        """A snapshot that was restored and may be adopted."""
+        """Return the path of a completely restored snapshot that is not in use yet."""
         return self._volume / f"{self.path(data).name}{RESTORED}"
 
     def restoring(self, data: Data) -> Path:
-        """The folder that a snapshot is restored into."""
+        """Return the path that a snapshot is restored into."""
         return self._volume / f"{self.path(data).name}{RESTORING}"
 
     def set_aside(self, data: Data) -> Path:
-        """Rename the data away; where to. Also whatever was prepared under its name."""
+        """Move the data to the `set-aside` directory, delete its nonce, and return the new path."""
         self.spend(data)
         source = self.path(data)
         target = self._volume / SET_ASIDE / f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{source.name}"
@@ -72,43 +69,42 @@ class Folders:
         return target
 
     def nonce(self, data: Data) -> str | None:
-        """The nonce under which `data` is prepared, if it is."""
+        """Return the nonce of `data`, or None if it is not prepared."""
         path = self._nonce_path(data)
         return path.read_text() if path.is_file() else None
 
     def prepare(self, data: Data) -> str:
-        """Make sure that `data` is prepared; its nonce. It is to be started, or has to have its log, next."""
+        """Create a nonce for `data` if needed, and return it. The nonce allows etcd to start without a log."""
         if (nonce := self.nonce(data)) is None:
             nonce = secrets.token_hex(16)
             write(self._nonce_path(data), nonce.encode())
         return nonce
 
     def spend(self, data: Data) -> None:
-        """Forget that `data` was prepared: etcd has a log now, or never will under this mark."""
+        """Delete the nonce of `data`, because etcd now has a log or must never start with this nonce."""
         self._nonce_path(data).unlink(missing_ok=True)
         sync_folder(self._volume)
 
     def clear(self, data: Data) -> None:
-        """Make room for a new data folder: a folder without a log holds nothing that anybody relied on."""
+        """Delete a data directory that has no write-ahead log, and therefore no acknowledged data."""
         path = self.path(data)
         if _has_log(path):
-            raise StepError(f"{path}: holds etcd's data; refusing to clear it")
+            raise StepError(f"refusing to delete {path}, because it contains etcd data")
         if path.exists():
             shutil.rmtree(path)
 
     def discard_restores(self) -> None:
-        """Make room for a snapshot to be restored: nobody has relied on what was never adopted."""
+        """Delete restored snapshots that were never used, to free space for a new restore."""
         for path in self._volume.iterdir():
             if path.suffix in {RESTORED, RESTORING}:
                 shutil.rmtree(path)
 
     def keep_restored(self, data: Data) -> None:
-        """The restore is complete."""
         self.restoring(data).rename(self.restored(data))
         sync_folder(self._volume)
 
     def adopt_restored(self, data: Data) -> None:
-        """Make the restored snapshot the data. After this it is data like any other."""
+        """Make the restored snapshot the member's data directory."""
         self.clear(data)
         self.restored(data).rename(self.path(data))
         sync_folder(self._volume)

@@ -1,7 +1,7 @@
-"""etcd's gRPC API from this process. `etcdctl watch` holds in memory whatever its reader is too slow for.
+"""A minimal gRPC client for etcd. `etcdctl watch` is unsuitable, because it buffers without limit for a slow reader.
 
-Only as much of HTTP/2 (RFC 9113) as that takes: one stream at a time. Its flow control is the point: etcd sends no more
-than was read, and reads the rest from its own disk when it is asked for.
+The client implements just enough of HTTP/2 (RFC 9113) for one stream at a time. Flow control keeps etcd from sending
+faster than the client reads, and etcd reads the backlog from its own disk.
 """
 
 import socket
@@ -13,26 +13,26 @@ ACKNOWLEDGES: Final = 0x1
 END_OF_STREAM: Final = 0x1
 END_OF_HEADERS: Final = 0x4
 INITIAL_WINDOW: Final = 4
-"""The setting's number."""
+"""Identifier of SETTINGS_INITIAL_WINDOW_SIZE."""
 
 WINDOW: Final = 1024 * 1024
-"""Bytes that etcd may send ahead of what was read."""
+"""Flow control window in bytes."""
 DEFAULT_WINDOW: Final = 65_535
 FRAME_BYTES: Final = 16_384
-"""The frame size that every peer accepts."""
+"""Largest frame size that every HTTP/2 peer accepts."""
 CHUNK: Final = 65_536
 
 
 class GrpcError(Exception):
-    """etcd does not answer as it should."""
+    """A gRPC call to etcd failed."""
 
 
 class RefusedCallError(GrpcError):
-    """etcd refused a call, and takes others."""
+    """etcd rejected a call. The connection is still usable."""
 
 
 class Connection:
-    """One connection. An error leaves it unusable, but for `RefusedCallError` and `TimeoutError`."""
+    """An HTTP/2 connection. It is unusable after any error except `RefusedCallError` and `TimeoutError`."""
 
     def __init__(self, connected: socket.socket) -> None:
         self._socket = connected
@@ -54,15 +54,15 @@ class Connection:
         self._socket.close()
 
     def call(self, method: str, request: bytes) -> bytes:
-        """The answer to one request; `method` is such as `etcdserverpb.KV/Txn`."""
+        """Make a unary call to a method such as `etcdserverpb.KV/Txn`, and return the response."""
         self.open(method, request, last=True)
-        answer = self.receive()
-        if answer is None:
-            raise RefusedCallError(f"{method}: etcd refused it")
-        return answer
+        response = self.receive()
+        if response is None:
+            raise RefusedCallError(f"etcd rejected the call to {method}")
+        return response
 
     def open(self, method: str, request: bytes, *, last: bool = False) -> None:
-        """Begin a call, and end the one before; `last`: no other request follows in it."""
+        """Start a new call and abandon the previous call. With `last`, no further request follows on the stream."""
         self._stream += 2
         self._ended = False
         self._message.clear()
@@ -82,10 +82,10 @@ class Connection:
             self._send(DATA, part, END_OF_STREAM if last and not message else 0, self._stream)
 
     def receive(self, timeout: float | None = None) -> bytes | None:
-        """The next message of the call; None where it is over.
+        """Return the call's next message, or None if the stream has ended.
 
         Raises:
-            TimeoutError: none came within `timeout` seconds; the call goes on.
+            TimeoutError: No message arrived within `timeout` seconds. The call stays open.
         """
         self._socket.settimeout(timeout)
         while True:
@@ -112,7 +112,7 @@ class Connection:
         elif kind == PING and not flags & ACKNOWLEDGES:
             self._send(PING, content, ACKNOWLEDGES)
         elif kind == GO_AWAY:
-            raise GrpcError("etcd ended the connection")
+            raise GrpcError("etcd closed the connection with GOAWAY")
         elif kind == WINDOW_UPDATE and stream == 0:
             self._may_send += int.from_bytes(content, "big")
         elif stream == self._stream:
@@ -123,15 +123,15 @@ class Connection:
             self._ended |= kind == RESET or (kind in (DATA, HEADERS) and bool(flags & END_OF_STREAM))
 
     def _set(self, content: bytes) -> None:
-        for at in range(0, len(content), 6):
-            if int.from_bytes(content[at : at + 2], "big") == INITIAL_WINDOW:
-                window = int.from_bytes(content[at + 2 : at + 6], "big")
+        for offset in range(0, len(content), 6):
+            if int.from_bytes(content[offset : offset + 2], "big") == INITIAL_WINDOW:
+                window = int.from_bytes(content[offset + 2 : offset + 6], "big")
                 self._stream_may_send += window - self._first_window
                 self._first_window = window
         self._send(SETTINGS, b"", ACKNOWLEDGES)
 
     def _confirm(self, size: int) -> None:
-        """Let etcd send as much again."""
+        """Return `size` bytes to etcd's flow control window."""
         self._unconfirmed += size
         if self._unconfirmed >= WINDOW // 2:
             for stream in (0, self._stream):
@@ -139,7 +139,7 @@ class Connection:
             self._unconfirmed = 0
 
     def _fill(self, size: int) -> None:
-        # Received bytes are kept if a timeout ends the wait.
+        # Buffer the received bytes, so that a timeout does not lose them.
         while len(self._received) < size:
             chunk = self._socket.recv(CHUNK)
             if not chunk:
@@ -152,5 +152,5 @@ class Connection:
 
 
 def _literal(name: str, value: str) -> bytes:
-    """A header that no table knows (RFC 7541, 6.2.2); both are shorter than 127 bytes."""
+    """Encode a literal header without indexing (RFC 7541, 6.2.2). Name and value must be under 127 bytes."""
     return b"\0" + bytes((len(name),)) + name.encode() + bytes((len(value),)) + value.encode()

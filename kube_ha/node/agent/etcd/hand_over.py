@@ -1,9 +1,9 @@
-"""Gives etcd's leadership to another member; run by the unit before etcd is told to stop.
+"""Transfers etcd's leadership to another member. The etcd unit runs this module before it stops etcd.
 
-etcd does so by itself only at the end of its stop, after it has closed its clients' connections. Only the standard
-library: it has to be over in well under a second.
+etcd transfers leadership itself only after it has closed its client connections. This module must finish in well under
+a second, so it uses only the standard library.
 
-    python -m kube_ha.node.agent.etcd.hand_over <etcdctl> <folder of etcd's configuration>
+    python -m kube_ha.node.agent.etcd.hand_over <etcdctl> <etcd configuration directory>
 """
 
 import json
@@ -16,7 +16,7 @@ from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 
 
 def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
-    """Make the first voter that is healthy leader, if the member at `endpoint` leads; what happened, in words."""
+    """Transfer leadership from `endpoint`, if it is the leader, to a healthy voter. Return a message for the log."""
     status = etcdctl.status(endpoint)
     if status.leader_id != status.member_id:
         return "not the leader"
@@ -30,20 +30,20 @@ def hand_over(etcdctl: Etcdctl, endpoint: str) -> str:
         except EtcdctlError as error:
             sys.stderr.write(f"{error}\n")
             continue
-        return f"{member.name} leads now"
-    return "nobody to lead instead"
+        return f"{member.name} is the new leader"
+    return "no other member could take over as leader"
 
 
 def _alive(host: str) -> bool:
     try:
-        with urllib.request.urlopen(f"http://{host}:2381/livez", timeout=0.5) as answer:
-            return bool(answer.status == 200)
+        with urllib.request.urlopen(f"http://{host}:2381/livez", timeout=0.5) as response:
+            return bool(response.status == 200)
     except OSError:
         return False
 
 
 def main(binary: str, folder: str) -> None:
-    """Entry point of the unit's ExecStop."""
+    """Run as the etcd unit's ExecStop command."""
     files = Path(folder)
     endpoint = json.loads((files / "etcd.json").read_text())["advertise-client-urls"]
     etcdctl = Etcdctl(Path(binary), files / "client-ca.crt", files / "client.crt", files / "client.key")

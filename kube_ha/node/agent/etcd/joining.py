@@ -1,4 +1,4 @@
-"""Carries out what membership decides, one small step at a time, so that a crash between any two can go on."""
+"""Carries out membership decisions in small steps, so that the agent can resume after a crash at any point."""
 
 import secrets
 import time
@@ -26,17 +26,19 @@ from kube_ha.node.etcd.membership import (
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder, State, Static
 
 CHANGE_SECONDS = 60.0
-"""How long a membership change may go without confirming the lock: a learner's snapshot is confirmed while it loads."""
+"""Maximum time between lock confirmations in a membership change. The lock is confirmed while a learner catches up."""
 
 
 ROUNDS: Final = 8
-"""Decisions in one go. The longest honest way is two folders set aside, a record, a lost race, a start."""
+"""Maximum decisions per attempt. The longest valid sequence sets two directories aside, creates a record, loses a race
+and starts etcd.
+"""
 
 Change = TypeVar("Change")
 
 
 class Disk(Protocol):
-    """The volume (`folders.Folders`)."""
+    """The member's volume, implemented by `folders.Folders`."""
 
     def data(self, uid: str) -> Data | None: ...
     def cluster_id(self, data: Data) -> int | None: ...
@@ -48,77 +50,77 @@ class Disk(Protocol):
 
 
 class Cluster(Protocol):
-    """etcd, on this machine and on the others (`cluster.EtcdCluster`)."""
+    """The local and remote etcd members, implemented by `cluster.EtcdCluster`."""
 
     def quorum(self, static: Static) -> Quorum | None:
-        """The member list that a quorum of this generation agrees on now, as another member than this says."""
+        """Return this generation's current member list from another member, or None if there is no quorum."""
 
     def own_quorum(self, static: Static) -> Quorum | None:
-        """The same as this member itself says, which is asked for changes then."""
+        """Return the member list from the local member, which then also receives membership changes."""
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        """Start etcd here and return when it has a write-ahead log.
+        """Start the local etcd and return when it has a write-ahead log.
 
-        It starts without one only while its folder is prepared: a process that comes back by itself after its disk was
-        wiped would vote again as the member that it was.
+        Without a log, etcd starts only if its directory is prepared. Otherwise, a process that restarts after its disk
+        was wiped would vote again under its old identity.
         """
 
     def stop(self) -> None: ...
 
     def abandon(self) -> None:
-        """End etcd at once: what it still acknowledged would be lost, and its stop waits for calls without a quorum."""
+        """Kill etcd. Writes that it still acknowledged would be lost, and a graceful stop hangs without quorum."""
 
     def take_lead(self, member: Voter) -> None:
-        """Lead instead of this member, if it leads."""
+        """Transfer leadership to the local member if `member` is the leader."""
 
     def remove(self, member_id: int) -> None:
-        """Remove a member; `NotYetError` while etcd finds it unsafe, as for the two that follow."""
+        """Remove a member. Like `add_learner` and `promote`, raise `NotYetError` while etcd rejects it as unsafe."""
 
     def add_learner(self, name: str, peer_url: str) -> tuple[int, str]:
-        """Add a learner: its ID, and the initial cluster that it starts with."""
+        """Add a learner, and return its ID and its `--initial-cluster` value."""
 
     def promote(self, member_id: int) -> None:
-        """Make the learner a voter."""
+        """Promote a learner to a voting member."""
 
     def disarm(self) -> None:
-        """Clear the alarms, at the member that answered for the quorum last."""
+        """Clear all alarms through the member that last returned the member list."""
 
     def restore(self, order: RestoreOrder, data: Data, member: str) -> None:
-        """Restore the ordered snapshot to where the disk adopts it from, beside what runs; quick when it is there."""
+        """Restore the ordered snapshot next to the running member's data. Return at once if already restored."""
 
 
 @dataclass
 class Joining:
-    """One member on its way into the cluster."""
+    """The procedure that brings one member into the etcd cluster."""
 
     uid: str
     member: str
     peer_url: str
     initial: dict[str, str]
-    """Members that a new cluster starts with: name → peer URL."""
+    """Initial members of a new cluster, as a mapping from name to peer URL."""
     store: Store
     disk: Disk
     cluster: Cluster
     lock: ClusterLock
     log: Callable[[str], None]
     stack: Callable[[], Mapping[str, str] | None] = lambda: None
-    """Members that the stack has, by its program's last word: name → peer URL. None where nobody knows."""
+    """Callback that returns the stack's desired members (name to peer URL), or None if they are unknown."""
     consent: Callable[[RestoreOrder], None] = lambda order: None
-    """Asked when this member has the ordered snapshot: raises `NotYetError` until the old history may end."""
+    """Callback after this member has restored the snapshot. It raises `NotYetError` until the old cluster may stop."""
     before_change: Callable[[], None] = lambda: None
-    """Called before the member list is about to change; must not raise."""
+    """Callback before the member list changes. It must not raise."""
     await_format: Callable[[], None] = lambda: None
-    """Asked before this member is added: raises `NotYetError` until its etcd can read what the others have."""
+    """Callback before this member is added. It raises `NotYetError` until this etcd version can read the data."""
     sleep: Callable[[float], None] = time.sleep
     patience: float = 120.0
-    """Seconds to wait until etcd finds a change safe (a learner: in sync) before giving the lock back."""
+    """Seconds to wait for etcd to accept a change, such as a learner's promotion, before releasing the lock."""
 
     def settle(self, known: Situation | None = None) -> Decision:
-        """Decide and act until etcd has been started; the last decision. `known` is what was observed just now.
+        """Decide and act until etcd is started, and return the last decision. `known` is a fresh observation.
 
         Raises:
-            NotYetError: something has to change elsewhere first.
-            CloudError, LockLostError, etcdctl's errors: decide again later.
+            NotYetError: The member must wait for another machine.
+            CloudError, LockLostError, EtcdctlError: The caller should retry later.
         """
         for _ in range(ROUNDS):
             situation, known = known or self.observe(), None
@@ -126,10 +128,12 @@ class Joining:
             self.log(f"membership row {decision.row}: {decision.action.value} ({decision.reason})")
             if self._act(situation, decision):
                 return decision
-        raise NotYetError(f"membership: nothing settled in {ROUNDS} decisions; the last was row {decision.row}")
+        raise NotYetError(
+            f"membership: etcd was not started after {ROUNDS} decisions; the last decision was row {decision.row}"
+        )
 
     def observe(self) -> Situation:
-        """The current facts. Asks for a quorum only if a row could depend on it."""
+        """Collect the inputs of a membership decision. Query the quorum only if the decision could depend on it."""
         data = self.disk.data(self.uid)
         record = self._record()
         order = None
@@ -146,35 +150,35 @@ class Joining:
             if order is not None and overtakes(order, record, data, self.uid):
                 ordered_may_serve = self._may_serve(order)
         except (CloudError, ValueError) as error:
-            self.log(f"the object store cannot be read: {error}")
+            self.log(f"cannot read the object store: {error}")
             record = UNREADABLE
         ordered_quorum = self.cluster.quorum(order) if order is not None and ordered_may_serve else None
-        now = Situation(
+        situation = Situation(
             uid=self.uid, member=self.member, peer_url=self.peer_url, data=data, record=record, joined=joined,
             quorum=None, order=order, restored=restored, ordered_quorum=ordered_quorum,
             stack=None if stack is None else frozenset(stack),
         )  # fmt: skip
-        if not isinstance(record, Record) or decide(now).row == 1:
-            return now
+        if not isinstance(record, Record) or decide(situation).row == 1:
+            return situation
         if data is not None or record.state is State.FORMED or joined is Mark.SPENT:
-            return replace(now, quorum=self.cluster.quorum(record))
-        return now
+            return replace(situation, quorum=self.cluster.quorum(record))
+        return situation
 
     def promote_if_learner(self) -> bool:
-        """Finish a join that a crash cut short; whether this member is a voter now."""
+        """Finish a join that a crash interrupted. Return whether this member is now a voter."""
         record = self._record()
         quorum = self.cluster.quorum(record) if isinstance(record, Record) else None
-        own = quorum.at(self.peer_url) if quorum else None
-        if own is None or not own.learner:
-            return own is not None
+        local_member = quorum.at(self.peer_url) if quorum else None
+        if local_member is None or not local_member.learner:
+            return local_member is not None
         with self.locked():
-            self.insist(lambda: self.cluster.promote(own.member_id))
+            self.insist(lambda: self.cluster.promote(local_member.member_id))
         return True
 
     def finish_forming(self) -> bool:
-        """Call it when a quorum serves: once every member does, no blank disk may form any more.
+        """Mark the cluster as formed once all members are healthy, and return whether it is marked.
 
-        Whether the record says so now.
+        After that, a member with an empty disk can no longer bootstrap the cluster. Call this while there is a quorum.
         """
         record, etag = read_record(self.store, self.uid)
         if record is None or record.state is State.FORMED:
@@ -188,14 +192,19 @@ class Joining:
             self.store.put(Keys(self.uid).record, formed.encode(), if_match=etag)
         except ConflictError:
             return False
-        self.log(f"generation {record.generation} is formed by {', '.join(sorted(record.members))}")
+        self.log(f"formed generation {record.generation} with {', '.join(sorted(record.members))}")
         return True
 
     def keep_record(self, *, serves: bool) -> bool:
-        """Write the record again where it is lost, or is one that cannot be true: this member has data of the cluster.
+        """Recreate the cluster record from this member's data if the record is missing or contradicts the data.
 
-        `serves`: whether it is part of a quorum, which knows better than a record of an older generation. Whether it
-        was written, with all that may be members.
+        The new record lists every possible member.
+
+        Args:
+            serves: Whether this member is part of a quorum. A quorum overrides a record of an older generation.
+
+        Returns:
+            Whether the record was written.
         """
         data = self.disk.data(self.uid)
         if data is None or data.uid != self.uid:
@@ -205,22 +214,22 @@ class Joining:
             return False
         record, etag = read_record(self.store, self.uid)
         if record is not None:
-            known = (record.generation, record.cluster_id) == (data.generation, cluster)
-            if known or (record.begun and not (serves and record.generation <= data.generation)):
+            matches = (record.generation, record.cluster_id) == (data.generation, cluster)
+            if matches or (record.begun and not (serves and record.generation <= data.generation)):
                 return False
-        written = Record(
+        new_record = Record(
             generation=data.generation, token=f"{self.uid}-{data.generation}",
             members={**self.initial, **(self.stack() or {})}, state=State.FORMED, cluster=cluster,
         )  # fmt: skip
         try:
-            self.store.put(Keys(self.uid).record, written.encode(), if_absent=etag is None, if_match=etag)
+            self.store.put(Keys(self.uid).record, new_record.encode(), if_absent=etag is None, if_match=etag)
         except ConflictError:
             return False
-        self.log(f"the cluster's record was lost, and is written again from this member's data: {cluster:x}")
+        self.log(f"recreated the lost cluster record from this member's data (cluster ID {cluster:x})")
         return True
 
     def _act(self, now: Situation, decision: Decision) -> bool:
-        """Do it; whether etcd is started."""
+        """Carry out a decision and return whether etcd was started."""
         match decision.action:
             case Action.WAIT | Action.REFUSE:
                 raise NotYetError(f"{decision.action.value}: {decision.reason}")
@@ -241,16 +250,16 @@ class Joining:
             case Action.REPLACE | Action.JOIN:
                 self._join()
                 return True
-        raise AssertionError(f"{decision} does not fit {now}")
+        raise AssertionError(f"decision {decision} is invalid for {now}")
 
     def _create_record(self, order: RestoreOrder | None) -> None:
-        # An order that was carried out is older than what begins now.
+        # The new cluster must have a later generation than any finished restore order.
         generation = order.generation + 1 if order else 1
         token = f"{self.uid}-{generation}-{secrets.token_hex(8)}"
         members = dict(self.stack() or self.initial)
         record = Record(generation=generation, token=token, members=members, state=State.FORMING, joined={})
-        before, etag = read_record(self.store, self.uid)
-        if before is not None and (before.begun or before.members.keys() <= members.keys()):
+        existing, etag = read_record(self.store, self.uid)
+        if existing is not None and (existing.begun or existing.members.keys() <= members.keys()):
             self.log("another member created the record first")
             return
         try:
@@ -259,7 +268,7 @@ class Joining:
             self.log("another member created the record first")
 
     def _start_with(self, now: Situation, data: Data) -> None:
-        # With data etcd reads nothing of the initial cluster; an unreadable record must not keep a member down.
+        # etcd ignores the initial cluster if it has data, so an unreadable record must not keep the member down.
         static = now.record if isinstance(now.record, Record) else self._placeholder(data)
         self.cluster.start(data, static, static.initial_cluster, existing=True)
         self.disk.spend(data)
@@ -269,21 +278,21 @@ class Joining:
 
     def _form(self, record: Record) -> bool:
         data = self._own(record)
-        # One whose disk was emptied under it still has what it had.
+        # An etcd process whose disk was wiped may still be running with its old state.
         self.cluster.stop()
         nonce = self.disk.prepare(data)
 
-        def put_down(now: Record) -> Record:
-            if now.token != record.token or now.begun:
-                return now
-            return now.model_copy(update={"joined": {**(now.joined or {}), self.member: nonce}})
+        def add_nonce(current: Record) -> Record:
+            if current.token != record.token or current.begun:
+                return current
+            return current.model_copy(update={"joined": {**(current.joined or {}), self.member: nonce}})
 
-        now = change(self.store, Keys(self.uid).record, Record, put_down)
-        if now.token != record.token or (now.joined or {}).get(self.member) != nonce:
+        current = change(self.store, Keys(self.uid).record, Record, add_nonce)
+        if current.token != record.token or (current.joined or {}).get(self.member) != nonce:
             return False
-        if not now.begun:
-            waits = f"waiting for {', '.join(now.missing)}"
-            raise NotYetError(f"a new cluster begins when all of its members have said that they are blank: {waits}")
+        if not current.begun:
+            waiting_for = f"waiting for {', '.join(current.missing)}"
+            raise NotYetError(f"a new cluster starts when all members have reported an empty disk: {waiting_for}")
         self.cluster.start(data, record, record.initial_cluster, existing=False)
         self.disk.spend(data)
         return True
@@ -304,33 +313,33 @@ class Joining:
         return True
 
     def _leave_mark(self, order: RestoreOrder, data: Data) -> bool:
-        """Put down that this member has the ordered snapshot from here on; whether it is this disk that has."""
+        """Record in the order that this member restored the snapshot. Return whether the nonce is this disk's."""
         nonce = self.disk.prepare(data)
 
-        def put_down(now: RestoreOrder) -> RestoreOrder:
-            if now.token != order.token or self.member in now.restored:
-                return now
-            return now.model_copy(update={"restored": {**now.restored, self.member: nonce}})
+        def add_nonce(current: RestoreOrder) -> RestoreOrder:
+            if current.token != order.token or self.member in current.restored:
+                return current
+            return current.model_copy(update={"restored": {**current.restored, self.member: nonce}})
 
-        now = change(self.store, Keys(self.uid).restore, RestoreOrder, put_down)
-        return now.token == order.token and now.restored.get(self.member) == nonce
+        current = change(self.store, Keys(self.uid).restore, RestoreOrder, add_nonce)
+        return current.token == order.token and current.restored.get(self.member) == nonce
 
     def _renew_record(self, order: RestoreOrder) -> None:
-        """The record says the new generation before anybody has data of it."""
+        """Write the new generation to the cluster record before any member uses data of that generation."""
         record, etag = read_record(self.store, self.uid)
         if record is None or record.generation < order.generation:
             self.store.put(Keys(self.uid).record, order.record().encode(), if_absent=etag is None, if_match=etag)
 
     def _join(self) -> None:
-        # Not under the lock, which others would take over if this took long.
+        # Do this before taking the lock, because a slow snapshot would let the lock expire.
         self.before_change()
         with self.locked():
-            # Decided again under the lock: the list may have changed while we waited for it.
+            # Decide again with the lock held, because the member list may have changed.
             situation = self.observe()
             decision = decide(situation)
             record, quorum = situation.record, situation.quorum
             if decision.action not in {Action.REPLACE, Action.JOIN} or not isinstance(record, Record) or not quorum:
-                raise NotYetError(f"row {decision.row} now: {decision.reason}")
+                raise NotYetError(f"the membership decision changed to row {decision.row}: {decision.reason}")
             if old := quorum.at(self.peer_url):
                 self.insist(lambda: self.cluster.remove(old.member_id))
             self.insist(self.await_format)
@@ -342,7 +351,7 @@ class Joining:
             self.insist(lambda: self.cluster.promote(member_id))
 
     def insist(self, make: Callable[[], Change]) -> Change:
-        """Make a change under the lock; etcd refuses one until it is safe, which is mostly a matter of seconds."""
+        """Retry a change while holding the lock. etcd rejects changes until they are safe, usually for seconds."""
         waited = 0.0
         while True:
             self.lock.confirm()
@@ -355,7 +364,6 @@ class Joining:
             waited += 0.5
 
     def locked(self) -> "_Held":
-        """The cluster's lock, for one membership change."""
         return _Held(self.lock)
 
     def _own(self, static: Static) -> Data:
@@ -365,7 +373,7 @@ class Joining:
         return self.disk.nonce(self._own(static))
 
     def _may_serve(self, order: RestoreOrder) -> bool:
-        """Whether so many have, or may have, had data of the ordered generation that a quorum of it can be there."""
+        """Return whether enough members have restored the snapshot for the new generation to have a quorum."""
         marked = [restored_by(self.store, self.uid, order, name) is not None for name in order.members]
         return sum(marked) > len(marked) // 2
 
@@ -373,19 +381,19 @@ class Joining:
         try:
             return read_record(self.store, self.uid)[0]
         except (CloudError, NotYetError) as error:
-            self.log(f"the record cannot be read: {error}")
+            self.log(f"cannot read the cluster record: {error}")
             return UNREADABLE
 
 
 def _mark(said: str | None, prepared: str | None) -> Mark:
-    """The meaning of a nonce in the object store for the member whose volume has `prepared`."""
+    """Classify a nonce from the object store by comparing it with the nonce on this member's volume."""
     if said is None:
         return Mark.NONE
     return Mark.OURS if said == prepared else Mark.SPENT
 
 
 class _Held:
-    """The lock for one membership change; somebody else's is a reason to wait, not an error."""
+    """The lock for one membership change. It raises `NotYetError` if another machine holds the lock."""
 
     def __init__(self, lock: ClusterLock) -> None:
         self._held = lock.hold("membership", CHANGE_SECONDS)

@@ -1,9 +1,8 @@
-"""The step `leader-check`: the balancers leave out a master whose member knows of no leader.
+"""The `leader-check` step: take a control plane node out of the load balancer if its etcd member has no leader.
 
-An API server's `/readyz` says so as well, but it waits a second for etcd each time that it is asked, and it takes three
-answers. HAProxy takes what it hears here at once (`agent-check` in its manual): `down` ends what goes to this
-master, `up` leaves it to `/readyz`, and where nobody answers nothing changes. The answer of the user's probe
-(`health/probe`) goes the same way.
+The API server's `/readyz` detects this too, but needs three checks that each wait a second for etcd. HAProxy applies an
+`agent-check` result immediately: `down` closes the node's connections, `up` defers to `/readyz`, and no response
+changes nothing. The result of the user's probe (`health/probe`) is reported in the same way.
 """
 
 import socket
@@ -24,21 +23,20 @@ from kube_ha.node.etcd.etcd import METRICS_PORT
 from kube_ha.node.health import LEADER_PORT
 
 PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""Answered with no at once where there is no leader; not at all by one that takes itself for it and is not."""
+"""Health path that fails immediately without a leader. It hangs on a member that wrongly considers itself leader."""
 ANSWER_SECONDS: Final = 0.25
 ROUND_SECONDS: Final = 0.15
 
 LEADERLESS_SECONDS: Final = 0.75
-"""Since it was last well. Asking the others takes 0.25 s more where they do not answer, and an election is over 0.4 to
-0.8 s after the last heartbeat: it takes no master out."""
+"""Time since the member last had a leader before the node is taken out. Querying unresponsive members adds 0.25 s. An
+election ends 0.4 to 0.8 s after the last heartbeat, so a normal election takes no node out.
+"""
 
 STALE_SECONDS: Final = 1.0
-"""A member that no longer answers at all is the passthrough's matter: it leads elsewhere."""
+"""Age at which a response is ignored. The local etcd proxy handles a member that stops responding."""
 
 
 class Answer(Enum):
-    """A member's answer."""
-
     LED = auto()
     NO_LEADER = auto()
     NONE = auto()
@@ -46,14 +44,13 @@ class Answer(Enum):
 
 @dataclass
 class Knowledge:
-    """The known state of a member's leader; all times in seconds of one clock."""
+    """The recent health check results of one member. All times are seconds on the same clock."""
 
     led_at: float | None = None
     heard_at: float = 0.0
     last: Answer = Answer.NONE
 
     def hear(self, answer: Answer, now: float) -> None:
-        """Take an answer."""
         if answer is Answer.NONE:
             return
         self.last, self.heard_at = answer, now
@@ -61,7 +58,7 @@ class Knowledge:
             self.led_at = now
 
     def leaderless(self, now: float) -> bool:
-        """Whether it had a leader, has none now, and an election would be over."""
+        """Return whether the member lost its leader longer ago than a normal election takes."""
         return (
             self.last is Answer.NO_LEADER
             and now - self.heard_at < STALE_SECONDS
@@ -71,7 +68,7 @@ class Knowledge:
 
 
 class LeaderCheck(Step):
-    """In the background; about the member on this machine, or else the one that this master asks first."""
+    """The step that monitors the local etcd member, or this node's preferred member if etcd is external."""
 
     name = "leader-check"
 
@@ -92,29 +89,29 @@ class LeaderCheck(Step):
 
 
 class Question:
-    """Asks one member, over a connection that is kept."""
+    """A health check of one member over a persistent connection."""
 
     def __init__(self, address: str, port: int = METRICS_PORT) -> None:
         self._connection = HTTPConnection(address, port, timeout=ANSWER_SECONDS)
 
     def ask(self) -> Answer:
-        """The member's current answer; never raises."""
+        """Run the health check. Never raises."""
         try:
             self._connection.request("GET", PATH)
-            answer = self._connection.getresponse()
-            content = answer.read()
+            response = self._connection.getresponse()
+            content = response.read()
         except (OSError, HTTPException):
             self._connection.close()
             return Answer.NONE
-        if answer.status == 200:
+        if response.status == 200:
             return Answer.LED
         return Answer.NO_LEADER if b"NO LEADER" in content else Answer.NONE
 
 
 class Watch:
-    """Asks a member again and again, and the others only once it has no leader.
+    """A monitor that polls one member, and queries the other members only when that member has no leader.
 
-    One of them that answers and has none either means an election that takes long: no master is better than another.
+    If another member also has no leader, a slow election is in progress, and taking this node out would not help.
     """
 
     def __init__(self, context: Context, member: Question, others: Sequence[Question]) -> None:
@@ -125,19 +122,20 @@ class Watch:
         self._out = False
 
     def once(self) -> None:
-        """One round."""
         self._hear()
         if self._leaderless() and not self._out:
             if self._is_election():
                 return
             self._hear()
         if (leaderless := self._leaderless()) != self._out:
-            words = "this node's etcd member has no leader: load balancers leave it out"
-            self._context.log(LeaderCheck.name, words if leaderless else "balancers ask /readyz again")
+            message = "this node's etcd member has no leader, so load balancers skip this node"
+            self._context.log(
+                LeaderCheck.name, message if leaderless else "load balancers use /readyz for this node again"
+            )
         self._out = leaderless
 
     def state(self) -> bytes:
-        """The answer to load balancers: a line of HAProxy's agent-check protocol."""
+        """Return the response for load balancers, in HAProxy's agent-check protocol."""
         return b"down\n" if self._context.unfit or (self._out and self._leaderless()) else b"up\n"
 
     def _hear(self) -> None:
@@ -152,7 +150,7 @@ class Watch:
 
 
 def listen(watch: Watch, server: socket.socket) -> None:
-    """Tell whoever connects, in a thread of its own."""
+    """Serve agent checks in a background thread."""
     threading.Thread(target=_tell, args=(watch, server), name="leader-check listener", daemon=True).start()
 
 
@@ -163,4 +161,4 @@ def _tell(watch: Watch, server: socket.socket) -> None:
             try:
                 connection.sendall(watch.state())
             except OSError:
-                continue  # It did not wait for the answer, and asks again.
+                continue  # The load balancer closed the connection and will retry.

@@ -1,4 +1,4 @@
-"""The step `etcd`: this machine's member, brought into the cluster and looked after."""
+"""The `etcd` step: join this machine's member to the cluster and keep it healthy."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -28,17 +28,17 @@ from kube_ha.node.etcd.membership import Action, Situation, decide
 from kube_ha.node.etcd.record import RestoreOrder, peer_url
 
 RECONSIDER_SECONDS: Final = 10.0
-"""Unhealthy for this long, a member asks whether it is still one; an election lasts a second or two."""
+"""Time after which an unhealthy member checks whether it is still a member. An election takes a second or two."""
 
 RESIZE_SECONDS: Final = 10.0
-"""How often a member asks whether the stack still has all of them."""
+"""Interval between checks for members that were removed from the stack."""
 
 REVIEW_SECONDS: Final = 30.0
-"""How often a healthy member asks whether it is still one: it may have been removed, or never promoted."""
+"""Interval at which a healthy member checks whether it was removed or is still a learner."""
 
 
 class Etcd(Step):
-    """Settles the membership, starts etcd, promotes, repairs, defragments, obeys restore orders."""
+    """The step that joins, starts, promotes, repairs, defragments and restores the local member."""
 
     name = "etcd"
 
@@ -63,7 +63,7 @@ class Etcd(Step):
     def tick(self, context: Context) -> str | None:
         self._forget(context)
         try:
-            # First: where others have gone on to what is ordered no quorum is left here, and asking for it takes time.
+            # Check for a restore first. If the others have restored, this member has no quorum and its checks are slow.
             self._obey(context)
             if _healthy(context):
                 return self._well(context)
@@ -71,16 +71,17 @@ class Etcd(Step):
                 return self._alarmed(context)
             return self._unwell(context)
         except (NotYetError, EtcdctlError, CloudError, LockedError, LockLostError) as error:
-            # Asked anew: what failed may have stopped etcd, or taken long.
+            # Check again, because the failed operation may have stopped etcd or taken a long time.
             return None if _healthy(context) else str(error)
 
     def leave(self, context: Context) -> None:
-        # The unit's own stop gives leadership away first.
+        # The unit's stop command transfers leadership first.
         context.services.stop(UNIT)
 
     def _forget(self, context: Context) -> None:
-        """When the store answers, what was not freed because it did not, and once: whoever held the cluster's lock as
-        this machine ended in the middle of it, unless this machine is what it was held for.
+        """Release a cluster lock that this machine left behind in a crash or while the object store was unavailable.
+
+        Keep the lock if it is held for this machine's replacement.
         """
         if not self._forgot or context.lock.left_behind:
             with suppress(CloudError):
@@ -96,7 +97,7 @@ class Etcd(Step):
             if self._way(context).keep_record(serves=True):
                 self._resizing = Resizing()
             self._reconsider(context)
-            # A learner is as healthy as a voter; one whose join was cut short would stay one.
+            # A learner passes health checks, so an interrupted join would otherwise never finish.
             self._way(context).promote_if_learner()
         self._defragmentation.tick(context, cluster(context), context.lock)
         if time.monotonic() - self._resized > RESIZE_SECONDS:
@@ -106,7 +107,7 @@ class Etcd(Step):
 
     def _alarmed(self, context: Context) -> str:
         self._unwell_since = None
-        # A learner is refused alarms, compaction and defragmentation, and the others wait for it to make room.
+        # A learner cannot list alarms, compact or defragment, and the other members wait for it to free space.
         self._way(context).promote_if_learner()
         return self._repair.alarms(context, cluster(context))
 
@@ -122,11 +123,11 @@ class Etcd(Step):
             self._way(context).promote_if_learner()
         if not context.services.active(UNIT):
             self.run(context)
-            return "etcd was not running and was started"
-        return "etcd does not answer as a member of a quorum"
+            return "etcd was not running and has been started"
+        return "etcd is not responding or has no quorum"
 
     def _obey(self, context: Context) -> None:
-        """Carry out a restore order, and say when what it ordered serves."""
+        """Carry out a pending restore order, and mark it finished when the restored cluster is serving."""
         order = self._restore.orders.current(context)
         if order is None:
             return
@@ -137,17 +138,17 @@ class Etcd(Step):
             self._restore.finish(context, cluster(context).etcdctl, generation)
 
     def _await_generation(self, context: Context) -> None:
-        """A generation that was just restored serves nobody before its quorum has been tidied."""
+        """Raise `NotYetError` until a restore has finished, including the cleanup of stale leases."""
         self._obey(context)
         if (progress := self._restore.orders.unfinished(context)) is not None:
             raise NotYetError(f"generation {progress.order.generation}: {progress.stage()}")
 
     def _reconsider(self, context: Context) -> None:
-        """Whether this member's data is still what it should be: not after a removal, a restore order, or a wipe."""
-        now = self._way(context).observe()
-        action = decide(now).action
+        """Check whether the member's data is still valid, and handle a removal, a restore order or a wiped disk."""
+        situation = self._way(context).observe()
+        action = decide(situation).action
         if action in {Action.RESTORE, Action.SET_ASIDE}:
-            self._settle(context, now)
+            self._settle(context, situation)
         elif action in {Action.REPLACE, Action.JOIN}:
             self._repair.emptied(context, cluster(context))
 
@@ -169,12 +170,11 @@ def _healthy(context: Context) -> bool:
 
 
 def _generation(context: Context) -> int:
-    found = Folders(context.paths.etcd_volume).data(context.machine.uid)
-    return found.generation if found is not None and found.uid == context.machine.uid else 0
+    data = Folders(context.paths.etcd_volume).data(context.machine.uid)
+    return data.generation if data is not None and data.uid == context.machine.uid else 0
 
 
 def cluster(context: Context) -> EtcdCluster:
-    """etcd as this machine reaches it."""
     paths = context.paths
     return EtcdCluster(
         me=me(context.machine),
@@ -191,13 +191,13 @@ def cluster(context: Context) -> EtcdCluster:
 
 
 def stack(context: Context) -> Mapping[str, str] | None:
-    """`Joining.stack` of this machine. Raises `CloudError`."""
-    known = size.members(context.cloud)
-    return None if known is None else {name: peer_url(address) for name, address in known.items()}
+    """Return the stack's desired members for `Joining.stack`. Raises `CloudError`."""
+    addresses = size.members(context.cloud)
+    return None if addresses is None else {name: peer_url(address) for name, address in addresses.items()}
 
 
 def joining(context: Context, consent: Callable[[RestoreOrder], None] = lambda order: None) -> Joining:
-    """This member's way into the cluster; `consent` as `Joining` has it."""
+    """Return the join procedure for this machine's member. See `Joining.consent` for `consent`."""
     machine = context.machine
     return Joining(
         uid=machine.uid,

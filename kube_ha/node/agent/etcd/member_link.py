@@ -1,7 +1,7 @@
-"""The link of the member that a master asks first, where it is on another machine: the master's part of `slow-link`.
+"""The part of `slow-link` for external etcd: detect a slow link to a control plane node's preferred member.
 
-Every request of the API server waits for it, whoever leads. Masters beside their member go on asking it: every other
-one is behind the same link.
+Every API request uses that link, regardless of which member is the leader. A node with a local member keeps using it,
+because all other members are behind the same slow link.
 """
 
 import socket
@@ -17,19 +17,19 @@ from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.5
-"""A look takes 2.2 ms of a core: the API server has 70 connections (measured)."""
+"""Check interval. One check of the API server's 70 connections takes 2.2 ms of CPU time (measured)."""
 
 CAUSE: Final = Cause(
     name="slow-link",
     concern="link-speed",
     gauge="etcd_link_slow",
-    words="'s link is slow: the way there and back takes longer than a heartbeat's interval, to another member less",
+    words="'s network link is slow: its round-trip time exceeds the heartbeat interval, and another member is faster",
     spares=True,
 )
 
 
 class Watch:
-    """Over the connections that the passthrough has to that member."""
+    """A monitor of the local etcd proxy's connections to the preferred member."""
 
     def __init__(self, context: Context) -> None:
         self._member, *self._others = passthrough.order(context.machine)
@@ -38,16 +38,15 @@ class Watch:
         self._link = Link(self._near_seconds, fewest=1)
 
     def once(self) -> None:
-        """One round."""
         now = time.monotonic()
-        to_it = [one for one in sock_diag.established(CLIENT_PORT) if one.peer == self._member.address]
-        far = self._link.look(now, sock_diag.streams(to_it))
-        # If all are far, it is this machine's own link, or the network.
-        self._slow.found(now, slow=far and any(is_near(other, self._near_seconds) for other in self._others))
+        connections = [conn for conn in sock_diag.established(CLIENT_PORT) if conn.peer == self._member.address]
+        is_slow = self._link.look(now, sock_diag.streams(connections))
+        # If all members are slow, the cause is this machine's link or the whole network.
+        self._slow.found(now, slow=is_slow and any(is_near(other, self._near_seconds) for other in self._others))
 
 
 def is_near(other: Peer, seconds: float) -> bool:
-    """Whether a member's machine takes a connection within that time: its kernel does, however busy it is."""
+    """Return whether a TCP handshake with the member finishes within `seconds`. CPU load does not affect this."""
     try:
         socket.create_connection((other.address, METRICS_PORT), timeout=seconds).close()
     except OSError:

@@ -1,11 +1,10 @@
-"""The step `peers`: ends connections to other members over which nothing comes any more.
+"""The `peers` step: close stalled connections to other etcd members.
 
-etcd reads what another member tells it from a connection that it has made, and means to give one up that is silent for
-5 s; in 3.7 that timeout is never applied (client/pkg/v3/transport: `Dial`, which Go ignores where there is a
-`DialContext`). The writing side gives the connection up a few seconds into a cut (`TCP_RETRIES`), and the reading side
-would wait for TCP's keepalive, until 30 s after the last message. Until then members send each message as a request of
-its own, which a second cut may leave unanswered: a member was without a leader for 6 s after the network was well
-again, until that keepalive came (docs/timeouts.md).
+etcd reads each peer's messages from a connection that it opened, with a 5 s read timeout. etcd 3.7 never applies this
+timeout (client/pkg/v3/transport sets `Dial`, which Go ignores if `DialContext` is set). In a network partition, the
+writer closes the connection after a few seconds (`TCP_RETRIES`), but the reader waits 30 s for a TCP keepalive. Until
+then, members send each message as a separate request, which a second partition can leave hanging. A member can then
+have no leader for 6 s after the network recovers (docs/timeouts.md).
 """
 
 from collections.abc import Callable, Iterable
@@ -18,17 +17,18 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.etcd.record import PEER_PORT
 
 SILENT_SECONDS: Final = 5.0
-"""etcd's own number (rafthttp, `DefaultConnReadTimeout`). Each side writes to the other every third of it."""
+"""etcd's own read timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in this time."""
 
 QUESTION_BYTES: Final = 16 * 1024
-"""A connection that is only read from has sent a TLS handshake and one GET, 2 KiB. A database on its way to a member is
-larger than this, and the member may take its time before it answers."""
+"""Maximum bytes sent on a connection that etcd only reads from: a TLS handshake and one GET take 2 KiB. This excludes
+snapshot transfers, whose receiver may be slow to respond.
+"""
 
 ROUND_SECONDS: Final = 1.0
 
 
 class Peers(Step):
-    """In the background: it is needed when what else the agent asks does not answer."""
+    """The step that closes stalled connections. It uses a thread, because the main loop may be stalled too."""
 
     name = "peers"
 
@@ -46,27 +46,29 @@ class Peers(Step):
 
 
 def end_silent(context: Context, port: int = PEER_PORT, seconds: float = SILENT_SECONDS) -> None:
-    """One round: etcd makes each connection that is ended here anew by itself."""
-    ended = _end(context, lambda: [one for one in sock_diag.established(port) if is_silent(one, seconds)])
-    if ended:
-        context.log("peers", f"{ended} connections to members that said nothing for {seconds:g} s were ended")
+    """Close the stalled peer connections. etcd reopens them automatically."""
+    closed = _end(context, lambda: [conn for conn in sock_diag.established(port) if is_silent(conn, seconds)])
+    if closed:
+        context.log("peers", f"closed {closed} peer connections that received no data for {seconds:g} s")
 
 
 def drop_unsent(context: Context, address: str, port: int = PEER_PORT) -> None:
-    """End what the member with this `address` writes to others over: what waits there to be sent is dropped.
+    """Close the connections on which the member at `address` sends to its peers, discarding unsent data.
 
-    Nothing where the kernel cannot: then others hear it all first.
+    If the kernel does not support this, the peers receive the queued data first.
     """
-    _end(context, lambda: [one for one in sock_diag.accepted(port) if one.own == address])
+    _end(context, lambda: [conn for conn in sock_diag.accepted(port) if conn.own == address])
 
 
 def _end(context: Context, find: Callable[[], Iterable[sock_diag.Connection]]) -> int:
-    ended = sock_diag.end(find)
-    if ended is None:
-        context.log.changed("peers", "this kernel ends no connections: those to a silent member last for 30 s")
-    return ended or 0
+    closed = sock_diag.end(find)
+    if closed is None:
+        context.log.changed(
+            "peers", "this kernel cannot close connections, so stalled peer connections time out only after 30 s"
+        )
+    return closed or 0
 
 
 def is_silent(found: sock_diag.Connection, seconds: float) -> bool:
-    """Whether etcd should have heard something by now."""
+    """Return whether a connection that etcd reads from has received no data for `seconds`."""
     return found.silent_seconds >= seconds and found.sent_bytes <= QUESTION_BYTES

@@ -1,7 +1,7 @@
-"""Repairs a member whose data cannot be trusted, or whose database is full; never at the cost of a quorum.
+"""Repairs a member whose data is corrupt or whose database is full, without risking quorum.
 
-etcd finds what it can by itself: members compare hashes when they start and at every compaction, and raise an alarm
-that stops all writes until somebody acts.
+etcd detects corruption itself: members compare hashes at startup and after each compaction. A mismatch raises an alarm
+that blocks all writes until it is cleared.
 """
 
 import re
@@ -21,10 +21,10 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.membership import Action, decide
 
 REPAIR_SECONDS: Final = 180.0
-"""The lock's own time: a defragmentation of the largest database, or one membership change, is confirmed within it."""
+"""Lock duration. It covers defragmenting the largest database or making one membership change."""
 
 FULL_SHARE: Final = 0.9
-"""A database whose file is above this share of its quota would raise the alarm again at once."""
+"""Fraction of the quota above which a database would immediately raise the NOSPACE alarm again."""
 
 DAMAGE: Final = re.compile(
     "data inconsistency with peers"  # hashes differ: etcdserver/corrupt.go
@@ -38,119 +38,121 @@ DAMAGE: Final = re.compile(
     "|invalid database|checksum error|file size too small|panic: freepages|unexpected page|assertion failed: [Pp]age"
     r"|panic: page \d+"
 )
-"""etcd 3.7's messages for data that it cannot run on."""
+"""Pattern of the errors that etcd 3.7 logs when it cannot start on corrupt data."""
 
 
 def damage(output: str) -> str | None:
-    """The line in which etcd says that its data is damaged; None where the end of its output has none."""
+    """Return the last log line that reports corrupt data, or None."""
     return next((line.strip()[-200:] for line in reversed(output.splitlines()) if DAMAGE.search(line)), None)
 
 
 class Repair:
-    """Of one member."""
-
     def __init__(self, way: Callable[[Context], Joining]) -> None:
         self._way = way
         self._rebuilt = 0.0
-        """By the monotonic clock, as the journal has it too."""
+        """Time of the last rebuild, on the monotonic clock that the journal also uses."""
 
     def alarms(self, context: Context, etcd: EtcdCluster) -> str:
-        """Answer the alarms that are raised; what is not well, in words.
+        """Handle the active alarms and return a status message.
 
         Raises:
-            NotYetError, LockedError, LockLostError, EtcdctlError, CloudError: tried again later.
+            NotYetError, LockedError, LockLostError, EtcdctlError, CloudError: The caller should retry later.
         """
         endpoint = client_url(context.machine.address)
-        raised = etcd.etcdctl.alarms((endpoint,))
-        own = etcd.etcdctl.status(endpoint).member_id
-        corrupt = [alarm for alarm in raised if alarm.kind is AlarmKind.CORRUPT]
-        if any(alarm.member_id == own for alarm in corrupt):
-            self.rebuild(context, etcd, "its data differs from what a majority of the others has")
-            return "etcd was rebuilt: its data was corrupt"
+        active_alarms = etcd.etcdctl.alarms((endpoint,))
+        own_id = etcd.etcdctl.status(endpoint).member_id
+        corrupt = [alarm for alarm in active_alarms if alarm.kind is AlarmKind.CORRUPT]
+        if any(alarm.member_id == own_id for alarm in corrupt):
+            self.rebuild(context, etcd, "its data differs from the majority of members")
+            return "the etcd member was rebuilt because its data was corrupt"
         if corrupt:
             return self._others_corrupt(context, etcd, endpoint, corrupt)
-        if raised:
+        if active_alarms:
             return self._make_room(context, etcd, endpoint)
         return "an alarm was raised and cleared"
 
     def crashed(self, context: Context, etcd: EtcdCluster) -> None:
-        """Rebuild a member that says that it cannot start with its data. Raises as `alarms` does."""
+        """Rebuild the member if its log shows that it cannot start on its data. Raises like `handle_alarms`."""
         output = context.services.output_end(UNIT, self._rebuilt)
         if (reason := damage(output)) is not None:
             self.rebuild(context, etcd, reason)
         elif came_too_early(context, output):
-            self.rebuild(context, etcd, "a newer etcd wrote it")
+            self.rebuild(context, etcd, "a newer etcd version wrote its data")
 
     def emptied(self, context: Context, etcd: EtcdCluster) -> None:
-        """Rebuild a member that runs though its disk was emptied under it, before it ends and its vote is lost with it.
+        """Rebuild a running member whose disk was wiped, before it crashes and its vote is lost.
 
-        Raises as `alarms` does.
+        Raises like `handle_alarms`.
         """
-        way = self._way(context)
+        joining = self._way(context)
         with context.lock.hold("repair", REPAIR_SECONDS):
-            # Row 7 replaces nobody whom the others need.
-            if decide(way.observe()).action in {Action.REPLACE, Action.JOIN}:
-                context.log("etcd", "rebuilding: its disk was emptied under it")
+            # Row 7 of the decision table never replaces a member that the quorum needs.
+            if decide(joining.observe()).action in {Action.REPLACE, Action.JOIN}:
+                context.log("etcd", "rebuilding: the disk was wiped while etcd was running")
                 etcd.stop()
-                way.settle()
+                joining.settle()
 
     def rebuild(self, context: Context, etcd: EtcdCluster, reason: str) -> None:
-        """Set the data aside and join anew, where the others have a quorum without this member.
+        """Set the data aside and rejoin the cluster.
 
         Raises:
-            NotYetError: they have not; the data stays where it is.
+            NotYetError: The other members have no quorum without this member. The data is left in place.
         """
-        way = self._way(context)
+        joining = self._way(context)
         with context.lock.hold("repair", REPAIR_SECONDS):
-            now = way.observe()
-            if now.data is None:
+            situation = joining.observe()
+            if situation.data is None:
                 return
-            if now.quorum is None or not now.quorum.survives_removal(now.data.member_id):
-                raise NotYetError(f"etcd's data is damaged ({reason}), and the others have no quorum without it")
+            if situation.quorum is None or not situation.quorum.survives_removal(situation.data.member_id):
+                raise NotYetError(
+                    f"etcd's data is damaged ({reason}), but the other members have no quorum without this member"
+                )
             context.log("etcd", f"rebuilding: {reason}")
             etcd.stop()
-            Folders(context.paths.etcd_volume).set_aside(now.data)
-            # etcd's messages about that data no longer count.
+            Folders(context.paths.etcd_volume).set_aside(situation.data)
+            # Ignore earlier log lines from now on, because they refer to the old data.
             self._rebuilt = time.monotonic()
-            way.cluster.disarm()
-            way.settle()
+            joining.cluster.disarm()
+            joining.settle()
 
     @staticmethod
     def _others_corrupt(context: Context, etcd: EtcdCluster, endpoint: str, corrupt: list[Alarm]) -> str:
         members = {member.id: member.name for member in etcd.etcdctl.member_list((endpoint,)).members}
         if any(alarm.member_id == 0 for alarm in corrupt):
-            return "members' data differs and no majority of them agrees: etcd takes no writes; make restore"
-        listed = [members[alarm.member_id] for alarm in corrupt if alarm.member_id in members]
-        if listed:
-            return f"etcd takes no writes until {', '.join(listed)} is rebuilt: its data is corrupt"
-        # The member that it was raised for has been removed.
+            return "etcd rejects writes because the members' data differs and no majority agrees. Run `kube-ha restore`"
+        corrupt_members = [members[alarm.member_id] for alarm in corrupt if alarm.member_id in members]
+        if corrupt_members:
+            return f"etcd rejects writes until {', '.join(corrupt_members)} is rebuilt: its data is corrupt"
+        # The corrupt member has already been removed.
         etcd.etcdctl.disarm((endpoint,))
-        return "the alarm of a removed member was cleared"
+        return "cleared the alarm of a removed member"
 
     @staticmethod
     def _make_room(context: Context, etcd: EtcdCluster, endpoint: str) -> str:
-        """Compact, defragment this member, clear the alarm when all have room."""
+        """Compact and defragment this member, and clear the alarm when all members have free space."""
         limit = etcd.etcd.quota_bytes * FULL_SHARE
         with context.lock.hold("making room in etcd", REPAIR_SECONDS):
-            own = size_at(context.machine.address)
+            local_size = size_at(context.machine.address)
             others = [size_at(member.address) for member in etcd.etcd.members if member.name != context.machine.name]
-            if own.file_bytes > limit:
-                if own.leader and any(other.file_bytes > limit for other in others):
-                    return "etcd is full: followers make room first"
+            if local_size.file_bytes > limit:
+                if local_size.leader and any(other.file_bytes > limit for other in others):
+                    return "etcd is full: waiting for the followers to free space first"
                 etcd.etcdctl.compact(endpoint, etcd.etcdctl.status(endpoint).revision)
-                if own.leader:
-                    context.log("etcd", f"before its defragmentation: {hand_over(etcd.etcdctl, endpoint)}")
-                context.log("etcd", "full: compacted, defragmenting")
+                if local_size.leader:
+                    context.log(
+                        "etcd", f"transferring leadership before defragmentation: {hand_over(etcd.etcdctl, endpoint)}"
+                    )
+                context.log("etcd", "the database is full: compacted it, now defragmenting")
                 context.lock.confirm()
                 defragment(context, etcd.etcdctl)
-                own = size_at(context.machine.address)
-            if own.file_bytes > limit:
+                local_size = size_at(context.machine.address)
+            if local_size.file_bytes > limit:
                 return (
-                    f"etcd is full: {own.used_bytes:.0f} of {etcd.etcd.quota_bytes} bytes are in use after compaction"
-                    " and defragmentation: delete objects"
+                    f"etcd is full: {local_size.used_bytes:.0f} of {etcd.etcd.quota_bytes} bytes are in use after"
+                    " compaction and defragmentation. Delete objects to free space"
                 )
             if any(other.file_bytes > limit for other in others):
-                return "etcd is full: other members make room"
+                return "etcd is full: waiting for other members to free space"
             etcd.etcdctl.disarm((endpoint,))
-            context.log("etcd", "there is room again: alarm cleared")
-        return "etcd was full and has room again"
+            context.log("etcd", "cleared the NOSPACE alarm")
+        return "etcd was full and now has free space again"

@@ -1,7 +1,7 @@
-"""Takes members out of etcd that the stack has no more, and has the cluster's record say who is there.
+"""Removes etcd members that are no longer in the stack, and keeps the cluster record's member list current.
 
-The members that stay do it, for machines that still run as well as for those that are gone. One that runs is part of
-the quorum until then, so a cloud that asks before it ends a machine is told to wait (`rolling`).
+The remaining members do the removal, whether or not the removed machine is still running. A running machine counts
+toward the quorum until then, so `rolling` asks the cloud to delay its termination.
 """
 
 from collections.abc import Mapping
@@ -15,34 +15,32 @@ from kube_ha.node.etcd.record import Keys, State
 
 
 class Resizing:
-    """As one member sees it, which the stack still has."""
+    """The resize logic that runs on each remaining member."""
 
     def __init__(self) -> None:
         self._settled: Mapping[str, str] | None = None
-        """Of which members etcd and its record consisted when they were last looked at, all of them the stack's."""
+        """The stack's members when etcd and the cluster record last matched them."""
 
     def tick(self, way: Joining) -> None:
-        """Take out whom the stack has no more: one at a time, and only while the others keep their quorum.
+        """Remove surplus members one at a time, and only while the remaining members keep quorum.
 
         Raises:
-            NotYetError, CloudError, LockLostError, etcdctl's errors: tried again later.
+            NotYetError, CloudError, LockLostError, EtcdctlError: The caller should retry later.
         """
         stack = way.stack()
-        if stack is None or stack == self._settled or (listed := members(way, stack)) is None:
+        if stack is None or stack == self._settled or (quorum := members(way, stack)) is None:
             return
-        if listed.given_up(stack):
+        if quorum.given_up(stack):
             way.before_change()
             with way.locked():
                 while take_out(way):
                     pass
-        elif follow(way, listed).keys() == stack.keys():
+        elif follow(way, quorum).keys() == stack.keys():
             self._settled = stack
 
 
 def members(way: Joining, stack: Mapping[str, str]) -> Quorum | None:
-    """etcd's members now; None where nothing may be concluded from them: while a restore makes another cluster of this
-    one, and on a machine that the stack has no more.
-    """
+    """Return etcd's current members. Return None during a restore, or if this machine is no longer in the stack."""
     record, _ = read_record(way.store, way.uid)
     order = read_order(way.store, way.uid)
     if record is None or way.member not in stack:
@@ -53,29 +51,31 @@ def members(way: Joining, stack: Mapping[str, str]) -> Quorum | None:
 
 
 def take_out(way: Joining) -> bool:
-    """Remove one member, under the lock; whether there was one."""
-    # Asked again for each: the stack may have it again, and with each that goes the others can spare fewer.
+    """Remove one surplus member and return whether there was one. The caller must hold the lock."""
+    # Check again before each removal, because the stack may have changed and each removal shrinks the quorum.
     stack = way.stack() or {}
-    if not stack or (listed := members(way, stack)) is None:
+    if not stack or (quorum := members(way, stack)) is None:
         return False
-    follow(way, listed, removing=True)
-    if (one := listed.next_removal(stack)) is None:
+    follow(way, quorum, removing=True)
+    if (member := quorum.next_removal(stack)) is None:
         return False
-    way.cluster.take_lead(one)
-    way.insist(lambda: way.cluster.remove(one.member_id))
-    way.log(f"the stack has no {one.name or one.peer_url} any more: removed from etcd")
+    way.cluster.take_lead(member)
+    way.insist(lambda: way.cluster.remove(member.member_id))
+    way.log(f"removed {member.name or member.peer_url} from etcd because it is no longer in the stack")
     return True
 
 
 def follow(way: Joining, listed: Quorum, *, removing: bool = False) -> Mapping[str, str]:
-    """Have the record say who votes, and return it: blank members find the others by it, and a restore is ordered for
-    them. Before one is removed no blank disk may form the cluster any more with those that once began it.
+    """Write the current voters to the cluster record, and return them.
+
+    New members and restore orders use this list. Before a removal, the cluster is also marked as formed, so that an
+    empty disk cannot bootstrap it again with the initial members.
     """
-    voters = {one.name: one.peer_url for one in listed.members if one.name and not one.learner}
+    voters = {member.name: member.peer_url for member in listed.members if member.name and not member.learner}
     record, etag = read_record(way.store, way.uid)
     if record is None or (record.members == voters and (record.state is State.FORMED or not removing)):
         return voters
-    # Its identity was computed from those that began it.
+    # Store the cluster ID, because it was derived from the initial members.
     changes = {"members": voters, "cluster": record.cluster_id, "state": State.FORMED, "joined": None}
     with suppress(ConflictError):
         way.store.put(Keys(way.uid).record, record.model_copy(update=changes).encode(), if_match=etag)

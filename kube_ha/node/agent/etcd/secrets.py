@@ -1,4 +1,4 @@
-"""etcd's certificates on this machine: issued from the secrets of its two CAs, renewed long before they end."""
+"""Issues this machine's etcd certificates from the two etcd CAs, and renews them long before they expire."""
 
 import time
 from pathlib import Path
@@ -12,19 +12,16 @@ from kube_ha.node.etcd.etcd import Files, requests
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, good, issue, renewal_time
 
 AUTHORITIES: Final = {"server": "etcd-client-ca", "client": "etcd-client-ca", "peer": "etcd-peer-ca"}
-"""Which secret signs which leaf. Clients and servers trust one CA, peers another."""
+"""The CA secret that signs each certificate. Clients and servers share one CA, and peers use another."""
 
 CHECK_SECONDS: Final = 600.0
 
 
 def me(machine: Machine) -> Peer:
-    """This machine's member, at the address that the machine has."""
     return Peer(name=machine.name, zone=machine.zone, address=machine.address)
 
 
 class Secrets(Step):
-    """Keeps the leaf certificates good."""
-
     name = "secrets"
 
     def __init__(self) -> None:
@@ -45,37 +42,39 @@ class Secrets(Step):
 
     def _keep(self, context: Context, leaf: str, request: Request) -> None:
         files = Files(context.paths.etcd_configuration)
-        issuer_file, present = files.authority(leaf), _read(files, leaf)
+        issuer_file, current = files.authority(leaf), _read(files, leaf)
         try:
             issuer = authority(context.cloud.secret(AUTHORITIES[leaf]), AUTHORITIES[leaf])
         except AccessDeniedError:
             raise
         except CloudError:
-            # The local certificates serve until they expire: a member does not stay down because the cloud's API is.
-            if present is None or not issuer_file.is_file():
+            # Keep using the local certificates, so that a cloud API outage does not keep the member down.
+            if current is None or not issuer_file.is_file():
                 raise
             return
         if not may_follow(issuer, issuer_file):
-            event = f"{AUTHORITIES[leaf]} is another now: this machine keeps its own until it is replaced"
+            event = f"{AUTHORITIES[leaf]} has changed. This machine keeps its current CA until it is replaced"
             context.log.changed(f"{self.name} {leaf}", event)
             return
         write(issuer_file, issuer.certificate, mode=0o644)
-        if present is None or not good(present, issuer.certificate, request):
-            present = issue(issuer, request)
-            # The key first: between the two writes a handshake fails, and is tried again by both ends.
-            write(files.key(leaf), present.key, mode=0o640)
-            write(files.certificate(leaf), present.certificate, mode=0o644)
-            context.log(self.name, f"etcd {leaf} certificate issued, renewal {renewal_time(present.certificate):%F}")
+        if current is None or not good(current, issuer.certificate, request):
+            current = issue(issuer, request)
+            # Write the key first. A handshake between the two writes fails, and both sides retry it.
+            write(files.key(leaf), current.key, mode=0o640)
+            write(files.certificate(leaf), current.certificate, mode=0o644)
+            context.log(
+                self.name, f"issued the etcd {leaf} certificate; next renewal on {renewal_time(current.certificate):%F}"
+            )
         context.metrics.set(
-            "certificate_renewal_timestamp_seconds", renewal_time(present.certificate).timestamp(), {"leaf": leaf}
+            "certificate_renewal_timestamp_seconds", renewal_time(current.certificate).timestamp(), {"leaf": leaf}
         )
 
 
 def may_follow(issuer: KeyPair, trusted: Path) -> bool:
-    """Whether this machine may take `issuer`: only if the file `trusted` says the same, or is not there yet.
+    """Return whether this machine may use `issuer`: the file `trusted` must match it or not exist yet.
 
-    Machines that run since before a rotation's step would not believe what another generation signs. The step reaches
-    a machine by its replacement.
+    Machines that started before a CA rotation step would not trust certificates from the new CA. A machine gets the new
+    CA when it is replaced.
     """
     return not trusted.is_file() or trusted.read_bytes() == issuer.certificate
 

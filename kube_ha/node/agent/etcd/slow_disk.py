@@ -1,8 +1,8 @@
-"""The step `slow-disk`: nobody waits for a member whose disk is slow while another's is quick.
+"""The `slow-disk` step: move load away from a member with a slow disk if another member's disk is fast.
 
-etcd keeps a leader whose disk takes 0.1 s for each sync: it is alive, and every write and every linearizable read
-waits for it. A disk that hangs for longer than an election needs nobody, since its leader sends no heartbeat. So
-the member gives leadership to one whose disk is quick, and masters beside it ask another member until it is well.
+etcd keeps a leader whose syncs take 0.1 s, and every write and linearizable read then waits for that disk. This step
+transfers leadership, and control plane nodes use another member until the disk recovers. A disk that hangs for longer
+than the election timeout needs no action, because its leader stops sending heartbeats.
 """
 
 import gzip
@@ -25,13 +25,14 @@ from kube_ha.node.etcd.sync_times import BEARABLE, QUICK, Look, parse, quicker
 ROUND_SECONDS: Final = 0.5
 
 GAUGE: Final = "etcd_volume_sync_seconds"
-"""The duration of our own last sync on the member's volume. etcd's metrics are looked at only when it was long: 200 kB,
-which take etcd 7 ms of a core (measured)."""
+"""Gauge with the duration of the agent's last test sync on the volume. The agent reads etcd's metrics only after a slow
+sync, because they are 200 kB and cost etcd 7 ms of CPU time (measured).
+"""
 
 CONFIRM_SECONDS: Final = 1.5
-"""The second window, in which the others' disks are looked at, too. In one of 0.5 s a disk was taken for slow that
-others kept busy for a second, and leadership moved for nothing: a machine that booted beside it (measured: in the drill
-`balancer-and-master-kill`, clients saw it 17 s after the fault)."""
+"""Length of the confirmation window, in which the other members' disks are measured too. With 0.5 s, one second of load
+from a booting neighbor caused a needless leadership transfer (drill `balancer-and-master-kill`).
+"""
 
 ANSWER_SECONDS: Final = 0.5
 
@@ -39,13 +40,14 @@ CAUSE: Final = Cause(
     name="slow-disk",
     concern="disk-speed",
     gauge="etcd_disk_slow",
-    words=f"'s disk is slow: half of etcd's syncs take over {BEARABLE} s, others' under {QUICK} s",
+    words=f"'s disk is slow: half of its etcd syncs take over {BEARABLE} s, compared with under {QUICK} s on"
+    " another member",
     spares=True,
 )
 
 
 class SlowDisk(Step):
-    """In the background: a slow disk holds up what else the agent does."""
+    """The step that detects a slow disk. It uses a thread, because a slow disk also delays the main loop."""
 
     name = CAUSE.name
 
@@ -61,7 +63,7 @@ class SlowDisk(Step):
 
 
 class Watch:
-    """Over the member on this machine; on a master without one, over the member that it asks first."""
+    """A monitor of the local member's disk, or of the preferred member's disk if etcd is external."""
 
     def __init__(self, context: Context) -> None:
         machine = context.machine
@@ -72,14 +74,13 @@ class Watch:
         self._elsewhere = self._member.name != machine.name
 
     def once(self) -> None:
-        """One round."""
-        leads, better = self._compare() if self._sync_seconds() > float(BEARABLE) else (False, {})
+        is_leader, candidates = self._compare() if self._sync_seconds() > float(BEARABLE) else (False, {})
         now = time.monotonic()
         try:
-            self._slow.found(now, slow=bool(better))
+            self._slow.found(now, slow=bool(candidates))
         finally:
-            if better and leads and self._slow.may_hand_over(now):
-                self._slow.hand_over(now, {name: look.member_id for name, look in better.items()})
+            if candidates and is_leader and self._slow.may_hand_over(now):
+                self._slow.hand_over(now, {name: sample.member_id for name, sample in candidates.items()})
 
     def _sync_seconds(self) -> float:
         if self._elsewhere:
@@ -89,34 +90,42 @@ class Watch:
         return seconds
 
     def _compare(self) -> tuple[bool, dict[str, Look]]:
-        """Whether the member leads; the other voters if its disk is slow and one of theirs is quick, those first."""
-        own, others = self._look(), look_at_each(self._others)
+        """Return whether the member is the leader, and the other voters with the fast disks first.
+
+        Return no voters unless this member's disk is slow and another disk is fast.
+        """
+        before, others = self._look(), look_at_each(self._others)
         time.sleep(CONFIRM_SECONDS)
-        if own is None or (later := self._look()) is None or not later.syncs.since(own.syncs).are_slow:
+        if before is None or (later := self._look()) is None or not later.syncs.since(before.syncs).are_slow:
             return False, {}
-        now = look_at_each(self._others)
-        quick = quicker(others, now)
-        return later.leads, {**quick, **{name: look for name, look in now.items() if look.votes}} if quick else {}
+        others_later = look_at_each(self._others)
+        fast = quicker(others, others_later)
+        return later.leads, {
+            **fast,
+            **{name: sample for name, sample in others_later.items() if sample.votes},
+        } if fast else {}
 
     def _look(self) -> Look | None:
         return look_at(self._member, packed=self._elsewhere)
 
 
 def look_at(member: Peer, *, packed: bool = False) -> Look | None:
-    """A member's current metrics; None if it does not answer. `packed` they are 15 kB instead of 200, which is
-    noticeable on a slow link, and cost etcd a third more."""
+    """Return a member's current metrics, or None if it does not respond.
+
+    `packed` requests gzip: 15 kB instead of 200 kB, which helps on a slow link but costs etcd a third more CPU.
+    """
     url = metrics_url(member.address, "/metrics")
     request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"} if packed else {})  # noqa: S310 the URL is built from the document
     try:
-        with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as answer:  # noqa: S310 as above
-            content = answer.read()
-            was_packed = answer.headers["Content-Encoding"] == "gzip"
-            return parse((gzip.decompress(content) if was_packed else content).decode())
+        with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as response:  # noqa: S310 as above
+            content = response.read()
+            is_gzipped = response.headers["Content-Encoding"] == "gzip"
+            return parse((gzip.decompress(content) if is_gzipped else content).decode())
     except (OSError, HTTPException):
         return None
 
 
 def look_at_each(members: Iterable[Peer]) -> dict[str, Look]:
-    """Those that answer, by name."""
-    looks = {member.name: look_at(member, packed=True) for member in members}
-    return {name: look for name, look in looks.items() if look is not None}
+    """Return the metrics of the members that respond, by name."""
+    samples = {member.name: look_at(member, packed=True) for member in members}
+    return {name: sample for name, sample in samples.items() if sample is not None}

@@ -1,7 +1,7 @@
-"""The step `slow-link`: nobody waits for a leader whose link is slow while others' are quick.
+"""The `slow-link` step: move leadership away from a member with a slow network link if other links are fast.
 
-etcd keeps such a leader: its heartbeats come late, but all come, and every write waits for a way there and back. A
-master that asks a member on another machine finds out by itself that this one is far (`member_link`).
+etcd keeps such a leader, because its heartbeats arrive late but are not lost. Every write then waits for a slow round
+trip. Control plane nodes with external etcd detect a slow member themselves (`member_link`).
 """
 
 import math
@@ -27,26 +27,28 @@ from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.25
 OTHERS_ROUNDS: Final = 4
-"""A look asks the kernel about its connections, and nobody else, which takes 1.2 ms of a core (measured): only a leader
-looks in every round."""
+"""A follower checks only once in this many rounds, and the leader in every round. A check queries only the local kernel
+and takes 1.2 ms of CPU time (measured).
+"""
 
 FRESH_SECONDS: Final = 2.0
-"""How long it is taken to be so what others have said of their links."""
+"""How long to cache the other members' link status."""
 
 MOVABLE_SHARE: Final = 0.25
-"""Of an election timeout, in which a move of leadership has to come to an end: the last entries have to be there and
-acknowledged, and then the word to begin. If five members share 1 Mbit/s a way and back takes 0.1 s after one second
-and 0.2 s after three, and one of nine moves came to something (measured, with a timeout of 0.4 s)."""
+"""Maximum round-trip time for a leadership transfer, as a fraction of the election timeout. Within that timeout, the
+target must receive and acknowledge the last entries, and then receive the transfer message. With five members on 1
+Mbit/s and a 0.4 s timeout, round trips grew from 0.1 s to 0.2 s and one of nine transfers succeeded (measured).
+"""
 
 CAUSE: Final = replace(
     member_link.CAUSE,
-    words="'s link is slow: the way to every other member and back takes longer than a heartbeat's interval",
+    words="'s network link is slow: its round-trip time to every other member exceeds the heartbeat interval",
     spares=False,
 )
 
 
 class SlowLink(Step):
-    """In the background: a slow link holds up what else the agent does."""
+    """The step that detects a slow link. It uses a thread, because a slow link also delays the main loop."""
 
     name = CAUSE.name
 
@@ -62,15 +64,13 @@ class SlowLink(Step):
 
 
 def watching(context: Context) -> Background:
-    """The causes that this machine can observe."""
+    """Return the monitor for this machine: of its own member, or of its link to an external member."""
     if context.machine.carries_member:
         return Background(context, CAUSE.name, Watch(context).once, ROUND_SECONDS)
     return Background(context, CAUSE.name, member_link.Watch(context).once, member_link.ROUND_SECONDS)
 
 
 class Watch:
-    """Over the member on this machine."""
-
     def __init__(self, context: Context) -> None:
         etcd = context.machine.etcd
         self._context = context
@@ -84,32 +84,31 @@ class Watch:
         self._rounds = 0
 
     def once(self) -> None:
-        """One round."""
         rounds, self._rounds = self._rounds, self._rounds + 1
         if rounds % OTHERS_ROUNDS and not self._link.known:
             return
         now = time.monotonic()
-        # A stream is asked for by who reads it.
+        # The reader opens each Raft stream, so this member sends on the connections that it accepted.
         slow = self._link.look(now, sock_diag.streams(sock_diag.accepted(PEER_PORT)))
         self._slow.found(now, slow=slow)
         if self._link.since is None or not self._slow.may_hand_over(now):
             return
-        # Over this link their answers take as long as a move does: they are asked while it is being made sure of.
+        # These queries are as slow as a transfer on this link, so make them while the slowness is being confirmed.
         if now - self._asked_at >= FRESH_SECONDS:
             self._quick, self._asked_at = self._quick_voters(), now
-        if slow and self._quick and (own := look_at(self._member)) is not None and own.leads:
+        if slow and self._quick and (sample := look_at(self._member)) is not None and sample.leads:
             self._slow.hand_over(now, self._quick, movable=self._link.way_seconds < self._movable_seconds)
 
     def _quick_voters(self) -> Mapping[str, int]:
-        # The view of this machine's own etcd, for the same reason.
-        listed = cluster(self._context).etcdctl.known_members(client_url(self._member.address))
-        voters = {member.name: member.id for member in listed if not member.learner}
+        # Use the local member's view of the list, which avoids the slow link.
+        members = cluster(self._context).etcdctl.known_members(client_url(self._member.address))
+        voters = {member.name: member.id for member in members if not member.learner}
         others = [other for other in self._others if other.name in voters]
         with ThreadPoolExecutor(max_workers=max(len(others), 1)) as pool:
-            quick = list(pool.map(is_quick, others))
-        return {other.name: voters[other.name] for other, is_so in zip(others, quick, strict=True) if is_so}
+            fast = list(pool.map(is_quick, others))
+        return {other.name: voters[other.name] for other, is_fast in zip(others, fast, strict=True) if is_fast}
 
 
 def is_quick(other: Peer) -> bool:
-    """Whether a member's machine says that its own link is not slow."""
+    """Return whether another member's agent reports that its link is not slow."""
     return gauge(other.address, CAUSE.gauge) == 0

@@ -1,4 +1,4 @@
-"""Handles a slow etcd member: leadership moves away, and API servers use another member."""
+"""Handles a slow etcd member: transfers its leadership and sends API server requests to another member."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,32 +14,30 @@ from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.slowness import Judgement
 
 ON_THE_WAY_SECONDS: Final = 0.5
-"""How much of what a leader has sent may still be on its way. A follower that then hears nothing elects within two
-election timeouts."""
+"""Allowance for messages from the leader that are still in transit. After that, a follower starts an election within
+two election timeouts.
+"""
 
 START_SECONDS: Final = 0.3
-"""Of etcdctl. Raft gives a move up after an election timeout (etcd's `raft.go`, `abortLeaderTransfer`)."""
+"""Startup time of etcdctl, added to the election timeout after which Raft aborts a transfer (`abortLeaderTransfer`)."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Cause:
-    """The reason why a member is slow."""
+    """A reason why a member can be slow."""
 
     name: str
-    """Of the step that looks for it."""
+    """Name of the step that detects this cause."""
     concern: str
-    """Its subject among the machine's concerns."""
     gauge: str
-    """1 while it lasts."""
+    """Name of the gauge that is 1 while the member is slow."""
     words: str
-    """The message for on-call, right after the member's name."""
+    """Warning text, which is appended to the member's name."""
     spares: bool
-    """Whether a master asks another member meanwhile."""
+    """Whether control plane nodes use another member while this member is slow."""
 
 
 class SlowMember:
-    """One member, and one cause."""
-
     def __init__(self, context: Context, member: Peer, cause: Cause) -> None:
         self._context = context
         self._member = member
@@ -48,35 +46,36 @@ class SlowMember:
         self._said: bool | None = None
 
     def found(self, now: float, *, slow: bool) -> None:
-        """Take note of a window; `now` is monotonic.
+        """Record one measurement and update the warning, the gauge and the proxy. `now` is monotonic time.
 
         Raises:
-            OSError: the passthrough is not running.
-            StepError: it refused.
+            OSError: The local etcd proxy is not running.
+            StepError: The proxy rejected a command.
         """
         context, cause = self._context, self._cause
-        words = f"{self._member.name}{cause.words}"
+        message = f"{self._member.name}{cause.words}"
         slow = self._judgement.found(now, slow=slow)
-        # Again and again while it lasts: an HAProxy that was started anew does not know.
+        # Repeat this while the member is slow, because HAProxy loses the state when it restarts.
         if cause.spares and context.machine.role is Role.MASTER and (slow or slow != self._said):
             spare(self._member.name, spared=slow)
         if slow != self._said and (slow or self._said):
-            self._log(words if slow else f"over: {words}")
+            self._log(message if slow else f"resolved: {message}")
         if slow:
-            context.concerns[cause.concern] = words
+            context.concerns[cause.concern] = message
         else:
             context.concerns.pop(cause.concern, None)
         context.metrics.set(cause.gauge, slow)
         self._said = slow
 
     def may_hand_over(self, now: float) -> bool:
-        """Whether this machine has the member, and gave no leadership away of late."""
+        """Return whether the member is local and has not transferred leadership recently."""
         return self._member.name == self._context.machine.name and self._judgement.may_move(now)
 
     def hand_over(self, now: float, others: Mapping[str, int], *, movable: bool = True) -> None:
-        """Have another member lead instead of this one, which does: the first of `others`, the IDs of voters that are
-        there, or, where etcd does not move leadership or is said not to (`movable`), whom they elect. Pausing at once
-        would win where the move fails, and lose where it does not (measured: 0.7 s instead of 0.5 to 1.2).
+        """Move leadership away from this member. `others` maps the available voters to their IDs.
+
+        Transfer leadership to the first voter. If that fails or `movable` is False, pause etcd so that the others elect
+        a leader. Always pausing would be faster only when the transfer fails (measured: 0.7 s instead of 0.5 to 1.2 s).
 
         Raises:
             ServiceError: etcd could not be paused.
@@ -85,7 +84,7 @@ class SlowMember:
         electable = len(others) > len(etcd.members) // 2
         moved = (movable or not electable) and self._move(*next(iter(others.items())))
         if not moved and electable:
-            self._log("etcd is paused, so that others elect a leader")
+            self._log("pausing etcd so that the other members elect a new leader")
             drop_unsent(self._context, self._member.address)
             self._context.services.pause(UNIT, 2 * etcd.election_ms / 1000 + ON_THE_WAY_SECONDS)
             moved = True
@@ -99,9 +98,9 @@ class SlowMember:
         try:
             cluster(context).etcdctl.move_leader(client_url(self._member.address), member_id, seconds)
         except EtcdctlError as error:
-            self._log(f"leadership does not go to {name}: {error}")
+            self._log(f"could not transfer leadership to {name}: {error}")
             return False
-        self._log(f"{name} leads now")
+        self._log(f"{name} is the new leader")
         return True
 
     def _log(self, words: str) -> None:

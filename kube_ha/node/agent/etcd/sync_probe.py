@@ -1,7 +1,7 @@
-"""How long a sync takes on a volume: a block of our own is written anew where it lies, and waited for.
+"""Measures a volume's sync latency by overwriting and syncing one block.
 
-etcd measures its own syncs, but tells of them only among 200 kB of metrics, which take it 7 ms of a core. This takes a
-fiftieth, so that it can be done all the time.
+etcd reports its sync latency only as part of 200 kB of metrics, which cost 7 ms of CPU time. This probe costs a
+fiftieth of that, so it can run continuously.
 """
 
 import os
@@ -14,16 +14,12 @@ BLOCK: Final = bytes(4096)
 
 
 def sync_seconds(volume: Path) -> float:
-    """How long it takes now.
-
-    Raises:
-        OSError: the volume cannot be written to.
-    """
+    """Return the duration of one sync. Raises `OSError` if the volume is not writable."""
     file = os.open(volume / FILE, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         os.pwrite(file, BLOCK, 0)
-        begun = time.monotonic()
+        started = time.monotonic()
         os.fdatasync(file)
-        return time.monotonic() - begun
+        return time.monotonic() - started
     finally:
         os.close(file)

@@ -1,8 +1,8 @@
-"""Of which cluster etcd's data is, read from its write-ahead log: etcd itself says so only while it has a quorum.
+"""Reads the cluster ID from etcd's write-ahead log. etcd itself reports the ID only while it has a quorum.
 
-A file of the log is a row of frames: the length in 8 bytes, little endian, whose highest says how far the record is
-padded; then the record, protobuf `{1: type, 2: checksum, 3: data}`. One of the first is the metadata, `{1: the member's
-ID, 2: the cluster's ID}` (etcd: storage/wal/decoder.go, etcdserverpb.Metadata).
+A log file is a sequence of frames. Each frame starts with an 8-byte little-endian length, whose highest byte gives the
+padding. A protobuf record `{1: type, 2: checksum, 3: data}` follows. One of the first records holds the metadata `{1:
+member ID, 2: cluster ID}` (etcd: storage/wal/decoder.go, etcdserverpb.Metadata).
 """
 
 from collections.abc import Iterator
@@ -12,15 +12,15 @@ from typing import IO, Final
 from kube_ha.node.etcd.protobuf import fields
 
 METADATA: Final = 1
-"""The type of the record that is looked for."""
+"""Record type of the metadata."""
 
 FIRST_RECORDS: Final = 3
 LONGEST_BYTES: Final = 1024
-"""Metadata take some 20; who reads a longer length reads something else."""
+"""Maximum record length to read. The metadata is about 20 bytes, so a larger record is something else."""
 
 
 def cluster_id(log: Path) -> int | None:
-    """The ID of the cluster whose log is in the folder `log`; None where it does not say."""
+    """Return the cluster ID from the log directory `log`, or None if it cannot be read."""
     for file in sorted(log.glob("*.wal")):
         try:
             with file.open("rb") as content:
@@ -41,9 +41,9 @@ def _records(content: IO[bytes]) -> Iterator[bytes]:
 
 
 def _cluster_in(record: bytes) -> int | None:
-    said = dict(fields(record))
-    data = said.get(3)
-    if said.get(1) != METADATA or not isinstance(data, bytes):
+    record_fields = dict(fields(record))
+    data = record_fields.get(3)
+    if record_fields.get(1) != METADATA or not isinstance(data, bytes):
         return None
-    found = dict(fields(data)).get(2)
-    return found if isinstance(found, int) else None
+    value = dict(fields(data)).get(2)
+    return value if isinstance(value, int) else None

@@ -1,4 +1,4 @@
-"""All that is written to etcd from a revision on, as fast as it is taken and no faster."""
+"""Watches all etcd keys from a given revision, with flow control."""
 
 import socket
 import ssl
@@ -12,12 +12,11 @@ from kube_ha.node.etcd.protobuf import field, fields
 
 WATCH: Final = "etcdserverpb.Watch/Watch"
 EVERYTHING: Final = field(1, b"\0") + field(2, b"\0")
-"""etcd's range of all keys."""
 DIAL_SECONDS: Final = 3.0
 
 
 class CompactedError(Exception):
-    """etcd has forgotten some of what was asked for."""
+    """The requested revision has been compacted."""
 
     def __init__(self, oldest: int) -> None:
         super().__init__(f"compacted up to revision {oldest}")
@@ -26,7 +25,7 @@ class CompactedError(Exception):
 
 @contextmanager
 def connected(address: str, files: Files) -> Iterator[Connection]:
-    """To the member at `address`, with this machine's own certificate. Raises `OSError`."""
+    """Connect to the member at `address` with this machine's client certificate. Raises `OSError`."""
     tls = ssl.create_default_context(cafile=str(files.authority("client")))
     tls.load_cert_chain(files.certificate("client"), files.key("client"))
     tls.set_alpn_protocols(["h2"])
@@ -39,34 +38,32 @@ def connected(address: str, files: Files) -> Iterator[Connection]:
 
 
 class Watch:
-    """One watch of everything."""
-
     def __init__(self, connection: Connection, revision: int) -> None:
         self._connection = connection
-        # In parts of a revision rather than in one message of any size.
-        wanted = EVERYTHING + field(3, revision) + field(8, 1)
-        connection.open(WATCH, field(1, wanted))
+        # Enable fragmentation, so that a large revision does not arrive as one message of unlimited size.
+        request = EVERYTHING + field(3, revision) + field(8, 1)
+        connection.open(WATCH, field(1, request))
         self.within_revision = False
-        """Whether the rest of a revision follows what was read last."""
+        """Whether the last response was a fragment, so that more events of the same revision follow."""
 
     def events(self, timeout: float) -> list[bytes]:
-        """The next ones, each an `mvccpb.Event`; none where nothing was written within `timeout` seconds.
+        """Return the next encoded `mvccpb.Event` messages, or an empty list after `timeout` seconds.
 
         Raises:
-            CompactedError: etcd does not have them any more.
-            GrpcError: the watch has ended.
+            CompactedError: The events have been compacted.
+            GrpcError: The watch was closed.
         """
         try:
             message = self._connection.receive(timeout)
         except TimeoutError:
             return []
         if message is None:
-            raise GrpcError("etcd ended the watch")
-        answer = list(fields(message))
-        told = dict(answer)
-        if isinstance(oldest := told.get(5), int) and oldest:
+            raise GrpcError("etcd closed the watch")
+        response = list(fields(message))
+        by_number = dict(response)
+        if isinstance(oldest := by_number.get(5), int) and oldest:
             raise CompactedError(oldest)
-        if told.get(4):
-            raise GrpcError(f"etcd ended the watch: {told.get(6)!r}")
-        self.within_revision = bool(told.get(7))
-        return [value for number, value in answer if number == 11 and isinstance(value, bytes)]
+        if by_number.get(4):
+            raise GrpcError(f"etcd cancelled the watch: {by_number.get(6)!r}")
+        self.within_revision = bool(by_number.get(7))
+        return [value for number, value in response if number == 11 and isinstance(value, bytes)]

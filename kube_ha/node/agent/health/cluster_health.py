@@ -1,7 +1,7 @@
-"""The step `cluster-health`: what a cluster's own users can take from it while every machine is well.
+"""The `cluster-health` step: detect problems that users can cause while every machine is healthy.
 
-No name service, no Services, an API that nobody serves, a flood of objects: each is a concern that names its cause,
-since no restart and no other machine would help. Deleted objects, the administrators' rights too, are recreated.
+The step checks DNS, Services, aggregated APIs and object counts. Each problem becomes a warning that names the cause,
+because a restart or a replacement would not help. Deleted add-ons and the admin role binding are recreated.
 """
 
 from collections import Counter, deque
@@ -19,17 +19,17 @@ from kube_ha.node.kubernetes import api_failover, cloud_controller, failover, ne
 
 LOOK_SECONDS: Final = 4.0
 SAY_AFTER: Final = 2
-"""Looks in a row that find the same: what is being replaced is missing for a moment."""
+"""Number of consecutive failed checks before a warning. A pod is briefly missing while it is replaced."""
 
 HANDSHAKES: Final = 4
-"""With the Service `kubernetes`, before it counts as unreachable: one may be sent to an API server that just died."""
+"""Connection attempts before the `kubernetes` Service counts as unreachable. One attempt may reach a dead API server.
+"""
 
 SYSTEM: Final = "namespaces/kube-system"
 DNS, PROXY, APIS = SUBJECTS = ("dns", "kube-proxy", "aggregated-apis")
-"""The subjects of its concerns."""
 
 ADMINISTRATORS: Final = "kubeadm:cluster-admins"
-"""Group of whoever has the kubeconfig of `make kubeconfig`, and the binding that gives it its rights."""
+"""The group of the user in `kube-ha kubeconfig`, and the name of its ClusterRoleBinding."""
 
 ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
     DNS: (
@@ -50,14 +50,14 @@ ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
         ),
     ),
 }
-"""Subject → kubeadm's phase that makes the add-on, and what it cannot be without."""
+"""The kubeadm phase that creates each add-on, and the objects that the add-on requires, by subject."""
 
 WORDS: Final = 200
-"""Of what the cluster says of a cause, at most."""
+"""Maximum length of a cause that is quoted from the cluster."""
 
 
 class Limit(NamedTuple):
-    """How many objects of a kind are no flood yet."""
+    """The number of objects of a kind above which growth triggers a warning."""
 
     kind: str
     path: str
@@ -69,20 +69,19 @@ LIMITS: Final[Mapping[str, Limit]] = {
     "many-namespaces": Limit("Namespace", "/api/v1/namespaces", 10_000),
     "many-events": Limit("Event", "/api/v1/events", 150_000),
 }
-"""By subject. Definitions: the scale target of KEP 95; the overload drill makes 800. Namespaces: SIG Scalability's
-threshold. Events share etcd with all else here, and get its threshold for pods."""
+"""Limits by warning subject. The CRD limit is the scale target of KEP 95 (the overload drill creates 800). The
+Namespace limit is SIG Scalability's threshold. Events share the main etcd, so they use that SIG's threshold for pods.
+"""
 
 GROWTH: Final = 1.1
 COUNTS_KEPT: Final = 300
-"""A flood has grown by a tenth within an hour."""
+"""Number of counts to keep, about one hour. A warning requires 10% growth within this window."""
 
 COUNT_EVERY: Final = 3
-"""Looks. Events are in no cache: etcd walks its index to count them."""
+"""Objects are counted once in this many checks. Events are not cached, so etcd scans its index to count them."""
 
 
 class ClusterHealth(Looking):
-    """Looks from each master, by its own API server."""
-
     name = "cluster-health"
     pause_seconds = LOOK_SECONDS
 
@@ -93,108 +92,109 @@ class ClusterHealth(Looking):
         self._counts = {subject: deque[int](maxlen=COUNTS_KEPT) for subject in LIMITS}
 
     def look(self, context: Context) -> None:
-        """Once. While this machine's API server does not answer nothing is known, and others say so."""
+        """Run the checks once. Skip them if the local API server is down, which other steps report."""
         with suppress(ReadError):
             reader = Reader(context)
-            # First: under a flood the larger reads may time out.
+            # Count first, because the larger reads may time out if there are too many objects.
             if self._looks % COUNT_EVERY == 0:
                 name_floods(context, reader, self._counts)
             self._looks += 1
-            found = dict(problems(context, reader))
-            self._seen = Counter({subject: self._seen[subject] + 1 for subject in found})
+            current_problems = dict(problems(context, reader))
+            self._seen = Counter({subject: self._seen[subject] + 1 for subject in current_problems})
             for subject in SUBJECTS:
                 if self._seen[subject] >= SAY_AFTER:
-                    context.concerns[subject] = found[subject]
+                    context.concerns[subject] = current_problems[subject]
                 else:
                     context.concerns.pop(subject, None)
-            make_again(context, reader, local(context), found)
+            make_again(context, reader, local(context), current_problems)
 
 
 def name_floods(context: Context, reader: Reader, counts: Mapping[str, deque[int]]) -> None:
-    """A cluster that stays large is meant to be: a concern that never ends would hide others behind a cloud's alarm.
+    """Warn about object counts that are over their limit and still growing.
 
-    A count that fails leaves what was said. The words hold no count: each change is a write to the Node.
+    A cluster that stays large is not reported, because a permanent warning would hide new warnings from the cloud's
+    alarm. A failed count leaves the warning unchanged. The message omits the count, because each change updates the
+    Node.
     """
-    for subject, (kind, path, most) in LIMITS.items():
+    for subject, (kind, path, maximum) in LIMITS.items():
         with suppress(ReadError):
             counts[subject].append(count := reader.count(path))
-            if count > max(most, GROWTH * min(counts[subject])):
-                context.concerns[subject] = f"the cluster has more than {most:,} {kind}s, which can overload the API"
+            if count > max(maximum, GROWTH * min(counts[subject])):
+                context.concerns[subject] = f"the cluster has more than {maximum:,} {kind}s, which can overload the API"
             else:
                 context.concerns.pop(subject, None)
 
 
 def problems(context: Context, reader: Reader) -> Iterator[tuple[str, str]]:
-    """Subject and words of what is wrong now."""
+    """Yield the subject and message of each current problem."""
     slices = reader.items(
         f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices", labelSelector="kubernetes.io/service-name=kube-dns"
     )
-    if not any(serves(endpoint) for one in slices for endpoint in one.get("endpoints") or ()):
-        yield DNS, f"no name service in the cluster, as no pod of CoreDNS is ready: {cause(reader, 'kube-dns')}"
-    if (words := without_proxy(context, reader)) is not None:
-        yield PROXY, f"{words}: {cause(reader, PROXY)}"
+    if not any(serves(endpoint) for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()):
+        yield DNS, f"cluster DNS is down because no CoreDNS pod is ready: {cause(reader, 'kube-dns')}"
+    if (message := without_proxy(context, reader)) is not None:
+        yield PROXY, f"{message}: {cause(reader, PROXY)}"
     table = reader.get("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None") or {}
-    silent = [row["cells"] for row in table.get("rows", ()) if row["cells"][2].startswith("False")]
-    if dead := [
-        f"{name} ({service}: {state})" for name, service, state, *_ in silent if not metrics.starting(reader, name)
+    unavailable = [row["cells"] for row in table.get("rows", ()) if row["cells"][2].startswith("False")]
+    if descriptions := [
+        f"{name} ({service}: {state})" for name, service, state, *_ in unavailable if not metrics.starting(reader, name)
     ]:
-        yield APIS, f"no answer from aggregated APIs, so that deleted namespaces stay: {', '.join(dead)}"
+        yield APIS, f"aggregated APIs are unavailable, which blocks namespace deletion: {', '.join(descriptions)}"
 
 
 def serves(endpoint: Mapping[str, Any]) -> bool:
-    """Whether a Service sends requests there."""
     return endpoint.get("conditions", {}).get("ready") is not False
 
 
 def without_proxy(context: Context, reader: Reader) -> str | None:
-    """The message for nodes that reach no Service; None if all do, or if the user has replaced kube-proxy."""
-    daemons = reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
-    if daemons is None:
-        return "kube-proxy was deleted, without which no Service is reached" if own_network(context) else None
+    """Return a message if a node cannot reach Services. Return None if all can, or if the user replaced kube-proxy."""
+    daemon_set = reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
+    if daemon_set is None:
+        return "kube-proxy was deleted, so Services are unreachable" if own_network(context) else None
     name = context.machine.name
-    here = reader.items(
+    local_pods = reader.items(
         f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={PROXY}", fieldSelector=f"spec.nodeName={name}"
     )
-    if not any(ready(pod) for pod in here):
-        return f"no Service is reached from {name}, as its kube-proxy does not run"
+    if not any(ready(pod) for pod in local_pods):
+        return f"Services are unreachable from {name} because its kube-proxy is not running"
     if not reaches_services(context):
-        return f"no Service is reached from {name}, though its kube-proxy runs"
-    missing = daemons["status"]["desiredNumberScheduled"] - daemons["status"]["currentNumberScheduled"]
-    return f"no Service is reached from {missing} Nodes, which have no kube-proxy" if missing > 0 else None
+        return f"Services are unreachable from {name} although its kube-proxy is running"
+    missing = daemon_set["status"]["desiredNumberScheduled"] - daemon_set["status"]["currentNumberScheduled"]
+    return f"Services are unreachable from {missing} Nodes that have no kube-proxy" if missing > 0 else None
 
 
 def reaches_services(context: Context) -> bool:
-    """Whether this node reaches the Service `kubernetes`. kube-proxy stays Ready when its rules are gone."""
+    """Return whether this node reaches the `kubernetes` Service. kube-proxy stays Ready even if its rules are gone."""
     service = (failover.address(context.machine.kubernetes.service_cidr), api_failover.PORT)
     return any(api_failover.answering([service]) for _ in range(HANDSHAKES))
 
 
 def own_network(context: Context) -> bool:
-    """Whether the pod network is ours. A plugin of the user's may do without kube-proxy."""
+    """Return whether kube-ha manages the pod network. A user's CNI plugin may not need kube-proxy."""
     return context.machine.kubernetes.pod_network
 
 
 def ready(pod: Mapping[str, Any]) -> bool:
-    """Whether a pod says that it serves."""
     conditions = pod.get("status", {}).get("conditions", ())
     return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
 
 def cause(reader: Reader, app: str) -> str:
-    """Why pods of an add-on are not there or do not run, in the cluster's own words."""
+    """Return the reason why an add-on's pods are missing or not running, from pod statuses or Events."""
     pods = reader.items(f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={app}")
-    said = [words for pod in pods if not ready(pod) for words in complaints(pod)]
-    if not said:
+    reasons = [message for pod in pods if not ready(pod) for message in complaints(pod)]
+    if not reasons:
         prefix = "coredns" if app == "kube-dns" else app
         events = reader.items(f"/api/v1/{SYSTEM}/events", fieldSelector="reason=FailedCreate", limit="500")
-        own = [event for event in events if event["involvedObject"]["name"].startswith(prefix)]
-        said = [event["message"] for event in sorted(own, key=lambda event: event.get("lastTimestamp") or "")[-1:]]
-    said.append(f"`kubectl describe pods --namespace kube-system --selector k8s-app={app}` may say why")
-    return said[0].removeprefix("(combined from similar events): ")[:WORDS]
+        matching = [event for event in events if event["involvedObject"]["name"].startswith(prefix)]
+        reasons = [
+            event["message"] for event in sorted(matching, key=lambda event: event.get("lastTimestamp") or "")[-1:]
+        ]
+    reasons.append(f"run `kubectl describe pods --namespace kube-system --selector k8s-app={app}` for details")
+    return reasons[0].removeprefix("(combined from similar events): ")[:WORDS]
 
 
 def complaints(pod: Mapping[str, Any]) -> Iterator[str]:
-    """The reasons why a pod does not run."""
     status = pod.get("status", {})
     for container in status.get("containerStatuses", ()):
         if (waiting := container["state"].get("waiting")) is not None and "message" in waiting:
@@ -205,30 +205,30 @@ def complaints(pod: Mapping[str, Any]) -> Iterator[str]:
 
 
 def make_again(context: Context, reader: Reader, kubectl: Kubectl, found: Mapping[str, str]) -> None:
-    """Make again what was deleted; what a user changed stays."""
+    """Recreate deleted objects. Objects that a user has modified are left unchanged."""
     binding = reader.get(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
     if ADMINISTRATORS not in {subject["name"] for subject in binding.get("subjects") or ()}:
         kubectl.apply([administrators()])
-        context.log(ClusterHealth.name, f"ClusterRoleBinding {ADMINISTRATORS} was deleted or emptied: made again")
-    # One that is about to be replaced may not know that its successors do without.
-    lasting = context.instance.template == context.instance.desired_template
+        context.log(ClusterHealth.name, f"recreated ClusterRoleBinding {ADMINISTRATORS}, which was deleted or emptied")
+    # A machine with an outdated template must not recreate an add-on that the new template removes.
+    up_to_date = context.instance.template == context.instance.desired_template
     for add_on in (cloud_controller, network_policies):
-        wanted = lasting and add_on.manifests(context.machine)
-        if wanted and reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
-            kubectl.apply(wanted)
-            context.log(ClusterHealth.name, f"{add_on.NAME} was deleted: made again")
-    if lasting and (done := metrics.keep(context.machine, reader, kubectl)):
-        context.log(ClusterHealth.name, done)
+        manifests = up_to_date and add_on.manifests(context.machine)
+        if manifests and reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
+            kubectl.apply(manifests)
+            context.log(ClusterHealth.name, f"recreated {add_on.NAME}, which was deleted")
+    if up_to_date and (message := metrics.keep(context.machine, reader, kubectl)):
+        context.log(ClusterHealth.name, message)
     for subject, (phase, objects) in ADD_ONS.items():
         if subject in found and (
             deleted := [path.partition(SYSTEM)[2] for path in objects if reader.get(path) is None]
         ):
             kubeadm_init(context, ("addon", phase))
-            context.log(ClusterHealth.name, f"{', '.join(deleted)} was deleted: made again")
+            context.log(ClusterHealth.name, f"recreated {', '.join(deleted)}, which was deleted")
 
 
 def administrators() -> dict[str, Any]:
-    """As kubeadm makes it once."""
+    """Return the admin ClusterRoleBinding that kubeadm creates during `init`."""
     group = "rbac.authorization.k8s.io"
     return {
         "apiVersion": f"{group}/v1",

@@ -1,6 +1,6 @@
-"""Metrics of the controller manager and the scheduler, for whoever may read the agent's.
+"""Exposes the controller manager's and the scheduler's metrics through the agent.
 
-They listen on the machine's loopback alone, as the CIS Benchmark wants it, where no monitoring system reaches them.
+These components listen only on loopback, as the CIS Benchmark requires, so Prometheus cannot scrape them directly.
 """
 
 import http.client
@@ -12,10 +12,10 @@ from kube_ha.node.remedies import Part
 
 
 def read(context: Context, component: str) -> str:
-    """In Prometheus's text format.
+    """Return a component's metrics in the Prometheus text format.
 
     Raises:
-        ReadError: it does not run here, or does not answer.
+        ReadError: The component is not running on this machine, or the request failed.
     """
     tls = unverified()
     try:
@@ -23,12 +23,12 @@ def read(context: Context, component: str) -> str:
         connection = loopback(PORTS[Part(component)], tls)
         try:
             connection.request("GET", "/metrics")
-            answer = connection.getresponse()
-            text = answer.read().decode()
+            response = connection.getresponse()
+            text = response.read().decode()
         finally:
             connection.close()
     except (OSError, KeyError, ValueError, http.client.HTTPException) as error:
         raise ReadError(f"{component}: {type(error).__name__}") from None
-    if answer.status != http.client.OK:
-        raise ReadError(f"{component}: HTTP {answer.status}")
+    if response.status != http.client.OK:
+        raise ReadError(f"{component}: HTTP {response.status}")
     return text

@@ -1,6 +1,6 @@
-"""The step `healing`: what runs on this machine is watched, restarted with patience, and at last replaced.
+"""The `healing` step: restart unhealthy components, and replace the machine if restarts do not help.
 
-In a thread of its own from early on, since a part that hangs may be what a later step waits for.
+The step starts early and runs in its own thread, because a later step may be waiting for a hung component.
 """
 
 import json
@@ -27,18 +27,18 @@ from kube_ha.node.remedies import Part, Remedy, decide, may_not_replace
 ROUND_SECONDS: Final = 30.0
 
 UNITS: Final = {Part.KUBELET: kubelet.UNIT, Part.CONTAINERD: containerd.UNIT}
-"""The parts that systemd runs; all else is a static pod."""
+"""The components that run as systemd units. All other components are static pods."""
 
 FREE_SHARE: Final = 0.1
-"""Of a disk. etcd's quota is four fifths of its volume at most, so a volume with less has something else on it."""
+"""Fraction of free disk space below which to warn. etcd's quota is at most 80% of its volume, so less free space means
+that other files are using it.
+"""
 
 CERTIFICATE_DAYS: Final = 14.0
-"""Leaves are renewed when a third of their year is left: one with less than this was not."""
+"""Remaining validity below which to warn. Certificates last a year and are normally renewed after two thirds of it."""
 
 
 class Healing(Step):
-    """Of one machine."""
-
     name = "healing"
 
     def __init__(self) -> None:
@@ -56,7 +56,6 @@ class Healing(Step):
             self._background.start()
 
     def round(self, context: Context) -> None:
-        """Look once, and act."""
         look_at_disks(context)
         look_at_certificates(context)
         if context.machine.role is Role.MASTER:
@@ -64,25 +63,25 @@ class Healing(Step):
             self._conditions.tell(context)
 
     def heal(self, context: Context) -> None:
-        """Examine this master's parts and do what is due; what is unwell is a concern."""
-        found, now = examine(context), time.monotonic()
-        unwell = [part for part in Part if found.get(part) is not None]
-        if not unwell:
+        """Check this node's components, add a warning for each unhealthy component, and apply the due remedies."""
+        problems, now = examine(context), time.monotonic()
+        unhealthy = [part for part in Part if problems.get(part) is not None]
+        if not unhealthy:
             self._withdraw(context)
-        etcd_serves = not unwell or serves(context)
+        etcd_serves = not unhealthy or serves(context)
         for part in Part:
-            if (wrong := found.get(part)) is None:
+            if (problem := problems.get(part)) is None:
                 self._unwell_since.pop(part, None)
                 context.concerns.pop(part, None)
                 continue
             since = self._unwell_since.setdefault(part, now)
-            restarted = [now - then for then in self._restarted[part]]
+            restarted = [now - restarted_at for restarted_at in self._restarted[part]]
             decision = decide(part, now - since, restarted, etcd_serves=etcd_serves)
             if context.booted or decision.remedy is not Remedy.WAIT:
-                context.concerns[part] = f"{part}: {wrong}; {decision.reason}"
+                context.concerns[part] = f"{part}: {problem}; {decision.reason}"
             if decision.remedy is Remedy.RESTART:
                 self._restarted[part].append(now)
-                self._conditions.note(context, "Restarted", f"{part}: {wrong}; {decision.reason}: restarted")
+                self._conditions.note(context, "Restarted", f"{part}: {problem}; {decision.reason}: restarted")
                 restart(context, part)
             elif decision.remedy is Remedy.REPLACE:
                 self._ask_for_another(context, f"{part} is {decision.reason}")
@@ -90,16 +89,16 @@ class Healing(Step):
     def _ask_for_another(self, context: Context, reason: str) -> None:
         if context.replacement is not None:
             return
-        if (hindrance := hindered(context)) is not None:
-            context.concerns["replacement"] = f"{reason}; not replaced: {hindrance}"
+        if (blocker := hindered(context)) is not None:
+            context.concerns["replacement"] = f"{reason}; not replaced: {blocker}"
             return
         context.cloud.put(Keys(context.machine.uid).healed(context.machine.name), mark(reason))
-        self._conditions.note(context, "Replaced", f"{reason}: asking for another machine")
+        self._conditions.note(context, "Replaced", f"{reason}: requesting a replacement machine")
         context.replacement = reason
 
     @staticmethod
     def _withdraw(context: Context) -> None:
-        """The reason for a replacement has passed before the others could spare this machine."""
+        """Cancel a pending replacement request, because the machine has recovered."""
         context.concerns.pop("replacement", None)
         if context.replacement is not None:
             context.replacement = None
@@ -107,12 +106,12 @@ class Healing(Step):
 
 
 def serves(context: Context) -> bool:
-    """Whether etcd has a quorum, as any member says."""
+    """Return whether any etcd member reports a healthy quorum."""
     return any(answers(metrics_url(member.address, "/health"), timeout=2) for member in context.machine.etcd.members)
 
 
 def restart(context: Context, part: Part) -> None:
-    """End it and have it started again, by systemd or by the kubelet."""
+    """Restart a component through systemd, or stop it so that the kubelet restarts it."""
     context.metrics.count("remedies_total", {"part": part})
     if (unit := UNITS.get(part)) is not None:
         context.services.restart(unit, wait=False)
@@ -121,30 +120,30 @@ def restart(context: Context, part: Part) -> None:
 
 
 def mark(reason: str) -> bytes:
-    """The record that a machine was replaced for its health, and when by its own clock: for people."""
+    """Return the record of a replacement for health reasons. Its timestamp is only informational."""
     return json.dumps({"time": time.time(), "reason": reason}).encode()
 
 
 def hindered(context: Context) -> str | None:
-    """Why this machine may not be replaced for its health now. Raises `CloudError`.
+    """Return the reason why this machine must not be replaced now, or None. Raises `CloudError`.
 
-    By the store's clock: machines wrote the marks, and one whose own was set would be replaced again, or never.
+    Ages use the object store's clock. With a wrong local clock, a machine could be replaced repeatedly or never.
     """
     now, prefix = store_time(context), Keys(context.machine.uid).healed("").removesuffix(".json")
     ages = {
         entry.key.removeprefix(prefix).removesuffix(".json"): now - entry.modified
         for entry in context.cloud.list(prefix)
     }
-    own = ages.pop(context.machine.name, None)
-    if (hindrance := may_not_replace(own, ages)) is not None:
-        return hindrance
-    # An API server that may not write its own roles ends again and again, on each machine.
-    refusal = unwritable(context)
-    return None if refusal is None else f"writes are refused, which another machine would not mend: {refusal}"
+    own_age = ages.pop(context.machine.name, None)
+    if (blocker := may_not_replace(own_age, ages)) is not None:
+        return blocker
+    # An API server that cannot write its bootstrap roles crashes repeatedly on every machine.
+    rejection = unwritable(context)
+    return None if rejection is None else f"the API rejects writes, which a new machine would not fix: {rejection}"
 
 
 def look_at_disks(context: Context) -> None:
-    """A concern where one is nearly full; nothing that holds data is deleted."""
+    """Warn if a disk is nearly full. No data is deleted."""
     full = []
     for path in (context.paths.root, context.paths.etcd_volume):
         if path.is_dir():
@@ -159,9 +158,8 @@ def look_at_disks(context: Context) -> None:
 
 
 def look_at_certificates(context: Context) -> None:
-    """A concern where one is not renewed in time, by whatever renews it."""
     days = days_left(context.paths.root, context.metrics)
     if days is not None and days < CERTIFICATE_DAYS:
-        context.concerns["certificates"] = f"a certificate ends in {days:.0f} days and was not renewed"
+        context.concerns["certificates"] = f"a certificate expires in {days:.0f} days and has not been renewed"
     else:
         context.concerns.pop("certificates", None)

@@ -1,6 +1,6 @@
-"""Publishes a control plane node's health where operators look: conditions of its Node, and events.
+"""Publishes a control plane node's health as Node conditions and Events.
 
-As node-problem-detector has it, a condition is True where there is a problem.
+As in node-problem-detector, a condition is True if there is a problem.
 """
 
 import json
@@ -19,12 +19,12 @@ CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "ClockProblem": ("clock",),
     "DiskProblem": ("disk", "disk-speed"),
 }
-"""Condition → the subjects of a machine's concerns that it sums up; the first has what no other names."""
+"""The warning subjects that each condition reports. The first condition reports all subjects not listed here."""
 
 _NAMED: Final = frozenset(subject for subjects in CONDITIONS.values() for subject in subjects)
 
 HEARTBEAT: Final = timedelta(minutes=5)
-"""How old a condition becomes before it is said again unchanged: as a kubelet's `nodeStatusReportFrequency`."""
+"""Interval for refreshing an unchanged condition, like the kubelet's `nodeStatusReportFrequency`."""
 
 REPORTER: Final = "kube-ha-agent"
 NAMESPACE: Final = "default"
@@ -32,7 +32,7 @@ NAMESPACE: Final = "default"
 
 
 class NodeConditions:
-    """Of one machine. An API server that does not answer is no reason for anything."""
+    """The publisher of one machine's conditions and Events. API errors are only logged."""
 
     def __init__(self) -> None:
         self._notes: list[dict[str, Any]] = []
@@ -40,23 +40,23 @@ class NodeConditions:
         self._told_at = 0.0
 
     def note(self, context: Context, reason: str, words: str) -> None:
-        """An event; it is written with the next conditions, when an API server answers again."""
+        """Queue an Event, to be written with the next update of the conditions."""
         context.log("healing", words)
         self._notes.append(event(context.machine.name, reason, words, datetime.now(UTC)))
 
     def tell(self, context: Context) -> None:
-        """Write what changed; without a change not even an API server is asked, nor before there is a way to ask."""
+        """Write the changed conditions and queued Events. Skip the API if nothing is due or there is no kubeconfig."""
         if not (context.paths.root / KUBECONFIG).is_file():
             return
-        concerns = dict(context.concerns)
-        if concerns == self._told and not self._notes and time.monotonic() - self._told_at < HEARTBEAT.total_seconds():
+        warnings = dict(context.concerns)
+        if warnings == self._told and not self._notes and time.monotonic() - self._told_at < HEARTBEAT.total_seconds():
             return
         for kubectl in (local(context), others(context)):
             try:
                 node = kubectl.get("node", context.machine.name)
                 if node is None:
                     return
-                if due := changed(node["status"].get("conditions", ()), concerns, datetime.now(UTC)):
+                if due := changed(node["status"].get("conditions", ()), warnings, datetime.now(UTC)):
                     patch = json.dumps({"status": {"conditions": due}})
                     kubectl("patch", "node", context.machine.name, "--subresource=status", f"--patch={patch}")
                 while self._notes:
@@ -65,35 +65,38 @@ class NodeConditions:
             except KubectlError as error:
                 context.log.changed("conditions", str(error))
             else:
-                self._told, self._told_at = concerns, time.monotonic()
+                self._told, self._told_at = warnings, time.monotonic()
                 return
 
 
 def changed(present: Iterable[Mapping[str, Any]], concerns: Mapping[str, str], now: datetime) -> list[dict[str, Any]]:
-    """The conditions that differ from those that a Node has, or were last said long ago."""
-    known = {condition["type"]: condition for condition in present}
+    """Return the conditions that differ from the Node's current conditions or need a new heartbeat."""
+    by_type = {condition["type"]: condition for condition in present}
     due = []
     for kind, subjects in CONDITIONS.items():
-        words = "; ".join(
-            concern for subject, concern in concerns.items() if subject in (subjects or concerns.keys() - _NAMED)
+        message = "; ".join(
+            warning for subject, warning in concerns.items() if subject in (subjects or concerns.keys() - _NAMED)
         )
-        told = {
+        desired = {
             "type": kind,
-            "status": "True" if words else "False",
-            "reason": kind if words else f"No{kind}",
-            "message": words or "nothing is wrong",
+            "status": "True" if message else "False",
+            "reason": kind if message else f"No{kind}",
+            "message": message or "no problems detected",
         }
-        before = known.get(kind, {})
-        same = before.get("status") == told["status"]
-        fresh = same and before["message"] == told["message"] and now - _time(before["lastHeartbeatTime"]) < HEARTBEAT
+        previous = by_type.get(kind, {})
+        same_status = previous.get("status") == desired["status"]
+        fresh = (
+            same_status
+            and previous["message"] == desired["message"]
+            and now - _time(previous["lastHeartbeatTime"]) < HEARTBEAT
+        )
         if not fresh:
-            since = before["lastTransitionTime"] if same else _stamp(now)
-            due.append({**told, "lastHeartbeatTime": _stamp(now), "lastTransitionTime": since})
+            since = previous["lastTransitionTime"] if same_status else _stamp(now)
+            due.append({**desired, "lastHeartbeatTime": _stamp(now), "lastTransitionTime": since})
     return due
 
 
 def event(node: str, reason: str, words: str, now: datetime) -> dict[str, Any]:
-    """An Event of a Node."""
     return {
         "apiVersion": "v1",
         "kind": "Event",

@@ -1,7 +1,7 @@
-"""The step `probe`: a script of the user's has a say in whether load balancers lead to this master.
+"""The `probe` step: a user's script can take this control plane node out of the load balancer.
 
-They hear it from the agent: `etcd/leader_check` tells local balancers, `machine/status` a cloud's. If every
-master's script says no, they lead to all of them: a check that is wrong must not be the outage.
+`etcd/leader_check` reports the result to local load balancers, and `machine/status` to cloud load balancers. If the
+script fails on every node, load balancers use all nodes, so that a broken script cannot cause an outage.
 """
 
 import os
@@ -19,16 +19,16 @@ from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import PROBE
 
 ARTIFACT: Final = "probe"
-"""Name of the script among a master's artifacts."""
+"""Name of the artifact that contains the script."""
 ENVIRONMENT: Final = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
 MOST_WRITTEN: Final = 1024**2
-"""Bytes of a file, and so of what it says: a script that goes astray does not fill the disk."""
+"""File size limit in bytes for the script, including its output, so that it cannot fill the disk."""
 SHOWN: Final = 200
-"""Characters of what it said last."""
+"""Maximum number of characters to show from the script's last output line."""
 
 
 class Probe(Looking):
-    """On masters that have a script. Several answers in a row change the verdict."""
+    """The step that runs the user's probe script. The result changes only after several consecutive runs agree."""
 
     name = "probe"
     pause_seconds = PROBE.interval_seconds
@@ -41,19 +41,22 @@ class Probe(Looking):
         return any(artifact.name == ARTIFACT for artifact in machine.artifacts)
 
     def look(self, context: Context) -> None:
-        """Ask it once. Raises `StepError` as long as load balancers leave this master out."""
+        """Run the script once. Raise `StepError` while the node is out of the load balancer."""
         path = next(artifact.path for artifact in context.machine.artifacts if artifact.name == ARTIFACT)
-        refusal = said(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
-        self._against = 0 if (refusal is None) is (context.unfit is None) else self._against + 1
-        if self._against >= PROBE.threshold or (refusal and context.unfit):
-            context.unfit, self._against = refusal, 0
+        failure = said(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
+        self._against = 0 if (failure is None) is (context.unfit is None) else self._against + 1
+        if self._against >= PROBE.threshold or (failure and context.unfit):
+            context.unfit, self._against = failure, 0
         if context.unfit:
-            raise StepError(f"load balancers leave this node out, as the stack's probe says no: {context.unfit}")
+            raise StepError(f"load balancers skip this node because the stack's probe failed: {context.unfit}")
 
 
 def said(script: Path, seconds: float) -> str | None:
-    """Why the script says no; None where it says yes. It reads no key of the cluster's, and ends after so many seconds
-    with all that it started."""
+    """Run the script and return its failure message, or None if it succeeds.
+
+    The script runs as an unprivileged user, so it cannot read the cluster's keys. Its process group is killed when it
+    exits or after `seconds`.
+    """
     command = ["prlimit", f"--fsize={MOST_WRITTEN}", str(script)]
     identity: Mapping[str, Any] = {} if os.geteuid() else {"user": "nobody", "group": "nogroup", "extra_groups": []}
     with tempfile.TemporaryFile() as output:
@@ -64,7 +67,7 @@ def said(script: Path, seconds: float) -> str | None:
         try:
             status = process.wait(seconds)
         except subprocess.TimeoutExpired:
-            return f"it did not end within {seconds:g} s"
+            return f"timed out after {seconds:g} s"
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
@@ -72,6 +75,6 @@ def said(script: Path, seconds: float) -> str | None:
         if status == 0:
             return None
         output.seek(0)
-        last = output.read().decode(errors="replace").strip().rpartition("\n")[2].strip()
-    how = f"exit status {status}" if status > 0 else f"ended by signal {-status}"
-    return f"{how}: {last[:SHOWN]}" if last else how
+        last_line = output.read().decode(errors="replace").strip().rpartition("\n")[2].strip()
+    outcome = f"exit status {status}" if status > 0 else f"killed by signal {-status}"
+    return f"{outcome}: {last_line[:SHOWN]}" if last_line else outcome

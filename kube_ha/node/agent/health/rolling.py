@@ -1,8 +1,8 @@
-"""Replaces this machine when its group's template changes, or when its own parts cannot be mended: one of the cluster
-at a time, while all others are well. Leaves gracefully when the cloud ends it.
+"""Rolling replacement: replace this machine when its template changes or its components cannot be repaired.
 
-The lock is taken by this incarnation and freed by the next one, when that is ready. A template that makes no ready
-machine stops there: the others see that a machine is not ready.
+Only one machine is replaced at a time, and only while all other machines are healthy. The old instance takes the
+cluster lock, and the new instance releases it when it is ready. A broken template therefore stops the rollout after one
+machine. This module also shuts down gracefully when the cloud terminates the machine.
 """
 
 import json
@@ -31,27 +31,27 @@ PURPOSE: Final = "replacement"
 TEMPLATE_CHANGED: Final = "its group's template changed"
 
 LOCK_SECONDS: Final = 600.0
-"""Longer than a machine takes from its end to being ready again, in any cloud."""
+"""Lock duration. It is longer than a replacement takes on any cloud."""
 
 CHECK_SECONDS: Final = 10.0
 
 BOOT_SECONDS: Final = 60.0
-"""So long a machine that serves nobody may only be starting."""
+"""Time during which a machine that is not serving may simply be starting."""
 
 INTRODUCTION_SECONDS: Final = 600.0
-"""How often a machine says again where it is: somebody may have deleted it."""
+"""Interval for rewriting the machine's registration, in case it was deleted."""
 
 END_SECONDS: Final = 300.0
-"""How long the cloud may take to end a machine that asked for it."""
+"""Timeout for the cloud to terminate the machine after a request."""
 
 ASK_SECONDS: Final = 30.0
-"""How long a machine that has left keeps asking a cloud that fails, before it serves again."""
+"""How long a machine that has left the cluster retries a failing cloud API before it starts serving again."""
 
 ASK_PAUSE_SECONDS: Final = 2.0
 
 
 class Rolling:
-    """Looks at the template now and then. `leave` prepares all steps for the end."""
+    """A periodic check for whether this machine must be replaced. `leave` prepares all steps for termination."""
 
     def __init__(self, context: Context, leave: Callable[[], None]) -> None:
         self._context = context
@@ -62,7 +62,7 @@ class Rolling:
         self._released = self._left = False
 
     def tick(self, *, whole: bool) -> None:
-        """Called every few seconds; `whole` is whether this machine is ready."""
+        """Run the check if it is due. `healthy` is whether this machine is ready."""
         if time.monotonic() - self._checked < CHECK_SECONDS and not (whole and not self._released):
             return
         self._checked = time.monotonic()
@@ -81,17 +81,19 @@ class Rolling:
             context.log.changed("rolling", f"{self._reason()}; waiting: {error}")
         except (CloudError, NotYetError) as error:
             if self._left:
-                # No step may tick any more: the volume is unmounted, and etcd's would take that for a wiped disk.
-                raise SystemExit(f"this machine has left, and its cloud fails: starting over: {error}") from None
+                # Stop ticking. The volume is unmounted, and the etcd step would treat that as a wiped disk.
+                raise SystemExit(
+                    f"restarting the agent: the machine left the cluster, but the cloud API failed: {error}"
+                ) from None
             context.log.changed("rolling", str(error))
 
     def _reason(self) -> str | None:
-        """Why this machine is to be replaced, if it is."""
+        """Return the reason to replace this machine, or None."""
         instance = self._context.instance
         return TEMPLATE_CHANGED if instance.template != instance.desired_template else self._context.replacement
 
     def _introduce(self) -> None:
-        """Say where this machine is, so that the others can ask how it is."""
+        """Register this machine's address in the object store, so that other agents can check its status."""
         if time.monotonic() - self._introduced < INTRODUCTION_SECONDS:
             return
         machine = self._context.machine
@@ -109,24 +111,24 @@ class Rolling:
         self._introduced = time.monotonic()
 
     def _release(self) -> None:
-        """Free the lock that the incarnation before took for its replacement by this one."""
+        """Release the lock that the previous instance took for its replacement."""
         lock = self._context.lock
         current, _ = lock.read()
         if current is not None and current.holder == self._context.machine.name and current.purpose == PURPOSE:
             lock.acquire(PURPOSE, LOCK_SECONDS)
             lock.release()
-            self._context.log("rolling", "replaced and whole: the cluster's lock is free")
+            self._context.log("rolling", "the replacement is ready; released the cluster lock")
         self._released = True
 
     def _end(self) -> None:
-        """Leave because the cloud says so: it waits, but not for long, and asks nobody else."""
+        """Leave the cluster because the cloud is terminating this machine. The cloud waits only briefly."""
         context = self._context
         if self._given_up() and ((members := self._members()) is None or context.machine.name in members):
-            context.log.changed("rolling", "the cloud is about to end this machine: it waits until etcd has let it go")
+            context.log.changed("rolling", "the cloud is terminating this machine; waiting for its removal from etcd")
             if members is not None:
                 context.cloud.stay()
             return
-        context.log("rolling", "the cloud is about to end this machine: leaving")
+        context.log("rolling", "the cloud is terminating this machine; leaving the cluster")
         self._go(context.cloud.let_go)
 
     def _replace(self, reason: str) -> None:
@@ -134,15 +136,15 @@ class Rolling:
         if self._given_up() or self._others_unwell():
             return
         with lock.hold(PURPOSE, LOCK_SECONDS):
-            # Asked again under the lock: whoever held it before may have left a machine unwell.
+            # Check again with the lock held, because the previous holder may have left a machine unhealthy.
             if self._others_unwell():
                 return
             downgrade.prepare(context)
-            context.log("rolling", f"{reason}, and all others are well: asking for a replacement")
+            context.log("rolling", f"{reason}, and all other machines are healthy: requesting a replacement")
             self._go(lambda: self._ask(reason))
 
     def _ask(self, reason: str) -> None:
-        """For a replacement; an earlier request may have arrived although its answer did not."""
+        """Request a replacement. An earlier request may have succeeded even though its response was lost."""
         cloud = self._context.cloud
         if cloud.ending():
             cloud.let_go()
@@ -151,7 +153,7 @@ class Rolling:
             cloud.replace_me(reason)
 
     def _go(self, ask: Callable[[], None]) -> NoReturn:
-        """Leave, and `ask` the cloud for the end. Without it the agent exits, and starts at its first step."""
+        """Leave the cluster and call `ask` to request termination. If the machine survives, restart the agent."""
         self._left = True
         self._leave()
         deadline = time.monotonic() + ASK_SECONDS
@@ -162,15 +164,16 @@ class Rolling:
             except CloudError as error:
                 if time.monotonic() > deadline:
                     raise
-                self._context.log.changed("rolling", f"has left, and asks the cloud again: {error}")
+                self._context.log.changed("rolling", f"left the cluster; retrying the termination request: {error}")
                 time.sleep(ASK_PAUSE_SECONDS)
         time.sleep(END_SECONDS)
-        raise SystemExit(f"the cloud did not end this machine within {END_SECONDS:.0f} s of being asked to")
+        raise SystemExit(f"the cloud did not terminate this machine within {END_SECONDS:.0f} s of the request")
 
     def _never_served(self) -> bool:
-        """Whether this machine is of a template that does not work, and its end costs clients and the quorum nothing.
+        """Return whether this machine booted from a broken template and can be replaced without affecting anything.
 
-        One that dies while a roll is held comes back from that template too. Two such would wait for each other.
+        A machine that fails during a stalled rollout also boots from that template. Without this exception, two such
+        machines would wait for each other forever.
         """
         context, machine = self._context, self._context.machine
         if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._begun < BOOT_SECONDS:
@@ -185,11 +188,16 @@ class Rolling:
         if self._never_served():
             return False
         if others := self._unwell() or self._without_network():
-            self._context.log.changed("rolling", f"{self._reason()}; waiting until all others are well: {others}")
+            self._context.log.changed(
+                "rolling", f"{self._reason()}; waiting until all other machines are healthy: {others}"
+            )
         return bool(others)
 
     def _without_network(self) -> str:
-        """Which control plane nodes lack the user's network plugin while this one has it: its successor may too."""
+        """Describe the control plane nodes that lack the user's CNI plugin, if this node has the plugin.
+
+        This node's replacement might lack the plugin too.
+        """
         machine = self._context.machine
         if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement:
             return ""
@@ -201,69 +209,73 @@ class Rolling:
         return "" if machine.name in lacking else ", ".join(f"{name} has no pod network yet" for name in lacking)
 
     def _unwell(self) -> str:
-        """Which other machines are not ready, in words; empty when all are."""
+        """Describe the other machines that are not ready. Return an empty string if all are ready."""
         context, machine = self._context, self._context.machine
         stack = size.read(context.cloud)
         if stack is not None and (listed := [name for name in self._members() or () if stack.gives_up(name)]):
-            return f"etcd still lists {', '.join(listed)}, which the stack has no more"
-        known = self._known(stack)
-        ready = {entry["machine"]: entry["machine"] == machine.name or _ready(entry) for entry in known}
-        wanted = machine.kubernetes.masters if stack is None else stack.masters
-        masters = {entry["machine"] for entry in known if entry["role"] == Role.MASTER}
-        if len(masters) > wanted and sum(ready[name] for name in masters) >= wanted:
-            # All that there are to be are ready: the others are no more. One with a member is never among them.
-            gone = {name for name in masters if not ready[name] and machine.etcd.member(name) is None}
-            masters -= gone
-            for name in gone:
+            return f"etcd still lists members that were removed from the stack: {', '.join(listed)}"
+        registrations = self._known(stack)
+        ready = {entry["machine"]: entry["machine"] == machine.name or _ready(entry) for entry in registrations}
+        desired_count = machine.kubernetes.masters if stack is None else stack.masters
+        masters = {entry["machine"] for entry in registrations if entry["role"] == Role.MASTER}
+        if len(masters) > desired_count and sum(ready[name] for name in masters) >= desired_count:
+            # Enough nodes are ready, so the rest were removed in a scale-down. Never drop a node with an etcd member.
+            removed = {name for name in masters if not ready[name] and machine.etcd.member(name) is None}
+            masters -= removed
+            for name in removed:
                 self._forget(name)
                 del ready[name]
-        unwell = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
-        if len(masters) < wanted:
-            unwell.append(f"{len(masters)} of {wanted} control plane nodes are known")
+        problems = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
+        if len(masters) < desired_count:
+            problems.append(f"only {len(masters)} of {desired_count} control plane nodes are registered")
         for member in machine.etcd.members:
             stays = member.name != machine.name and not (stack and stack.gives_up(member.name))
             if stays and not votes(member.address):
-                unwell.append(f"etcd member {member.name} is not healthy, or has no vote yet")
-        return ", ".join(unwell)
+                problems.append(f"etcd member {member.name} is unhealthy or still a learner")
+        return ", ".join(problems)
 
     def _known(self, stack: size.Size | None) -> list[dict[str, Any]]:
-        """The machines' own records; those whose members the stack has no more are forgotten."""
+        """Return the machines' registrations, after deleting those of members that were removed from the stack."""
         prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
-        known = [json.loads(self._context.cloud.get(entry.key)[0]) for entry in self._context.cloud.list(prefix)]
-        gone = [
-            entry["machine"] for entry in known if stack and entry.get("member") and stack.gives_up(entry["machine"])
+        registrations = [
+            json.loads(self._context.cloud.get(entry.key)[0]) for entry in self._context.cloud.list(prefix)
         ]
-        for name in gone:
+        removed = [
+            entry["machine"]
+            for entry in registrations
+            if stack and entry.get("member") and stack.gives_up(entry["machine"])
+        ]
+        for name in removed:
             self._forget(name)
-        return [entry for entry in known if entry["machine"] not in gone]
+        return [entry for entry in registrations if entry["machine"] not in removed]
 
     def _members(self) -> list[str] | None:
-        """etcd's members, as the cluster's record has them; None while there is none."""
+        """Return the member names in the cluster record, or None if there is no record."""
         record, _ = read_record(self._context.cloud, self._context.machine.uid)
         return None if record is None else sorted(record.members)
 
     def _given_up(self) -> bool:
-        """Whether this machine carries a member that the stack has no more."""
+        """Return whether this machine runs an etcd member that was removed from the stack."""
         machine, stack = self._context.machine, size.read(self._context.cloud)
         return stack is not None and machine.carries_member and stack.gives_up(machine.name)
 
     def _forget(self, name: str) -> None:
-        """Remove the traces of a machine that is no more; one that is there after all says so again."""
+        """Delete a removed machine's records. If the machine still exists, it registers again."""
         keys = Keys(self._context.machine.uid)
         for key in (keys.presence(name), keys.healed(name)):
             self._context.cloud.delete(key)
-        self._context.log("rolling", f"the stack has no {name} any more: forgotten")
+        self._context.log("rolling", f"deleted the records of {name}, which is no longer in the stack")
 
 
 def votes(address: str) -> bool:
-    """Whether the member at `address` is well, and no learner, which is as healthy."""
+    """Return whether the member at `address` is healthy and not a learner. Learners also pass `/health`."""
     return all(answers(metrics_url(address, path), timeout=2) for path in ("/health", "/readyz/non_learner"))
 
 
 def _ready(entry: dict[str, str]) -> bool:
     try:
-        with urllib.request.urlopen(f"http://{entry['address']}:{AGENT_PORT}/status", timeout=2) as answer:
-            said = json.loads(answer.read())
-            return bool(said["ready"] and said.get("fit", True))
+        with urllib.request.urlopen(f"http://{entry['address']}:{AGENT_PORT}/status", timeout=2) as response:
+            status = json.loads(response.read())
+            return bool(status["ready"] and status.get("fit", True))
     except (OSError, ValueError, KeyError):
         return False

@@ -1,6 +1,6 @@
-"""The step `settings-in-force`: what this machine's components run with, in the bucket for `make cis` to judge.
+"""The `settings-in-force` step: upload the effective settings of this machine's components for `kube-ha cis`.
 
-Facts alone: what they are judged by may change without a machine being replaced. No secret is among them.
+The report contains only facts, so the rules can change without replacing machines. It contains no secrets.
 """
 
 import hashlib
@@ -25,9 +25,9 @@ from kube_ha.node.kubernetes import kubelet as kubelet_unit
 
 LOOK_SECONDS: Final = 60.0
 STARTING_PAUSES: Final = (5.0, 5.0, 10.0, 10.0, 20.0)
-"""Seconds between the first looks, while components start. `make cis` waits for a complete report."""
+"""Seconds between the first checks, while components are starting. `kube-ha cis` waits for a complete report."""
 REPEAT_SECONDS: Final = 3600.0
-"""How often what has not changed is written again: a machine that is gone does not."""
+"""Interval for rewriting an unchanged report, so that reports of deleted machines can be recognized by their age."""
 FORGET_SECONDS: Final = 86400.0
 
 PROGRAMS: Final = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "etcd")
@@ -41,12 +41,10 @@ WHERE: Final = (
     kubelet_unit.CONFIGURATION.lstrip("/"),
     "var/lib/etcd/*-*-*",
 )
-"""Files and folders whose owner and permissions count."""
+"""Glob patterns of the files and directories whose owner and permissions are reported."""
 
 
 class SettingsInForce(Step):
-    """Looks in a thread of its own, and writes what changed."""
-
     name = "settings-in-force"
 
     def __init__(self) -> None:
@@ -70,7 +68,7 @@ class SettingsInForce(Step):
             self.look(context)
 
     def look(self, context: Context) -> None:
-        """Check once. Other steps report a bucket that does not answer."""
+        """Collect and upload the settings once. Ignore bucket errors, which other steps report."""
         with suppress(CloudError):
             self._write(context)
 
@@ -81,15 +79,14 @@ class SettingsInForce(Step):
         keys = Keys(context.machine.uid)
         context.cloud.put(keys.settings(context.machine.name), content)
         self._written, self._at = content, time.monotonic()
-        found = context.cloud.list(keys.all_settings)
-        newest = max((one.modified for one in found), default=0.0)
-        for one in found:
-            if newest - one.modified > FORGET_SECONDS:
-                context.cloud.delete(one.key)
+        reports = context.cloud.list(keys.all_settings)
+        newest = max((entry.modified for entry in reports), default=0.0)
+        for entry in reports:
+            if newest - entry.modified > FORGET_SECONDS:
+                context.cloud.delete(entry.key)
 
 
 def gather(context: Context) -> dict[str, Any]:
-    """Everything that is looked at, of what runs here."""
     root = context.paths.root
     return {
         "role": context.machine.role,
@@ -100,36 +97,36 @@ def gather(context: Context) -> dict[str, Any]:
         "kube-proxy": proxy() if context.machine.role is Role.MASTER else {},
         "audit": read(root / kubeadm.AUDIT_FILE.lstrip("/")).get("rules", []),
         "encryption": [
-            # The names of providers alone: beside them are keys.
-            [next(iter(provider)) for provider in one["providers"]]
-            for one in read(root / kubeadm.ENCRYPTION_FILE.lstrip("/")).get("resources", ())
+            # Report only the provider names, because their values contain keys.
+            [next(iter(provider)) for provider in entry["providers"]]
+            for entry in read(root / kubeadm.ENCRYPTION_FILE.lstrip("/")).get("resources", ())
         ],
     }
 
 
 def flags(program: str, proc: Path) -> dict[str, str] | None:
-    """A program's command-line flags; None if it does not run."""
+    """Return a program's command-line flags, or None if it is not running."""
     for process in processes(program, proc):
         with suppress(OSError):
-            words = (proc / str(process) / "cmdline").read_text(errors="replace").split("\0")
-            pairs = (word.removeprefix("--").partition("=") for word in words if word.startswith("--"))
+            arguments = (proc / str(process) / "cmdline").read_text(errors="replace").split("\0")
+            pairs = (argument.removeprefix("--").partition("=") for argument in arguments if argument.startswith("--"))
             return {name: value if equals else "true" for name, equals, value in pairs}
     return None
 
 
 def files(root: Path) -> Iterator[tuple[str, dict[str, str]]]:
-    """Path → owner and permissions, and of a certificate which one it is."""
-    for path in (path for where in WHERE for path in root.glob(where)):
-        # It may be replaced meanwhile.
+    """Yield each file's path with its owner and mode, and with its SHA-256 if it is a certificate."""
+    for path in (path for pattern in WHERE for path in root.glob(pattern)):
+        # The file may be replaced during the scan.
         with suppress(FileNotFoundError):
-            found = {"owner": f"{named(path.owner)}:{named(path.group)}", "mode": f"{path.stat().st_mode & 0o7777:o}"}
+            details = {"owner": f"{named(path.owner)}:{named(path.group)}", "mode": f"{path.stat().st_mode & 0o7777:o}"}
             if path.suffix == ".crt":
-                found["sha256"] = hashlib.sha256(path.read_bytes()).hexdigest()
-            yield f"/{path.relative_to(root)}", found
+                details["sha256"] = hashlib.sha256(path.read_bytes()).hexdigest()
+            yield f"/{path.relative_to(root)}", details
 
 
 def named(owner: Callable[[], str]) -> str:
-    """A user or a group; one without a name is nobody whom this machine knows."""
+    """Return a user or group name, or "?" if the ID has no name on this machine."""
     try:
         return owner()
     except KeyError:
@@ -137,24 +134,24 @@ def named(owner: Callable[[], str]) -> str:
 
 
 def read(path: Path) -> dict[str, Any]:
-    """A file of ours; empty where it is not there."""
+    """Return the content of a JSON file, or an empty dict if it does not exist."""
     try:
-        found: dict[str, Any] = json.loads(path.read_text())
+        content: dict[str, Any] = json.loads(path.read_text())
     except FileNotFoundError:
         return {}
-    return found
+    return content
 
 
 def kubelet(context: Context) -> dict[str, Any]:
-    """Its configuration with every default, as it says itself."""
+    """Return the kubelet's effective configuration, including defaults."""
     with suppress(ReadError):
-        answer = Reader(context).get(f"/api/v1/nodes/{context.machine.name}/proxy/configz") or {}
-        return dict(answer.get("kubeletconfig", {}))
+        response = Reader(context).get(f"/api/v1/nodes/{context.machine.name}/proxy/configz") or {}
+        return dict(response.get("kubeletconfig", {}))
     return {}
 
 
 def proxy() -> dict[str, Any]:
-    """kube-proxy's, which only this machine can ask."""
-    with suppress(OSError, ValueError), urllib.request.urlopen(PROXY, timeout=2) as answer:
-        return dict(json.load(answer).get("kubeproxy.config.k8s.io", {}))
+    """Return kube-proxy's effective configuration, which is served only on loopback."""
+    with suppress(OSError, ValueError), urllib.request.urlopen(PROXY, timeout=2) as response:
+        return dict(json.load(response).get("kubeproxy.config.k8s.io", {}))
     return {}
