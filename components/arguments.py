@@ -7,30 +7,30 @@ import pulumi
 
 
 class EtcdSettings(TypedDict, total=False):
-    """etcd's version, size and timing."""
+    """Version, size and timing of etcd."""
 
     version: str
     """Minor version of etcd. A running cluster keeps its version unless this is set. Default: 3.7."""
     members: int
-    """Number of members: odd, up to 7. Default: the scenario's."""
+    """Number of etcd members: an odd number up to 7. Default: depends on the scenario."""
     heartbeat_ms: int
     """Heartbeat interval in milliseconds. Default: 40."""
     election_ms: int
-    """Election timeout in milliseconds, at least five heartbeats. The default suits zones that are under 2 ms apart;
-    etcd's own is 1000 (docs/timeouts.md). Default: 400."""
+    """Election timeout in milliseconds, at least five heartbeat intervals. The default suits zones that are less than 2
+    ms apart. etcd's own default is 1000 (docs/timeouts.md). Default: 400."""
     changes: bool
-    """Copy every write to the bucket within seconds, for restores to any point in time. Default: true."""
+    """Copy every write to the backup bucket within seconds, for point-in-time restores. Default: true."""
 
 
 class NetworkSettings(TypedDict, total=False):
     """Address ranges. They must not overlap."""
 
     cidr: str
-    """Range of the machines, a /16. Not with an existing network. Default: 10.77.0.0/16."""
+    """Address range of the machines, a /16. Not allowed with an existing network. Default: 10.77.0.0/16."""
     pod_cidr: str
-    """Range of the pods, a /8 to a /20. Each node gets a /24. Not for EKS. Default: 10.244.0.0/16."""
+    """Address range of the pods, from /8 to /20. Each node gets a /24. Not allowed on EKS. Default: 10.244.0.0/16."""
     service_cidr: str
-    """Range of the Services, a /12 to a /24. Default: 10.96.0.0/16."""
+    """Address range of the Services, from /12 to /24. Default: 10.96.0.0/16."""
 
 
 class AddOnSettings(TypedDict, total=False):
@@ -54,28 +54,28 @@ class LoadBalancerSettings(TypedDict, total=False):
     endpoint: pulumi.Input[str]
     """Host and port of a load balancer that you run yourself. Default: kube-ha creates one."""
     address: str
-    """IPv4 address of an `endpoint` that is a name, for an F5 or a NetScaler."""
+    """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
     kind: Literal["haproxy", "nginx", "envoy"]
     """Local clusters only: the proxy on the load balancer machines. Default: haproxy."""
     certificate: pulumi.Input[str]
     """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
     probe: str
-    """Path of a script that must pass before a control plane node gets traffic."""
+    """Path of a script that must succeed before a control plane node receives traffic."""
     public: bool
-    """Make the API reachable from the internet, for `cidrs` only. Default: false."""
+    """Make the API reachable from the internet, but only from the ranges in `cidrs`. Default: false."""
     cidrs: Sequence[str]
-    """Address ranges that may reach the API, beside the cluster's own network."""
+    """Address ranges that may reach the API, in addition to the cluster's own network."""
 
 
 class MachineSettings(TypedDict, total=False):
     """Instance types and image of the machines."""
 
     master_type: str
-    """Instance type of the control plane nodes, with 4 GiB of memory or more. Default: the scenario's."""
+    """Instance type of the control plane nodes, with at least 4 GiB of memory. Default: depends on the scenario."""
     member_type: str
-    """Instance type of dedicated etcd machines, with 2 GiB or more. Default: the scenario's."""
+    """Instance type of dedicated etcd machines, with at least 2 GiB of memory. Default: depends on the scenario."""
     image: pulumi.Input[str]
-    """ID of a Debian 12 image. Default: the newest image at the first update, which then stays."""
+    """ID of a Debian 12 image. Default: the newest image at the first update. Later updates keep that image."""
 
 
 class OidcSettings(TypedDict, total=False):
@@ -92,14 +92,14 @@ class OidcSettings(TypedDict, total=False):
 
 
 class AuthenticationSettings(TypedDict, total=False):
-    """How users authenticate, beside the administrator's kubeconfig."""
+    """User authentication, in addition to the administrator's kubeconfig."""
 
     oidc: OidcSettings
     """OpenID Connect provider."""
 
 
 class AuthoritySettings(TypedDict, total=False):
-    """Generations of keys that change together: the four authorities, or those of service accounts and of Secrets."""
+    """Generations of keys that rotate together: the four CAs, or the keys for service accounts and Secrets."""
 
     signing: int
     """The generation that signs and encrypts. Default: 1."""
@@ -113,17 +113,17 @@ class WorkerGroup(TypedDict, total=False):
     name: Required[str]
     """Name of the group: up to 12 lower-case letters and digits."""
     types: Sequence[str]
-    """Machine types, the preferred one first. Only AWS accepts several. Default: the scenario's."""
+    """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
     count: int
     """Number of machines. Default: one in each of the group's zones."""
     min: int
-    """Smallest size, for an autoscaler. Set it with `max`, instead of `count`."""
+    """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`."""
     max: int
-    """Largest size, for an autoscaler."""
+    """Maximum number of machines, for an autoscaler."""
     zones: Sequence[str]
     """Zones of the group. Default: all of the cluster's zones."""
     spot: bool
-    """Use cheaper machines that the cloud may take back at any time. Default: false."""
+    """Use spot machines, which are cheaper but which the cloud may reclaim at any time. Default: false."""
     labels: Mapping[str, str]
     """Labels of the group's nodes."""
     taints: Sequence[str]
@@ -141,7 +141,7 @@ class NodeSettings(TypedDict, total=False):
     """A managed cluster's default nodes."""
 
     type: str
-    """Machine type. Default: the scenario's."""
+    """Machine type. Default: depends on the scenario."""
     per_zone: int
     """Number of nodes in each zone, up to 100. Default: 1."""
 
@@ -156,56 +156,57 @@ class WatchedTargets(TypedDict, total=False):
 
 
 class FailoverSettings(TypedDict, total=False):
-    """A DNS name that moves to another cluster when this one fails. Both clusters set the same zone and name."""
+    """A DNS name that fails over to another cluster. Both clusters must set the same zone and name."""
 
     zone_id: Required[pulumi.Input[str]]
     """ID of the Route 53 hosted zone."""
     name: Required[str]
-    """The DNS name that moves."""
+    """DNS name that fails over between the clusters."""
     role: Required[Literal["primary", "secondary"]]
-    """This cluster's role."""
+    """Role of this cluster in the failover."""
     target: Required[pulumi.Input[str]]
     """DNS name of the load balancer in front of this cluster's workloads."""
     health_path: str
     """Path that Route 53 requests from a public target over HTTPS."""
     watched: WatchedTargets
-    """The targets that an alarm watches instead, if the load balancer is private."""
+    """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
 
 
 class DnsSettings(TypedDict, total=False):
     """DNS records."""
 
     failover: FailoverSettings
-    """A name that moves to another cluster when this one fails."""
+    """A DNS name that fails over to another cluster when this cluster fails."""
 
 
 class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     """The arguments of AwsSelfManagedControlPlane."""
 
     scenario: Required[Literal["development", "production", "critical"]]
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
     """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: Sequence[str]
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     allow_substitutes: bool
-    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
+    Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
     masters: int
-    """Number of control plane nodes. Default: the scenario's."""
+    """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings
     """Version, size and timing of etcd."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
-    """Pod network. With `none`, install a plugin such as Cilium yourself. Default: reference."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself. Default: reference."""
     network_policies: bool
     """Enforce NetworkPolicies in the built-in pod network. Default: true."""
     add_ons: AddOnSettings
@@ -215,17 +216,17 @@ class AwsSelfManagedControlPlaneArgs(TypedDict, total=False):
     machines: MachineSettings
     """Instance types and image of the machines."""
     authentication: AuthenticationSettings
-    """How users authenticate, beside the administrator's kubeconfig."""
+    """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs, for a rotation."""
+    """Generations of the CAs, used during a rotation."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
-    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
     vpc_id: pulumi.Input[str]
     """ID of an existing VPC. Default: the component creates a VPC."""
     private_subnet_ids: Mapping[str, pulumi.Input[str]]
@@ -238,16 +239,17 @@ class EksControlPlaneArgs(TypedDict, total=False):
     """The arguments of EksControlPlane."""
 
     scenario: Required[Literal["development", "production", "critical"]]
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
     """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: Sequence[str]
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
+    Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -260,13 +262,14 @@ class EksControlPlaneArgs(TypedDict, total=False):
     workers: Sequence[WorkerGroup]
     """Groups of worker machines."""
     administrators: Sequence[pulumi.Input[str]]
-    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
+    members."""
     dns: DnsSettings
     """DNS failover between two clusters."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
-    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
     vpc_id: pulumi.Input[str]
     """ID of an existing VPC. Default: the component creates a VPC."""
     private_subnet_ids: Mapping[str, pulumi.Input[str]]
@@ -277,16 +280,17 @@ class AksControlPlaneArgs(TypedDict, total=False):
     """The arguments of AksControlPlane."""
 
     scenario: Required[Literal["development", "production", "critical"]]
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
     """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: Sequence[str]
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
+    Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -299,11 +303,12 @@ class AksControlPlaneArgs(TypedDict, total=False):
     workers: Sequence[WorkerGroup]
     """Groups of worker machines."""
     administrators: Sequence[pulumi.Input[str]]
-    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
+    members."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
-    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
     virtual_network_id: pulumi.Input[str]
     """ID of an existing virtual network. Default: the component creates a network."""
     node_subnet_name: pulumi.Input[str]
@@ -316,16 +321,17 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     """The arguments of GkeControlPlane."""
 
     scenario: Required[Literal["development", "production", "critical"]]
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     region: str
     """Cloud region, such as eu-west-1. Default for a component: the provider's region."""
     zones: Sequence[str]
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
     allow_substitutes: bool
-    """Allow source builds and mock providers in a cloud when the official hosts are unreachable. Default: false."""
+    """Allow source builds and mock providers for a cloud stack when the official download hosts are unreachable.
+    Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
@@ -338,11 +344,12 @@ class GkeControlPlaneArgs(TypedDict, total=False):
     workers: Sequence[WorkerGroup]
     """Groups of worker machines."""
     administrators: Sequence[pulumi.Input[str]]
-    """Administrators beside the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM members."""
+    """Administrators in addition to the cluster's creator: IAM ARNs, object IDs of Entra groups, or Google IAM
+    members."""
     monitoring: MonitoringSettings
     """Recipients of alarms."""
     tags: Mapping[str, pulumi.Input[str]]
-    """Tags for every resource that can carry them, up to 40. On Google Cloud they are labels."""
+    """Up to 40 tags for every resource that supports tags. On Google Cloud they are labels."""
     network_id: pulumi.Input[str]
     """ID of an existing VPC network. Default: the component creates a network."""
     node_subnetwork_name: pulumi.Input[str]
@@ -359,25 +366,25 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     """The arguments of LocalControlPlane."""
 
     scenario: Required[Literal["development", "production", "critical"]]
-    """Level of availability. It decides the number of zones and machines, and the backup schedule."""
+    """Level of availability. It determines the number of zones and machines, and the backup schedule."""
     zones: Sequence[str]
-    """Availability zones. Default: those of an existing network's subnets, or else the region's first zones."""
+    """Availability zones. Default: the zones of an existing network's subnets, or else the region's first zones."""
     kubernetes_version: str
-    """Kubernetes version: such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
-    minor version, and a new one gets the newest, or the cloud's default."""
+    """Kubernetes version, such as 1.37.2, or 1.36 for a managed control plane. Default: a running cluster keeps its
+    minor version. A new cluster gets the newest version, or the cloud's default if it is managed."""
     allow_end_of_life: bool
     """Allow a Kubernetes version that no longer gets security fixes. Default: false."""
     deletion_protection: bool
     """Protect the cluster and its data from deletion. To destroy it, set this to false and run `pulumi up` first.
     Default: true."""
     masters: int
-    """Number of control plane nodes. Default: the scenario's."""
+    """Number of control plane nodes. Default: depends on the scenario."""
     etcd: EtcdSettings
     """Version, size and timing of etcd."""
     network: NetworkSettings
     """Address ranges of machines, pods and Services."""
     network_plugin: Literal["reference", "none"]
-    """Pod network. With `none`, install a plugin such as Cilium yourself. Default: reference."""
+    """Pod network plugin. With `none`, you install a plugin such as Cilium yourself. Default: reference."""
     network_policies: bool
     """Enforce NetworkPolicies in the built-in pod network. Default: true."""
     add_ons: AddOnSettings
@@ -385,10 +392,10 @@ class LocalControlPlaneArgs(TypedDict, total=False):
     load_balancer: LoadBalancerSettings
     """Access to the Kubernetes API."""
     authentication: AuthenticationSettings
-    """How users authenticate, beside the administrator's kubeconfig."""
+    """User authentication, in addition to the administrator's kubeconfig."""
     authorities: AuthoritySettings
-    """Generations of the CAs, for a rotation."""
+    """Generations of the CAs, used during a rotation."""
     keys: AuthoritySettings
-    """Generations of the keys that sign service account tokens and encrypt Secrets, for a rotation."""
+    """Generations of the keys that sign service account tokens and encrypt Secrets, used during a rotation."""
     workers: Sequence[WorkerGroup]
     """Groups of worker machines."""

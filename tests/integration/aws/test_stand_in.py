@@ -68,7 +68,7 @@ def test_a_rule_for_a_group_that_is_not_there_is_refused(aws: Aws, vpc: str) -> 
     rule = {"securityGroupId": group, "ipProtocol": "tcp", "toPort": 6443, "description": "api"}
     with pytest.raises(ClientError, match=r"InvalidGroup\.NotFound"):
         make(aws, "SecurityGroupIngressRule", **rule, fromPort=6443, referencedSecurityGroupId="sg-0123456789abcdef0")
-    with pytest.raises(ValueError, match="the lower one first"):
+    with pytest.raises(ValueError, match="the lower port first"):
         make(aws, "SecurityGroupIngressRule", **rule, fromPort=7000, cidrIpv4="10.0.0.0/8")
 
 

@@ -54,6 +54,6 @@ def test_everything_that_a_stack_takes_by_default_has_a_price_in_every_region(re
 def test_a_small_size_pays_for_its_disk_and_an_unknown_one_is_not_counted() -> None:
     assert prices.machine("Standard_D8ads_v6", "eastus") == pytest.approx(8 * 0.057)
     small = needs.month(needs.needs(settings_of("dev-aks")), "eastus")
-    assert [item.what for item in small.items][-1] == "disks of nodes: 1"
+    assert [item.what for item in small.items][-1] == "node OS disks: 1"
     odd = needs.month(needs.needs(settings_of("dev-aks", nodes={"type": "Standard_M8ms"})), "eastus")
     assert [item.what for item in odd.items if item.dollars is None] == ["Standard_M8ms: 1"]

@@ -76,12 +76,12 @@ def test_one_letter_too_many_in_any_enum_of_the_cluster_is_refused(path: str) ->
         ({"highlyAvailable": "very"}, "highlyAvailable: no such property; accepted: "),
         ({"networkProfile__plugin": "azure"}, "networkProfile.plugin: no such property"),
         ({"provisioningState": "Succeeded"}, "provisioningState: read-only: Azure sets it"),
-        ({"enableRBAC": "yes"}, "enableRBAC: got 'yes'; it takes true or false"),
-        ({"agentPoolProfiles": {}}, "agentPoolProfiles: got {}; it takes a list"),
-        ({"agentPoolProfiles__0__count": "three"}, "agentPoolProfiles[0].count: got 'three'; it takes a number"),
-        ({"agentPoolProfiles__0__count": 1.5}, "agentPoolProfiles[0].count: got 1.5; a whole number"),
-        ({"tags": "team"}, "tags: got 'team'; it takes a mapping"),
-        ({"dnsPrefix": 7}, "dnsPrefix: got 7; it takes text"),
+        ({"enableRBAC": "yes"}, "enableRBAC: got 'yes'; expected true or false"),
+        ({"agentPoolProfiles": {}}, "agentPoolProfiles: got {}; expected a list"),
+        ({"agentPoolProfiles__0__count": "three"}, "agentPoolProfiles[0].count: got 'three'; expected a number"),
+        ({"agentPoolProfiles__0__count": 1.5}, "agentPoolProfiles[0].count: got 1.5; expected an integer"),
+        ({"tags": "team"}, "tags: got 'team'; expected a mapping"),
+        ({"dnsPrefix": 7}, "dnsPrefix: got 7; expected a string"),
     ],
 )
 def test_what_azure_would_refuse_is_named_as_the_program_spells_it(changes: dict[str, Any], says: str) -> None:

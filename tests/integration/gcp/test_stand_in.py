@@ -100,25 +100,37 @@ def test_a_property_that_does_not_exist_is_refused() -> None:
         ({"datapathProvider": "ADVANCED"}, "datapathProvider: got 'ADVANCED'; accepted: DATAPATH_PROVIDER_UNSPECIFIED"),
         ({"networkingMode": "VPC"}, "networkingMode: got 'VPC'; accepted: true, false"),
         ({"enableShieldedNodes": "yes"}, "enableShieldedNodes: got 'yes'; accepted: true, false"),
-        ({"initialNodeCount": "one"}, "initialNodeCount: got 'one'; a whole number"),
-        ({"currentMasterVersion": "1.36"}, "currentMasterVersion: the cloud sets it; leave it out"),
-        ({"privateClusterConfig__peeringName": "p"}, "privateClusterConfig.peeringName: the cloud sets it"),
-        ({"nodeLocations": "europe-west1-b"}, "nodeLocations: got 'europe-west1-b'; a list is needed"),
+        ({"initialNodeCount": "one"}, "initialNodeCount: got 'one'; expected an integer"),
+        (
+            {"currentMasterVersion": "1.36"},
+            "currentMasterVersion: read-only: Google Cloud sets it; remove it from the inputs",
+        ),
+        (
+            {"privateClusterConfig__peeringName": "p"},
+            "privateClusterConfig.peeringName: read-only: Google Cloud sets it",
+        ),
+        ({"nodeLocations": "europe-west1-b"}, "nodeLocations: got 'europe-west1-b'; expected a list"),
         (
             {"maintenancePolicy__recurringWindow__startTime": "Saturday"},
-            "maintenancePolicy.recurringWindow.startTime: got 'Saturday'; it is no google-datetime",
+            "maintenancePolicy.recurringWindow.startTime: got 'Saturday'; expected the format google-datetime",
         ),
         (
             {"maintenancePolicy__disruptionBudget__minorVersionDisruptionInterval": "30d"},
-            "minorVersionDisruptionInterval: got '30d'; it is no google-duration",
+            "minorVersionDisruptionInterval: got '30d'; expected the format google-duration",
         ),
         (
             {"nodePoolDefaults__nodeConfigDefaults__insecureKubeletReadonlyPortEnabled": "NO"},
             "insecureKubeletReadonlyPortEnabled: got 'NO'; accepted: true, false",
         ),
-        ({"locations": ["europe-west1-b"]}, "locations: the API's name; the provider's is nodeLocations"),
-        ({"maintenancePolicy__window": {}}, "maintenancePolicy.window: the API's name; the provider's is maintenance"),
-        ({"resourceLabels__team": 7}, "resourceLabels.team: got 7; a string is needed"),
+        (
+            {"locations": ["europe-west1-b"]},
+            "locations: this is the API's name for the property; use the provider's name nodeLocations",
+        ),
+        (
+            {"maintenancePolicy__window": {}},
+            "maintenancePolicy.window: this is the API's name for the property; use the provider's name maintenance",
+        ),
+        ({"resourceLabels__team": 7}, "resourceLabels.team: got 7; expected a string"),
     ],
 )
 def test_what_google_would_refuse_of_a_cluster_is_named_as_the_program_spells_it(
@@ -140,13 +152,13 @@ def test_an_exclusion_is_checked_under_its_own_name() -> None:
     ("kind", "inputs", "path", "says"),
     [
         ("compute/network:Network", {"name": "Not_A_Name"}, "name", "does not match"),
-        ("compute/router:Router", {"name": "r", "region": "r"}, "network", "missing; Router needs it"),
+        ("compute/router:Router", {"name": "r", "region": "r"}, "network", "missing; required by Router"),
         ("gkebackup/backupPlan:BackupPlan", {"name": "b", "location": "l"}, "cluster", "missing"),
         ("kms/cryptoKey:CryptoKey", {"name": "k", "keyRing": "ring"}, "parent", "does not match"),
         ("monitoring/alertPolicy:AlertPolicy", {"conditions": [{"conditionThreshold": {"filter": "f"}}]},
          "conditions.0.conditionThreshold.duration", "missing"),
         ("kms/cryptoKeyIAMMember:CryptoKeyIAMMember", {"role": 1, "member": "m", "cryptoKeyId": UNKNOWN},
-         "role", "a string is needed"),
+         "role", "expected a string"),
         ("compute/subnetwork:Subnetwork", {"name": "s", "region": "r", "logConfig": {"metadata": "ALL"}},
          "logConfig.metadata", "accepted: CUSTOM_METADATA"),
     ],

@@ -62,8 +62,8 @@ def test_its_own_range_is_let_in(found: list[Registration]) -> None:
     ("changed", "says"),
     [
         ({"availabilityZone": "eu-west-1c"}, r"privateSubnets.eu-west-1a: subnet-a is in eu-west-1c of vpc-1"),
-        ({"vpcId": "vpc-2"}, r"subnet-a is in eu-west-1a of vpc-2; name another"),
-        ({"cidrBlock": "172.20.0.0/28"}, r"172.20.0.0/28 has no room for members; a private subnet is a /27 or larger"),
+        ({"vpcId": "vpc-2"}, r"subnet-a is in eu-west-1a of vpc-2; choose a subnet in this zone and VPC"),
+        ({"cidrBlock": "172.20.0.0/28"}, r"172.20.0.0/28 is too small for etcd members; use a /27 or larger"),
     ],
 )
 def test_a_subnet_that_does_not_fit_is_refused_before_anything_is_made(changed: dict[str, str], says: str) -> None:

@@ -29,7 +29,7 @@ def test_control_plane_and_nodes_are_in_its_subnets() -> None:
 
 
 def test_full_subnets_and_a_range_that_overlaps_are_refused_before_anything_is_made() -> None:
-    with pytest.raises(pulumi.RunError, match=r"eu-west-1a: subnet-a has 15 free addresses; EKS takes 16"):
+    with pytest.raises(pulumi.RunError, match=r"eu-west-1a: subnet-a has 15 free addresses\. EKS needs 16"):
         made(free=15)
     with pytest.raises(pulumi.RunError, match=r"network.serviceCidr: 172.20.0.0/16 overlaps 172.20.0.0/20 of vpc-1"):
         made(serviceCidr="172.20.0.0/16")

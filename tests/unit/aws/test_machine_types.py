@@ -43,7 +43,7 @@ def test_the_best_type_that_all_zones_have_is_taken() -> None:
 
 
 def test_a_type_that_a_zone_lacks_is_refused_with_the_zone() -> None:
-    says = r"kube-ha:machines.masterType: eu-west-1b has no x9.large; set a type that all zones of the stack have"
+    says = r"kube-ha:machines.masterType: eu-west-1b does not offer x9.large; set a type that all of the stack's zones"
     with pytest.raises(pulumi.RunError, match=says):
         register(
             "small-aws", with_types("small-aws", masterType="x9.large"), aws=aws_without(("x9.large", "eu-west-1b"))

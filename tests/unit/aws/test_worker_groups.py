@@ -126,7 +126,7 @@ def test_a_type_is_left_out_where_the_region_lacks_it_and_refused_where_a_zone_h
     overrides = group(registered(BATCH, aws=without), "batch").inputs["mixedInstancesPolicy"]["launchTemplate"]
     assert overrides["overrides"] == [{"instanceType": "m7a.2xlarge"}]
     without = aws_without(*((kind, "eu-west-1b") for kind in BATCH["types"]))
-    says = r"kube-ha:workers\[1\]\.types: eu-west-1b has no m7i\.2xlarge and no m7a\.2xlarge; add a type that it has"
+    says = r"kube-ha:workers\[1\]\.types: eu-west-1b does not offer m7i\.2xlarge or m7a\.2xlarge; add a type that is"
     with pytest.raises(pulumi.RunError, match=says):
         registered(GENERAL, BATCH, aws=without)
 
@@ -138,7 +138,7 @@ def test_workers_run_the_masters_binaries_so_another_architecture_is_refused() -
     aws.answers[kind] = lambda asked: (
         {**usual, "supportedArchitectures": ["arm64"]} if asked["instanceType"] == "m7g.large" else usual
     )
-    says = r"kube-ha:workers\[0\]\.types: m7g\.large is arm64, the stack's control plane is amd64"
+    says = r"kube-ha:workers\[0\]\.types: m7g\.large is arm64, but the control plane is amd64"
     with pytest.raises(pulumi.RunError, match=says):
         registered({"name": "a", "types": ["m7g.large"]}, aws=aws)
 

@@ -96,28 +96,34 @@ def test_traffic_leaves_as_the_network_has_it(nodes: dict[str, Any], hop: str, o
 @pytest.mark.parametrize(
     ("found", "says"),
     [
-        ({**network(), "location": "northeurope"}, r"existing.vpc: hub is in northeurope; name one in westeurope"),
-        (network(encryption={"enabled": True}), r"existing.vpc: hub is encrypted"),
+        (
+            {**network(), "location": "northeurope"},
+            r"existing.vpc: hub is in northeurope\. Use a network in the stack's region, westeurope",
+        ),
+        (network(encryption={"enabled": True}), r"existing.vpc: hub uses virtual network encryption"),
         (
             network(addressSpace={"addressPrefixes": ["10.0.0.0/8"]}),
-            r"network.podCidr: got 10.244.0.0/16, which overlaps 10.0.0.0/8 of hub; choose another",
+            r"network.podCidr: 10.244.0.0/16 overlaps 10.0.0.0/8 of hub\. Choose another range",
         ),
         (
             network(addressSpace={"addressPrefixes": ["172.16.0.0/12"]}),
-            r"hub has 172.16.0.0/12, of which AKS reserves 172",
+            r"the range 172.16.0.0/12 of hub overlaps 172\S+, which AKS reserves",
         ),
-        (network(subnets=[]), r"privateSubnets.nodes: hub has no subnet aks; there are: none"),
+        (network(subnets=[]), r"privateSubnets.nodes: hub has no subnet aks\. Available subnets: none"),
         (
             network({"addressPrefix": "172.20.0.0/29"}),
-            r"nodes: aks has 3 addresses; the stack takes up to 10",
+            r"nodes: aks has 3 addresses, but the stack needs up to 10",
         ),
-        (network({"serviceEndpoints": []}), r"nodes: aks has no service endpoint Microsoft.Storage"),
+        (network({"serviceEndpoints": []}), r"nodes: aks has no service endpoint for Microsoft.Storage"),
         (
             network({"delegations": [{"name": "x", "properties": {"serviceName": "Microsoft.Web/serverFarms"}}]}),
             r"nodes: aks is delegated to Microsoft.Web/serverFarms",
         ),
-        (network(api={"delegations": []}), r"controlPlane: aks-api is delegated to nothing; AKS takes one that is"),
-        (network(api={"addressPrefixes": ["172.20.1.0/29"]}), r"aks-api has 172.20.1.0/29; AKS takes a /28 or larger"),
+        (network(api={"delegations": []}), r"controlPlane: aks-api is delegated to no service\. Delegate it to"),
+        (
+            network(api={"addressPrefixes": ["172.20.1.0/29"]}),
+            r"aks-api has the range 172.20.1.0/29, but AKS needs a /28 or larger",
+        ),
     ],
 )
 def test_a_network_that_does_not_fit_is_refused_before_anything_is_made(found: dict[str, Any], says: str) -> None:
@@ -128,12 +134,10 @@ def test_a_network_that_does_not_fit_is_refused_before_anything_is_made(found: d
 
 
 def test_a_route_that_drops_everything_is_no_way_out() -> None:
-    with pytest.raises(pulumi.RunError, match=r"nodes: its route table drops what goes to 0.0.0.0/0"):
+    with pytest.raises(pulumi.RunError, match=r"nodes: the subnet's route table drops traffic to 0.0.0.0/0"):
         made(Existing(network({"routeTable": {"id": TABLE}}), "None"))
 
 
 def test_services_may_not_have_addresses_of_a_peered_network() -> None:
-    with pytest.raises(
-        pulumi.RunError, match=r"serviceCidr: got 192.168.0.0/20, which overlaps .* of its peering office"
-    ):
+    with pytest.raises(pulumi.RunError, match=r"serviceCidr: 192.168.0.0/20 overlaps .* of its peering office"):
         made(Existing(network()), serviceCidr="192.168.0.0/20")

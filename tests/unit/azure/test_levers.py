@@ -66,10 +66,10 @@ def test_an_administrator_that_is_no_object_id_is_refused_before_anything_is_mad
     [
         ({"region": "northcentralus"}, r"kube-ha:region: got 'northcentralus'; accepted on azure"),
         ({"region": "qatarcentral"}, r"kube-ha:region: got 'qatarcentral'; accepted on azure"),
-        ({"loadBalancer": {"public": True}}, r"public without cidrs"),
-        ({"kubernetesVersion": "1.20"}, r"makes no cluster of it any more"),
+        ({"loadBalancer": {"public": True}}, r"public requires cidrs"),
+        ({"kubernetesVersion": "1.20"}, r"no longer creates clusters of this version"),
         ({"controlPlane": "self-managed"}, r"accepted on azure: managed"),
-        ({"masters": 3}, r"masters: does not apply to a managed control plane of cloud azure"),
+        ({"masters": 3}, r"masters: does not apply to a managed control plane on azure"),
     ],
 )
 def test_what_cannot_be_is_refused_before_anything_is_made(changes: dict[str, Any], message: str) -> None:
@@ -78,7 +78,7 @@ def test_what_cannot_be_is_refused_before_anything_is_made(changes: dict[str, An
 
 
 def test_fewer_zones_than_the_scenario_needs_are_refused() -> None:
-    with pytest.raises(ValueError, match="Name 3 or more zones"):
+    with pytest.raises(ValueError, match="List 3 or more zones"):
         _ = settings_of("prod-aks", zones=["1", "2"]).topology
 
 

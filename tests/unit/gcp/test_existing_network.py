@@ -79,14 +79,17 @@ def test_its_nodes_may_connect_to_the_api() -> None:
 @pytest.mark.parametrize(
     ("changed", "says"),
     [
-        ({"network": f"{HOST}/global/networks/other"}, rf"nodes: gke is in {HOST}/global/networks/other; name one of"),
-        ({"privateIpGoogleAccess": False}, r"nodes: gke has no Private Google Access"),
-        ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses; the stack takes up to 8"),
-        ({"secondaryIpRanges": [PODS]}, r"serviceRange: gke has no secondary range services; there are: pods"),
-        ({"secondaryIpRanges": []}, r"podRange: gke has no secondary range pods; there are: none"),
+        (
+            {"network": f"{HOST}/global/networks/other"},
+            rf"nodes: gke is in {HOST}/global/networks/other\. Use a subnetwork of",
+        ),
+        ({"privateIpGoogleAccess": False}, r"nodes: Private Google Access is disabled on gke"),
+        ({"ipCidrRange": "172.20.0.0/29"}, r"nodes: gke has 4 addresses, but the stack needs up to 8"),
+        ({"secondaryIpRanges": [PODS]}, r"serviceRange: gke has no secondary range services\. Available ranges: pods"),
+        ({"secondaryIpRanges": []}, r"podRange: gke has no secondary range pods\. Available ranges: none"),
         (
             {"secondaryIpRanges": [{**PODS, "ipCidrRange": "172.21.0.0/22"}, SERVICES]},
-            r"podRange: pods is 172.21.0.0/22, which has room for the pods of 4 nodes; the stack has up to 6",
+            r"podRange: pods \(172.21.0.0/22\) has room for the pods of 4 nodes, but the stack has up to 6",
         ),
     ],
 )
@@ -98,5 +101,5 @@ def test_a_subnetwork_that_does_not_fit_is_refused_before_anything_is_made(chang
 
 
 def test_one_range_is_not_enough_for_both() -> None:
-    with pytest.raises(pulumi.RunError, match=r"serviceRange: got pods, which is podRange too"):
+    with pytest.raises(pulumi.RunError, match=r"serviceRange: pods is also the podRange"):
         made(Existing(), serviceRange="pods")

@@ -187,12 +187,12 @@ def test_a_public_endpoint_is_checked_by_the_clusters_own_authority() -> None:
 @pytest.mark.parametrize(
     ("said", "says"),
     [
-        ({"zones": ["europe-west1-b", "europe-west1-c"]}, "kube-ha:zones: 2 .* needs 3"),
-        ({"zones": ["europe-west1-a"]}, "europe-west1 has no europe-west1-a"),
+        ({"zones": ["europe-west1-b", "europe-west1-c"]}, "kube-ha:zones: got 2 .* needs 3"),
+        ({"zones": ["europe-west1-a"]}, "europe-west1-a not found in europe-west1"),
         ({"region": "europe-west99"}, "region: got 'europe-west99'; accepted on gcp"),
-        ({"loadBalancer": {"public": True}}, "public without cidrs"),
+        ({"loadBalancer": {"public": True}}, "public requires cidrs"),
         ({"kubernetesVersion": "1.20"}, "the oldest is"),
-        ({"masters": 3}, "masters: does not apply to a managed control plane of cloud gcp"),
+        ({"masters": 3}, "masters: does not apply to a managed control plane on gcp"),
     ],
 )
 def test_what_cannot_be_is_refused_before_anything_is_made(said: dict[str, Any], says: str) -> None:
@@ -201,12 +201,12 @@ def test_what_cannot_be_is_refused_before_anything_is_made(said: dict[str, Any],
 
 
 def test_an_administrator_that_iam_cannot_know_is_refused_before_anything_is_made() -> None:
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:administrators: got 'ann@example\.com'"):
+    with pytest.raises(pulumi.RunError, match=r"kube-ha:administrators: invalid value 'ann@example\.com'"):
         register("small-gke", settings_of("small-gke", administrators=["ann@example.com"]))
 
 
 def test_a_stack_without_a_project_says_how_to_name_one(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("GOOGLE_PROJECT", "GOOGLE_CLOUD_PROJECT", "GCLOUD_PROJECT", "CLOUDSDK_CORE_PROJECT"):
         monkeypatch.delenv(name, raising=False)
-    with pytest.raises(pulumi.RunError, match=r"gcp:project: missing; .*pulumi config set gcp:project"):
+    with pytest.raises(pulumi.RunError, match=r"gcp:project: missing\. Run `pulumi config set gcp:project"):
         build(lambda: program("small-gke", settings_of("small-gke")), "small-gke", mocks=Gcp())

@@ -37,16 +37,24 @@ def test_what_is_as_promised_is_said(stage: Gke) -> None:
 @pytest.mark.parametrize(
     ("kind", "changes", "says"),
     [
-        ("Cluster", {"location": "europe-west1-b"}, "the cluster is in europe-west1-b"),
-        ("Cluster", {"privateClusterConfig": {"publicEndpoint": "203.0.113.10"}}, "the API has a public address"),
+        ("Cluster", {"location": "europe-west1-b"}, "the cluster has an unexpected location: europe-west1-b"),
+        (
+            "Cluster",
+            {"privateClusterConfig": {"publicEndpoint": "203.0.113.10"}},
+            "the API server has a public address",
+        ),
         (
             "Cluster",
             {"controlPlaneEndpointsConfig": {"dnsEndpointConfig": {"allowExternalTraffic": False}}},
-            "nobody gets in: the DNS endpoint is closed",
+            "the API server is unreachable: the DNS endpoint does not allow external traffic",
         ),
         ("Cluster", {"databaseEncryption": {"state": "DECRYPTED"}}, "secrets are not encrypted"),
-        ("NodePool", {"nodeLocations": ["europe-west1-b"]}, "nodes in europe-west1-b"),
-        ("NodePool", {"management": {"autoRepair": False, "autoUpgrade": True}}, "neither repaired nor upgraded"),
+        ("NodePool", {"nodeLocations": ["europe-west1-b"]}, "has unexpected zones: europe-west1-b"),
+        (
+            "NodePool",
+            {"management": {"autoRepair": False, "autoUpgrade": True}},
+            "auto-repair or auto-upgrade is disabled",
+        ),
     ],
 )
 def test_what_is_not_as_promised_stops_the_rehearsal(stage: Gke, kind: str, changes: Any, says: str) -> None:

@@ -171,7 +171,7 @@ def test_an_instance_of_no_stack_says_so(machine: Machine, world: World) -> None
     tag = {"Resources": [machine.instance], "Tags": [{"Key": "kube-ha:cluster", "Value": worlds.CLUSTER}]}
     world.ask("ec2", "delete_tags", **tag)
     try:
-        with pytest.raises(CloudError, match="not launched from a stack's template"):
+        with pytest.raises(CloudError, match="not launched from a kube-ha launch template"):
             Aws(BUCKET).route(PODS)
     finally:
         world.ask("ec2", "create_tags", **tag)

@@ -66,7 +66,7 @@ def test_a_managed_stack_is_told_its_clouds_way(cloud: str, way: str) -> None:
 
 
 def test_a_stack_without_a_store_that_is_reached_says_so() -> None:
-    with pytest.raises(EngineError, match="is not up: make up"):
+    with pytest.raises(EngineError, match=r"is not deployed\. Run `kube-ha up --stack"):
         memory(engine())
-    with pytest.raises(EngineError, match="in a cloud that this command line does not reach"):
+    with pytest.raises(EngineError, match="its state has no bucket that kube-ha supports"):
         memory(engine(PKI, {"type": "azure-native:storage:BlobContainer", "outputs": {}}))

@@ -75,13 +75,13 @@ def test_a_cluster_that_eks_would_refuse_is_refused(
 
 def test_a_cluster_in_one_zone_is_refused(aws: Aws, cluster: dict[str, Any]) -> None:
     config = {**cluster["vpcConfig"], "subnetIds": cluster["vpcConfig"]["subnetIds"][:1]}
-    with pytest.raises(ValueError, match=r"in 1 zone \(eu-west-1a\); EKS wants two or more"):
+    with pytest.raises(ValueError, match=r"in 1 zone \(eu-west-1a\); EKS requires at least two zones"):
         make(aws, "Cluster", **{**cluster, "name": "lonely", "vpcConfig": config})
 
 
 def test_a_cluster_that_nobody_reaches_is_refused(aws: Aws, cluster: dict[str, Any]) -> None:
     config = {**cluster["vpcConfig"], "endpointPrivateAccess": False}
-    with pytest.raises(ValueError, match="neither the private nor the public endpoint"):
+    with pytest.raises(ValueError, match="the private and public endpoints are both disabled"):
         make(aws, "Cluster", **{**cluster, "name": "closed", "vpcConfig": config})
 
 

@@ -67,7 +67,7 @@ def test_nodes_are_of_the_first_type_that_all_zones_have_and_stay_so() -> None:
     aws = aws_without(("m7a.large", "eu-west-1c"))
     nodes = only(register("small-eks", settings_of("small-eks"), aws=aws), "NodeGroup")
     assert (nodes.inputs["instanceTypes"], nodes.ignore_changes) == (["m7i.large"], ("instanceTypes",))
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c has no m7a.large; set a type"):
+    with pytest.raises(pulumi.RunError, match=r"kube-ha:nodes.type: eu-west-1c does not offer m7a.large; set a type"):
         register("small-eks", settings_of("small-eks", nodes={"type": "m7a.large"}), aws=aws)
 
 
@@ -176,7 +176,10 @@ def test_administrators_are_named_and_nobody_else_is() -> None:
 
 
 def test_an_administrator_that_iam_does_not_know_is_refused() -> None:
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:administrators: got 'ops@example.com'; EKS takes ARNs of IAM"):
+    with pytest.raises(
+        pulumi.RunError,
+        match=r"kube-ha:administrators: invalid value 'ops@example.com'. EKS expects the ARN of an IAM role",
+    ):
         register("prod-eks", settings_of("prod-eks", administrators=["ops@example.com"]))
 
 

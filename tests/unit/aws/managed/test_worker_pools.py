@@ -104,5 +104,7 @@ def test_types_of_two_architectures_are_refused_before_anything_is_made() -> Non
 
     aws.answers["aws:ec2/getInstanceType:getInstanceType"] = described
     mixed = workers("eu-west-1b", "m7i.large", "m7g.large")
-    with pytest.raises(pulumi.RunError, match=r"kube-ha:workers\[1\].types: m7g.large is arm64, m7i.large amd64; a"):
+    with pytest.raises(
+        pulumi.RunError, match=r"kube-ha:workers\[1\].types: m7g.large is arm64, but m7i.large is amd64; a"
+    ):
         register("small-eks", settings(**mixed), aws=aws)
