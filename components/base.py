@@ -12,14 +12,14 @@ import pulumi
 from kube_ha.components import protection
 from kube_ha.components.inputs import NetworkSource, wait
 from kube_ha.components.registry import CLOUDS
-from kube_ha.control_plane import getting
+from kube_ha.control_plane import downloads
 from kube_ha.control_plane.declaration import declaration
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.stack import Settings, SettingsError
 
 T = TypeVar("T")
 
-NETWORK_SECONDS: Final = 60
+NETWORK_TIMEOUT_SECONDS: Final = 60
 """Time to wait for the rest of a network that the same update creates."""
 
 
@@ -45,7 +45,7 @@ class IncompleteNetworkError(SettingsError):
 
 
 @contextmanager
-def checking(stack: str) -> Iterator[None]:
+def report_settings_errors(stack: str) -> Iterator[None]:
     """Convert a SettingsError to a RunError that names the stack."""
     try:
         yield
@@ -64,7 +64,7 @@ def check_account(name: str, args: ControlPlaneArgs, account: str | None) -> Non
     """Raise `RunError` if the provider's account is unknown or differs from the running control plane's."""
     source = CLOUDS[args.settings.cloud].account
     noun = source.noun if source else "account"
-    if not account and not getting.is_mocked():
+    if not account and not downloads.is_mocked():
         raise pulumi.RunError(
             f"stack {name}:\nthe provider's {noun} is not known yet, so kube-ha cannot look up resources."
             " First create the resources that the provider's settings depend on, with `pulumi up --target`."
@@ -102,7 +102,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.name, self.args = name, args
         self.settings, self.topology = settings, topology
         self.child = pulumi.ResourceOptions(parent=self)
-        self.members_at: Mapping[str, str] = {}
+        self.member_addresses: Mapping[str, str] = {}
         """Map from machine name to its fixed address. Empty for a managed control plane."""
         self.to_save: dict[str, Any] = {}
         """Values that the next run receives as `args.saved`."""
@@ -113,7 +113,7 @@ class ControlPlane(pulumi.ComponentResource):
         self.issuer = pulumi.Output.from_input({})
         self.application = pulumi.Output.from_input("")
 
-    def look_up_network(self, look: Callable[[], T], assume: Callable[[], T]) -> T:
+    def look_up_network(self, look_up: Callable[[], T], assume: Callable[[], T]) -> T:
         """Return the result of looking up an existing network, or `assume()` if a preview cannot look it up."""
         if self.args.network is NetworkSource.UNKNOWN:
             pulumi.info("The network does not exist yet. It will be checked during the update.", self)
@@ -121,11 +121,11 @@ class ControlPlane(pulumi.ComponentResource):
         # The caller's `depends_on` is satisfied once this component is registered.
         wait(self.urn.future())
         from_program = self.args.network is NetworkSource.PROGRAM
-        deadline = time.monotonic() + NETWORK_SECONDS
-        with checking(self.name):
+        deadline = time.monotonic() + NETWORK_TIMEOUT_SECONDS
+        with report_settings_errors(self.name):
             while True:
                 try:
-                    return look()
+                    return look_up()
                 except SettingsError as error:
                     if from_program and pulumi.runtime.is_dry_run():
                         pulumi.warn(f"The update will fail unless it also fixes the network:\n{error}", self)

@@ -9,10 +9,10 @@ import pulumi
 
 from kube_ha import program
 from kube_ha.components import providers
-from kube_ha.components.base import OUTPUTS, checking
+from kube_ha.components.base import OUTPUTS, report_settings_errors
 from kube_ha.components.inputs import Resolver
 from kube_ha.components.registry import CLOUDS
-from kube_ha.settings import memory
+from kube_ha.settings import saved_settings
 from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE
 
@@ -46,11 +46,11 @@ class Component(pulumi.ComponentResource):
     ) -> dict[str, Any]:
         """Register the component and its control plane. Return the outputs that only this platform has."""
         opts = opts or pulumi.ResourceOptions()
-        state = memory.read(memory.own())
+        state = saved_settings.read_state(saved_settings.current_stack())
         settings = with_region(settings, opts)
         cloud = CLOUDS.get(settings["cloud"]) if isinstance(settings.get("cloud"), str) else None
-        previous = json.loads(memory.recall(name, state).get(memory.SETTINGS, "{}"))
-        with checking(name):
+        previous = json.loads(saved_settings.load(name, state).get(saved_settings.SETTINGS, "{}"))
+        with report_settings_errors(name):
             resolver = Resolver(cloud.placeholders if cloud else {}, str(settings.get("region")), previous)
             inputs = resolver.resolve(settings)
         extra_options = pulumi.ResourceOptions(

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final, get_args
 
 from kube_ha.components.registry import Cloud, Management
-from kube_ha.settings.arguments import Argument, Groups, docstrings, of_platform
+from kube_ha.settings.arguments import Argument, Groups, docstrings, platform_arguments
 
 COMMAND: Final = "python -m kube_ha.components.generate"
 ARGUMENTS: Final = Path(__file__).resolve().with_name("arguments.py")
@@ -56,7 +56,7 @@ def typed_dict(name: str, description: str, arguments: Sequence[Argument]) -> It
 
 def arguments_module() -> str:
     groups: Groups = {}
-    components = {name: of_platform(*platform, groups) for name, platform in COMPONENTS.items()}
+    components = {name: platform_arguments(*platform, groups) for name, platform in COMPONENTS.items()}
     lines = [HEADER.rstrip()]
     for group, arguments in groups.items():
         lines += typed_dict(group.__name__, summary(group), arguments)
@@ -92,7 +92,7 @@ def reference_page() -> str:
         cloud, management = component._platform
         lines += [f"## {cloud}.{component.__name__}", "", summary(component), ""]
         lines += [f"Type: `{component._resource_type}`.", ""]
-        lines += [*argument_table(of_platform(cloud, management, groups)), *output_table(component)]
+        lines += [*argument_table(platform_arguments(cloud, management, groups)), *output_table(component)]
     lines += ["## Groups of arguments", "", "In Python, pass each group as a dict.", ""]
     for group in sorted(groups, key=lambda group: group.__name__):
         lines += [f"### {group.__name__}", "", summary(group), "", *argument_table(groups[group])]

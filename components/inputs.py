@@ -121,22 +121,22 @@ class Resolver:
         self.result.settings = self.value(settings, ())
         return self.result
 
-    def value(self, given: Any, path: Path) -> Any:
-        if isinstance(given, pulumi.Output) or inspect.isawaitable(given):
-            return self.output(pulumi.Output.from_input(given), path)
-        if isinstance(given, Mapping):
-            return {key: self.value(item, (*path, key)) for key, item in given.items() if item is not None}
-        if isinstance(given, list | tuple):
-            return [self.value(item, (*path, index)) for index, item in enumerate(given)]
+    def value(self, raw: Any, path: Path) -> Any:
+        if isinstance(raw, pulumi.Output) or inspect.isawaitable(raw):
+            return self.output(pulumi.Output.from_input(raw), path)
+        if isinstance(raw, Mapping):
+            return {key: self.value(item, (*path, key)) for key, item in raw.items() if item is not None}
+        if isinstance(raw, list | tuple):
+            return [self.value(item, (*path, index)) for index, item in enumerate(raw)]
         # SDKs for other languages send the integer 3 as 3.0.
-        return int(given) if isinstance(given, float) and given.is_integer() else given
+        return int(raw) if isinstance(raw, float) and raw.is_integer() else raw
 
     def output(self, output: pulumi.Output[Any], path: Path) -> Any:
         template = self.placeholders.get(dotted(path)) or self.placeholders.get(dotted((*path[:-1], "*")))
         if template is None:
-            raise refusal(path, self.why_plain(path))
+            raise setting_error(path, self.output_not_allowed_reason(path))
         if wait(output.is_secret()):
-            raise refusal(
+            raise setting_error(
                 path,
                 "got a secret, which would be stored unencrypted. If that is fine, pass pulumi.Output.unsecret(value)",
             )
@@ -147,8 +147,8 @@ class Resolver:
         if wait(output.is_known()):
             return wait(output.future())
         if not pulumi.runtime.is_dry_run():
-            raise refusal(path, "its value is unknown, because this update skips the resource that it comes from")
-        if path[:2] in IMMUTABLE and (before := at(self.previous, path)):
+            raise setting_error(path, "its value is unknown, because this update skips the resource that it comes from")
+        if path[:2] in IMMUTABLE and (before := value_at(self.previous, path)):
             return before
         if is_network_setting:
             self.result.network = NetworkSource.UNKNOWN
@@ -156,7 +156,7 @@ class Resolver:
         self.result.placeholders.add(placeholder)
         return placeholder
 
-    def why_plain(self, path: Path) -> str:
+    def output_not_allowed_reason(self, path: Path) -> str:
         if any(name.startswith(f"{dotted(path)}.") for name in self.placeholders):
             return "got an Output for the whole argument. Pass a plain dict or list, with Outputs as its values"
         return "got an Output. A preview must know this value to plan the resources, so pass a plain value"
@@ -166,13 +166,13 @@ def dotted(path: Path) -> str:
     return ".".join(map(str, path))
 
 
-def at(settings: Any, path: Path) -> Any:
+def value_at(settings: Any, path: Path) -> Any:
     """Return the value at a path of nested mappings, or None."""
     for key in path:
         settings = settings.get(key) if isinstance(settings, Mapping) else None
     return settings
 
 
-def refusal(path: Path, reason: str) -> SettingsError:
+def setting_error(path: Path, reason: str) -> SettingsError:
     name = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in path)[1:]
     return SettingsError(f"{NAMESPACE}:{name}: {reason}.")

@@ -24,7 +24,7 @@ ADMIN_HOURS: Final = 365 * 24
 ADMIN_RENEWAL_HOURS: Final = 60 * 24
 """An update in the last 60 days of the administrator's certificate renews it."""
 
-AUTHORITIES: Final = {
+CA_NAMES: Final = {
     "kubernetes-ca": "kubernetes",
     "front-proxy-ca": "front-proxy-ca",
     "etcd-client-ca": "etcd-client-ca",
@@ -34,7 +34,7 @@ AUTHORITIES: Final = {
 
 
 @dataclass(frozen=True)
-class Authority:
+class CertificateAuthority:
     """A certificate authority. `key` is a secret."""
 
     certificate: pulumi.Output[str]
@@ -66,11 +66,11 @@ class Pki(pulumi.ComponentResource):
         self.name = name
         self.generations = args.authorities
         self.keys = args.keys
-        self.recovered = recovered()
+        self.recovered = load_recovery_keys()
         self.uid = random.RandomId(f"{name}-uid", byte_length=8, opts=self.child).hex
-        self.authorities = {secret: self.authority(secret, common_name) for secret, common_name in AUTHORITIES.items()}
+        self.cas = {secret: self.create_ca(secret, common_name) for secret, common_name in CA_NAMES.items()}
         self.secrets = {
-            **{secret: self.pair(ca) for secret, ca in self.authorities.items()},
+            **{secret: self.ca_secret(ca) for secret, ca in self.cas.items()},
             "service-account": self.service_accounts(),
             "encryption-at-rest": self.encryption_keys(),
             "bootstrap-token": self.bootstrap_token(),
@@ -86,18 +86,18 @@ class Pki(pulumi.ComponentResource):
     def private_key(self, name: str) -> tls.PrivateKey:
         return tls.PrivateKey(f"{self.name}-{name}", algorithm="ECDSA", ecdsa_curve="P256", opts=self.child)
 
-    def authority(self, name: str, common_name: str) -> Authority:
+    def create_ca(self, name: str, common_name: str) -> CertificateAuthority:
         """Create all trusted generations of a CA, and return them as one bundle."""
         by_generation = {number: self.generation(name, common_name, number) for number in self.generations.trusted}
         certificate, key = by_generation.pop(self.generations.signing)
         others = [other for other, _ in by_generation.values()]
-        return Authority(certificate, key, pulumi.Output.concat(certificate, *others))
+        return CertificateAuthority(certificate, key, pulumi.Output.concat(certificate, *others))
 
     def generation(self, name: str, common_name: str, number: int) -> tuple[pulumi.Output[str], pulumi.Output[str]]:
         """Return the certificate and key of one CA generation. Generation 1 uses the recovery keys, if they are set."""
         if number == FIRST and (recovered_keys := self.recovered.get(name)) is not None:
             return pulumi.Output.from_input(recovered_keys["certificate"]), pulumi.Output.secret(recovered_keys["key"])
-        name = numbered(name, number)
+        name = generation_name(name, number)
         key = self.private_key(name)
         certificate = tls.SelfSignedCert(
             f"{self.name}-{name}",
@@ -111,8 +111,8 @@ class Pki(pulumi.ComponentResource):
         )
         return certificate.cert_pem, pulumi.Output.secret(key.private_key_pem)
 
-    def pair(self, authority: Authority) -> pulumi.Output[str]:
-        return pulumi.Output.secret(pulumi.Output.json_dumps({"certificate": authority.trusted, "key": authority.key}))
+    def ca_secret(self, ca: CertificateAuthority) -> pulumi.Output[str]:
+        return pulumi.Output.secret(pulumi.Output.json_dumps({"certificate": ca.trusted, "key": ca.key}))
 
     def service_accounts(self) -> pulumi.Output[str]:
         """Return the service account secret: all trusted public keys, signing key first, and its private key."""
@@ -128,13 +128,15 @@ class Pki(pulumi.ComponentResource):
         recovered_keys = self.recovered.get("service-account")
         if recovered_keys is not None and number == recovery.generation(self.recovered):
             return recovered_keys["public"], recovered_keys["key"]
-        key = self.private_key(numbered("service-account", number))
+        key = self.private_key(generation_name("service-account", number))
         return key.public_key_pem, key.private_key_pem
 
     def encryption_keys(self) -> pulumi.Output[str]:
         """Return the secret with the encryption keys of all generations, since old snapshots need the old keys."""
         recovered_keys = self.recovered.get("encryption-at-rest")
-        by_generation: dict[str, pulumi.Input[str]] = dict(encryption.named(recovered_keys) if recovered_keys else {})
+        by_generation: dict[str, pulumi.Input[str]] = dict(
+            encryption.keys_by_name(recovered_keys) if recovered_keys else {}
+        )
         for number in range(FIRST, max(self.keys.trusted) + 1):
             if encryption.name(number) not in by_generation:
                 by_generation[encryption.name(number)] = self.encryption_key(number)
@@ -143,7 +145,7 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps(document))
 
     def encryption_key(self, number: int) -> pulumi.Output[str]:
-        name = f"{self.name}-{numbered('encryption-at-rest', number)}"
+        name = f"{self.name}-{generation_name('encryption-at-rest', number)}"
         return random.RandomBytes(name, length=encryption.KEY_BYTES, opts=self.child).base64
 
     def bootstrap_token(self) -> pulumi.Output[str]:
@@ -156,7 +158,7 @@ class Pki(pulumi.ComponentResource):
         return pulumi.Output.secret(pulumi.Output.json_dumps({"token": token}))
 
     def administrator(self) -> tls.LocallySignedCert:
-        ca = self.authorities["kubernetes-ca"]
+        ca = self.cas["kubernetes-ca"]
         request = tls.CertRequest(
             f"{self.name}-admin",
             private_key_pem=self.admin_key.private_key_pem,
@@ -181,17 +183,17 @@ class Pki(pulumi.ComponentResource):
             cluster: Name of the cluster, user and context.
             endpoint: `host:port` that clients connect to.
         """
-        ca = self.authorities["kubernetes-ca"].trusted
+        ca = self.cas["kubernetes-ca"].trusted
         parts = pulumi.Output.all(endpoint, ca, self.admin.cert_pem, self.admin_key.private_key_pem)
-        return pulumi.Output.secret(parts.apply(lambda args: with_certificate(cluster, *args)))
+        return pulumi.Output.secret(parts.apply(lambda args: certificate_kubeconfig(cluster, *args)))
 
 
-def numbered(name: str, number: int) -> str:
+def generation_name(name: str, number: int) -> str:
     """Return the resource name for a key generation. Generation 1 has no suffix, to keep existing names."""
     return name if number == FIRST else f"{name}-{number}"
 
 
-def recovered() -> Mapping[str, Mapping[str, str]]:
+def load_recovery_keys() -> Mapping[str, Mapping[str, str]]:
     """Return the recovery keys of the cluster that this stack restores, or an empty mapping."""
     try:
         return recovery.parse(pulumi.Config(recovery.NAMESPACE).get(recovery.NAME))
@@ -199,10 +201,10 @@ def recovered() -> Mapping[str, Mapping[str, str]]:
         raise pulumi.RunError(str(error)) from None
 
 
-def with_certificate(cluster: str, endpoint: str, authority: str, certificate: str, key: str) -> str:
+def certificate_kubeconfig(cluster: str, endpoint: str, ca: str, certificate: str, key: str) -> str:
 
     def encoded(text: str) -> str:
         return b64encode(text.encode()).decode()
 
     user = {"client-certificate-data": encoded(certificate), "client-key-data": encoded(key)}
-    return kubeconfig.render(cluster, f"https://{endpoint}", encoded(authority), user)
+    return kubeconfig.render(cluster, f"https://{endpoint}", encoded(ca), user)

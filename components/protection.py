@@ -5,7 +5,7 @@ from typing import Final
 
 import pulumi
 
-SWITCHES: Final = ("deletion_protection", "enable_deletion_protection")
+PROTECTION_INPUTS: Final = ("deletion_protection", "enable_deletion_protection")
 """Resource inputs that make a cloud or its provider refuse to delete a cluster or a load balancer."""
 
 
@@ -14,5 +14,5 @@ def unprotect(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransfo
     opts = copy(args.opts)
     if opts.protect and args.type_.rpartition(":")[2] != "ControlPlane":
         opts.protect = None
-    disabled = {name: False for name in SWITCHES if args.props.get(name)}
+    disabled = {name: False for name in PROTECTION_INPUTS if args.props.get(name)}
     return pulumi.ResourceTransformationResult({**args.props, **disabled}, opts)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pulumi
 
-from kube_ha.components.base import ControlPlane, checking
+from kube_ha.components.base import ControlPlane, report_settings_errors
 from kube_ha.components.pki import Pki, PkiArgs
 from kube_ha.control_plane import machine_document, probe
 from kube_ha.toolchain import cache
@@ -25,12 +25,12 @@ class SelfManaged(ControlPlane):
 
     def probe_files(self) -> Sequence[Artifact]:
         """Return the user's health check script, if there is one, as a file for control plane nodes."""
-        with checking(self.name):
+        with report_settings_errors(self.name):
             return probe.artifacts(self.settings.load_balancer.probe)
 
     def size_file(self) -> Path:
         """Write the file that gives machines the cluster's size. The caller uploads it to the bucket at `size.KEY`."""
-        return machine_document.size(self.settings, self.topology, self.members_at).write(cache.root() / "agent")
+        return machine_document.size(self.settings, self.topology, self.member_addresses).write(cache.root() / "agent")
 
     def describe(self, uid: str, bucket: str, host: str, names: Sequence[str]) -> machine_document.Cluster:
         """Return the part of the machine document that all machines share. `names` are the API certificate's SANs."""
@@ -40,7 +40,7 @@ class SelfManaged(ControlPlane):
             bucket=bucket,
             endpoint=host,
             certificate_names=tuple(names),
-            member_addresses=self.members_at,
+            member_addresses=self.member_addresses,
             settings=self.settings,
             topology=self.topology,
         )

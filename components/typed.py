@@ -42,7 +42,7 @@ class TypedComponent(control_plane.Component):
             attachments = self._create(self._resource_type, name, settings, pulumi.ResourceOptions.merge(opts, alias))
         except pulumi.RunError as error:
             message = str(error).replace(f"stack {name}:", f"{title}:", 1).replace("stack name:", "name:")
-            raise pulumi.RunError(in_arguments(message, platform)) from None
+            raise pulumi.RunError(with_argument_names(message, platform)) from None
         vars(self).update(attachments)
         self.register_outputs({to_camel(output): getattr(self, output) for output in (*OUTPUTS, *attachments)})
 
@@ -74,7 +74,7 @@ def camel_case(value: Any, path: tuple[str, ...]) -> Any:
     return value
 
 
-def in_arguments(message: str, platform: Platform) -> str:
+def with_argument_names(message: str, platform: Platform) -> str:
     """Replace the setting names in a message with the names of the corresponding arguments."""
     names = {f"{EXISTING}.{argument.key}": name for name, argument in platform.network_arguments.items()}
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from kube_ha import __version__, sudo
 from kube_ha.commands import CLUSTER, COMMANDS, OFF, STACK, Command, WordsError, listing
-from kube_ha.places import project
+from kube_ha.places import find_project
 
 OF_MAKE: Final = "--make"
 """Before a command: its variables are in the environment, where `make` puts them."""
@@ -71,7 +71,7 @@ def dispatch() -> int:
                 raise WordsError(f"{strange[0]}: {name} does not take it; accepted: {', '.join(accepted)}")
         case [name, *_]:
             return refuse(f"{name}: no such command; accepted: new, {', '.join(COMMANDS)}")
-    if (user := sudo.invoking_user(project())) is not None:
+    if (user := sudo.invoking_user(find_project())) is not None:
         return run_for(user, given)
     return run(command, given)
 
@@ -85,9 +85,9 @@ def run_for(user: tuple[int, int], given: Mapping[str, str]) -> int:
     # Root's bytecode in the user's folders could be neither updated nor deleted by the user.
     env.setdefault("PYTHONPYCACHEPREFIX", str(cache.root() / "pycache"))
     status = sudo.run_to_end([sys.executable, "-m", "kube_ha", *sys.argv[1:]], env)
-    if (project() / ".state").is_dir():
-        sudo.copy_clients(cache.bin_dir(), project())
-    sudo.hand_over([project() / name for name in WRITTEN], user)
+    if (find_project() / ".state").is_dir():
+        sudo.copy_clients(cache.bin_dir(), find_project())
+    sudo.hand_over([find_project() / name for name in WRITTEN], user)
     sudo.hand_over([Path(given[name]) for name in OUTPUTS if given.get(name)], user, since=started)
     return status
 
@@ -142,13 +142,13 @@ def runs_as_root(stack: str) -> bool:
     """Return whether a stack is local, and the local cloud has files that this user may not read."""
     if os.geteuid() == 0:
         return False
-    from kube_ha.toolchain import desk  # noqa: PLC0415 - `make help` works without libraries
+    from kube_ha.toolchain import workstation  # noqa: PLC0415 - `make help` works without libraries
     from kube_ha.toolchain.image.stage import LOCAL_CLOUD  # noqa: PLC0415
 
     try:
         (LOCAL_CLOUD / "state.json").stat()
     except OSError as error:
-        return isinstance(error, PermissionError) and desk.is_local(stack)
+        return isinstance(error, PermissionError) and workstation.is_local(stack)
     return False
 
 

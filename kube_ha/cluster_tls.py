@@ -3,7 +3,7 @@
 import ssl
 
 
-def trusting(ca_pem: str | None) -> ssl.SSLContext:
+def client_context(ca_pem: str | None) -> ssl.SSLContext:
     """Return a client context that verifies servers against `ca_pem`, or against the system's CAs if that is None.
 
     Python 3.13 and newer also refuse a certificate without key identifiers. kubectl accepts such certificates, and

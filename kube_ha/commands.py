@@ -311,7 +311,7 @@ GROUPS: Final[Mapping[str, Mapping[str, Command]]] = {
         "rehearse": Command(
             "a cloud stack's whole life on an emulated cloud, no account needed: STACK=prod-aws [BOOT=1: with its"
             " machines]",
-            "kube_ha.offline.rehearsal",
+            "tests.emulation.runs",
             ("run", OF_STACK, Switch("BOOT", "--boot")),
             tools=True,
             emulated=True,

@@ -11,26 +11,26 @@ FILE: Final = "Pulumi.yaml"
 IN_A_CLONE: Final = re.compile(rf"\bmake (?:-s )?(?=(?:{'|'.join(COMMANDS)})\b)")
 
 
-def installed(package: Path = PACKAGE) -> bool:
+def is_installed(package: Path = PACKAGE) -> bool:
     """Return whether kube-ha runs as an installed package and not from a git clone."""
     return not (package.parent / FILE).is_file()
 
 
-def project(package: Path = PACKAGE, here: Path | None = None) -> Path:
+def find_project(package: Path = PACKAGE, cwd: Path | None = None) -> Path:
     """Return the directory with Pulumi.yaml: the clone, or else the nearest one at or above the working directory.
 
     Return the working directory if there is none.
     """
-    clone, here = package.parent, here or Path.cwd()
-    return next((folder for folder in (clone, here, *here.parents) if (folder / FILE).is_file()), here)
+    clone, cwd = package.parent, cwd or Path.cwd()
+    return next((folder for folder in (clone, cwd, *cwd.parents) if (folder / FILE).is_file()), cwd)
 
 
-def shipped(name: str, package: Path = PACKAGE) -> Path:
+def shipped_path(name: str, package: Path = PACKAGE) -> Path:
     """Return the path of a top-level repository file or directory. An installed package has it in `shipped/`."""
     packaged = package / "shipped" / name
     return packaged if packaged.exists() else package.parent / name
 
 
-def typed(message: str, package: Path = PACKAGE) -> str:
+def adapt_commands(message: str, package: Path = PACKAGE) -> str:
     """Replace `make COMMAND` with `kube-ha COMMAND` in a message if kube-ha is an installed package."""
-    return IN_A_CLONE.sub("kube-ha ", message) if installed(package) else message
+    return IN_A_CLONE.sub("kube-ha ", message) if is_installed(package) else message

@@ -14,12 +14,20 @@ from pulumi.runtime import config as stack_configuration
 from kube_ha.components import base, providers
 from kube_ha.components.inputs import NetworkSource, Resolved
 from kube_ha.components.registry import PLATFORMS, Management
-from kube_ha.control_plane import getting
+from kube_ha.control_plane import downloads
 from kube_ha.load_balancers import citrix, f5
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
-from kube_ha.places import typed
-from kube_ha.settings import end_of_life, etcd_version, kubernetes_version, lasting, memory, stack_name, state_secrets
+from kube_ha.places import adapt_commands
+from kube_ha.settings import (
+    end_of_life,
+    etcd_version,
+    immutable,
+    kubernetes_version,
+    saved_settings,
+    stack_name,
+    state_secrets,
+)
 from kube_ha.settings.stack import Settings, load
 
 ERROR_SHOWN: Final = 32
@@ -42,28 +50,28 @@ def run() -> None:
         pulumi.log.error(str(error))
         sys.exit(ERROR_SHOWN)
     base.export(component)
-    if declarations := for_own_balancer(stack, component):
+    if declarations := external_balancer_configs(stack, component):
         pulumi.export("balancer", declarations)
 
 
 def guard_upgrade(target: str, component: str = "") -> None:
     """Check the cluster and take a snapshot, as `kube-ha upgrade` does. Raise `RunError` if that fails."""
     if os.environ.get(kubernetes_version.CHECKS, "").strip().lower() not in ("no", "false", "0"):
-        from kube_ha.cli import upgrade_by_hand  # noqa: PLC0415 - slow to import, and most runs do not need it
+        from kube_ha.cli import upgrade_guard  # noqa: PLC0415 - slow to import, and most runs do not need it
 
-        upgrade_by_hand.guard(target, component)
+        upgrade_guard.guard(target, component)
 
 
-def for_own_balancer(stack: str, plane: base.ControlPlane) -> dict[str, str]:
+def external_balancer_configs(stack: str, component: base.ControlPlane) -> dict[str, str]:
     """Return F5 and NetScaler configurations for the current nodes, if the user's load balancer address is set."""
-    settings: Settings = plane.settings
-    endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.own_address
+    settings: Settings = component.settings
+    endpoint, address = settings.load_balancer.endpoint, settings.load_balancer.external_address
     if endpoint is None or address is None:
         return {}
-    addresses = plane.members_at
+    addresses = component.member_addresses
     nodes = [
         Peer(name=machine.name, zone=machine.zone, address=addresses[machine.name])
-        for machine in plane.topology.masters
+        for machine in component.topology.masters
     ]
     front = Front(stack=stack, address=address, port=int(endpoint.partition(":")[2]), nodes=nodes)
     return {"f5": f5.render(front), "citrix": citrix.render(front)}
@@ -95,24 +103,24 @@ def control_plane(
         stack_name.check(name, settings.cloud)
         own_backend = pulumi.get_organization() == state_secrets.NO_ORGANIZATION
         state_secrets.check(pulumi.get_stack(), config, file, os.environ, service=not own_backend)
-        getting.refuse_mock_providers(settings)
-        state = memory.read(memory.own()) if state is None else state
-        saved = memory.recall(name, state)
-        target = kubernetes_version.asked_for(settings, saved)
-        settings = etcd_version.kept(kubernetes_version.kept(settings, saved), saved)
+        downloads.refuse_mock_providers(settings)
+        state = saved_settings.read_state(saved_settings.current_stack()) if state is None else state
+        saved = saved_settings.load(name, state)
+        target = kubernetes_version.requested_change(settings, saved)
+        settings = etcd_version.keep_running_version(kubernetes_version.keep_running_version(settings, saved), saved)
         topology = settings.topology
-        to_save = lasting.said(settings, topology)
-        lasting.check(to_save, saved)
+        to_save = immutable.settings_to_save(settings, topology)
+        immutable.validate_changes(to_save, saved)
         if warning := end_of_life.check(settings):
-            pulumi.warn(typed(warning))
+            pulumi.warn(adapt_commands(warning))
         workers_version = ""
         if settings.control_plane is Management.SELF_MANAGED:
-            versions = kubernetes_version.given(settings, saved)
+            versions = kubernetes_version.versions_to_deploy(settings, saved)
             settings = settings.model_copy(update={"kubernetes_version": versions.control_plane})
             workers_version = versions.workers
-            to_save |= kubernetes_version.remembered(versions, saved)
+            to_save |= kubernetes_version.versions_to_save(versions, saved)
     except ValueError as error:
-        raise pulumi.RunError(typed(f"stack {name}:\n{error}")) from None
+        raise pulumi.RunError(adapt_commands(f"stack {name}:\n{error}")) from None
     if guard and target:
         guard(target)
 
@@ -129,6 +137,8 @@ def control_plane(
     )
     component = platform.component()(name, args, opts)
     if inputs:
-        to_save[memory.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
-    memory.keep({**to_save, **component.to_save}, component, name, parent=parent, protect=settings.deletion_protection)
+        to_save[saved_settings.SETTINGS] = json.dumps(inputs.settings, sort_keys=True, default=str)
+    saved_settings.save(
+        {**to_save, **component.to_save}, component, name, parent=parent, protect=settings.deletion_protection
+    )
     return component

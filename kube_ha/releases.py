@@ -71,7 +71,7 @@ def release(kubernetes: str, etcd: str = NEWEST_ETCD) -> Release:
     return replace(match, etcd=etcd)
 
 
-def following(running: str) -> str:
+def default_version(running: str) -> str:
     """Return the version for a running cluster whose stack does not set one.
 
     This is the newest patch of the running minor version. If that is no longer supported, it is the newest release.

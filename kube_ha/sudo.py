@@ -42,14 +42,14 @@ def hand_over(paths: Iterable[Path], owner: tuple[int, int], since: float = 0) -
     Symbolic links are not followed. Files with several hard links are skipped, because another link may belong to root.
     """
     for top in paths:
-        for path in (top, *(() if top.is_symlink() else below(top))):
+        for path in (top, *(() if top.is_symlink() else descendants(top))):
             with suppress(FileNotFoundError):
                 status = path.lstat()
                 if status.st_uid == 0 and status.st_mtime >= since and (status.st_nlink == 1 or path.is_dir()):
                     os.lchown(path, *owner)
 
 
-def below(top: Path) -> Iterable[Path]:
+def descendants(top: Path) -> Iterable[Path]:
     return (Path(folder, name) for folder, folders, files in os.walk(top) for name in (*folders, *files))
 
 

@@ -8,7 +8,7 @@ T = TypeVar("T")
 E = TypeVar("E", bound=Exception)
 
 
-def remaining(missing: Callable[[], T], seconds: float, pause: float) -> T:
+def wait_until_empty(missing: Callable[[], T], seconds: float, pause: float) -> T:
     """Poll `missing` until it returns a false value or `seconds` have passed, and return its last result."""
     deadline = time.monotonic() + seconds
     while (result := missing()) and time.monotonic() < deadline:
@@ -16,12 +16,14 @@ def remaining(missing: Callable[[], T], seconds: float, pause: float) -> T:
     return result
 
 
-def comes_true(holds: Callable[[], object], seconds: float, pause: float) -> bool:
+def wait_until(condition: Callable[[], object], seconds: float, pause: float) -> bool:
     """Poll `condition` and return whether it became true within `seconds`."""
-    return not remaining(lambda: not holds(), seconds, pause)
+    return not wait_until_empty(lambda: not condition(), seconds, pause)
 
 
-def retried(attempt: Callable[[], T], kind: type[E], passing: Callable[[E], bool], seconds: float, pause: float) -> T:
+def retry_call(
+    attempt: Callable[[], T], error_type: type[E], is_transient: Callable[[E], bool], seconds: float, pause: float
+) -> T:
     """Call `attempt` until it succeeds, and return its result.
 
     Only errors of `error_type` for which `is_transient` returns true are retried, for up to `seconds`.
@@ -30,7 +32,7 @@ def retried(attempt: Callable[[], T], kind: type[E], passing: Callable[[E], bool
     while True:
         try:
             return attempt()
-        except kind as error:
-            if not passing(error) or time.monotonic() > deadline:
+        except error_type as error:
+            if not is_transient(error) or time.monotonic() > deadline:
                 raise
         time.sleep(pause)

@@ -8,11 +8,11 @@ from pulumi_policy import EnforcementLevel, PolicyPack
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from kube_ha.policy.catalogue import RULES
-from kube_ha.policy.pack import Pack, strict_here
+from kube_ha.policy.pack import Pack, is_strict
 
 PolicyPack(
     "kube-ha",
-    policies=Pack(list(RULES.values()), strict=strict_here()).policies,
+    policies=Pack(list(RULES.values()), strict=is_strict()).policies,
     enforcement_level=EnforcementLevel.MANDATORY,
     display_name="kube-ha: highly available control planes",
 )

@@ -18,7 +18,7 @@ class Ancestry:
         self._scenarios: dict[str, Scenario] = {}
         self._components: dict[str, Properties] = {}
 
-    def see(self, resource: Resource) -> None:
+    def record(self, resource: Resource) -> None:
         self._parents[resource.urn] = resource.parent
         if resource.is_a(COMPONENTS):
             self._components[resource.urn] = resource.properties
@@ -30,13 +30,13 @@ class Ancestry:
 
     def scenario(self, urn: str) -> Scenario:
         """Return the scenario of the resource or of its nearest control plane ancestor. The default is production."""
-        return self._scenarios.get(self._nearest(urn, self._scenarios), declared.UNDECLARED)
+        return self._scenarios.get(self._nearest(urn, self._scenarios), declared.DEFAULT_SCENARIO)
 
     def component(self, urn: str) -> Properties:
         """Return the inputs of the nearest kube-ha component above a resource, or empty properties if there is none."""
         return self._components.get(self._nearest(urn, self._components), Properties({}))
 
-    def _nearest(self, urn: str, among: dict[str, Scenario] | dict[str, Properties]) -> str:
-        while urn and urn not in among:
+    def _nearest(self, urn: str, candidates: dict[str, Scenario] | dict[str, Properties]) -> str:
+        while urn and urn not in candidates:
             urn = self._parents.get(urn, "")
         return urn

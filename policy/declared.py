@@ -7,36 +7,36 @@ from typing import Final
 from kube_ha.control_plane.scenarios import SHAPES, Scenario, Shape
 from kube_ha.policy.resources import Resource
 
-UNDECLARED: Final = Scenario.PRODUCTION
+DEFAULT_SCENARIO: Final = Scenario.PRODUCTION
 
 
 @dataclass(frozen=True)
-class Placed:
+class Placement:
     name: str
     zone: str
 
 
-def scenario(plane: Resource) -> Scenario | None:
-    name = plane.properties.text("scenario")
+def scenario(control_plane: Resource) -> Scenario | None:
+    name = control_plane.properties.text("scenario")
     return Scenario(name) if name in list(Scenario) else None
 
 
-def shape(plane: Resource) -> Shape:
-    return SHAPES[scenario(plane) or UNDECLARED]
+def shape(control_plane: Resource) -> Shape:
+    return SHAPES[scenario(control_plane) or DEFAULT_SCENARIO]
 
 
-def self_managed(plane: Resource) -> bool:
+def self_managed(control_plane: Resource) -> bool:
     """Return whether the control plane declares its own machines. Rules about machines apply only if it does."""
-    return scenario(plane) is not None and plane.properties.text("controlPlane") != "managed"
+    return scenario(control_plane) is not None and control_plane.properties.text("controlPlane") != "managed"
 
 
-def masters(plane: Resource) -> Sequence[Placed]:
-    return placed(plane, "masters")
+def masters(control_plane: Resource) -> Sequence[Placement]:
+    return placements(control_plane, "masters")
 
 
-def members(plane: Resource) -> Sequence[Placed]:
-    return placed(plane, "members")
+def members(control_plane: Resource) -> Sequence[Placement]:
+    return placements(control_plane, "members")
 
 
-def placed(plane: Resource, path: str) -> Sequence[Placed]:
-    return [Placed(machine.text("name"), machine.text("zone")) for machine in plane.properties.groups(path)]
+def placements(control_plane: Resource, path: str) -> Sequence[Placement]:
+    return [Placement(machine.text("name"), machine.text("zone")) for machine in control_plane.properties.groups(path)]

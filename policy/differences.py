@@ -32,11 +32,11 @@ class Difference:
         return f"{kind} {name}: {self.path} changed from {json.dumps(self.was)} to {json.dumps(self.now)}"
 
 
-def differences(found: Sequence[Step]) -> list[Difference]:
-    return [difference for step in found for difference in of_step(step)]
+def differences(changed_steps: Sequence[Step]) -> list[Difference]:
+    return [difference for step in changed_steps for difference in step_differences(step)]
 
 
-def of_step(step: Step) -> Iterator[Difference]:
+def step_differences(step: Step) -> Iterator[Difference]:
     old, new = step.get("old") or {}, step.get("new") or {}
     if step["op"] == "delete":
         yield Difference(step["urn"], "", None, None)
@@ -45,8 +45,8 @@ def of_step(step: Step) -> Iterator[Difference]:
     # Some providers return no inputs from a read. In that case, outputs with the same names show the change.
     outputs = {name: value for name, value in (old.get("outputs") or {}).items() if name in inputs}
     changes = chain(
-        compared(inputs, new.get("inputs") or {}, "", only=inputs),
-        compared(outputs, new.get("outputs") or {}, "", only=inputs),
+        compare(inputs, new.get("inputs") or {}, "", only=inputs),
+        compare(outputs, new.get("outputs") or {}, "", only=inputs),
     )
     seen = set()
     for path, was, now in changes:
@@ -55,23 +55,23 @@ def of_step(step: Step) -> Iterator[Difference]:
             yield Difference(step["urn"], path, was, now)
 
 
-def compared(old: Any, new: Any, path: str, only: Mapping[str, Any] | None = None) -> Iterator[tuple[str, Any, Any]]:
+def compare(old: Any, new: Any, path: str, only: Mapping[str, Any] | None = None) -> Iterator[tuple[str, Any, Any]]:
     """Yield (path, old value, new value) for each difference. `only` limits the top-level keys to compare."""
     if isinstance(old, Mapping) and isinstance(new, Mapping):
         for name in sorted(name for name in {*old, *new} if only is None or name in only):
-            yield from compared(old.get(name), new.get(name), f"{path}.{name}" if path else name)
+            yield from compare(old.get(name), new.get(name), f"{path}.{name}" if path else name)
     elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
         for index, (old_item, new_item) in enumerate(zip(old, new, strict=True)):
-            yield from compared(old_item, new_item, f"{path}[{index}]")
+            yield from compare(old_item, new_item, f"{path}[{index}]")
     elif old != new or isinstance(old, bool) is not isinstance(new, bool):
         yield path, old, new
 
 
-def real_state(exported: Mapping[str, Any], found: Sequence[Step]) -> dict[str, Any]:
+def real_state(exported: Mapping[str, Any], changed_steps: Sequence[Step]) -> dict[str, Any]:
     """Return the output of `pulumi stack export` as it would be after a refresh."""
     deployment = exported["deployment"]
-    deleted = {step["urn"] for step in found if step["op"] == "delete"}
-    updated = {step["urn"]: bags(step) for step in found}
+    deleted = {step["urn"] for step in changed_steps if step["op"] == "delete"}
+    updated = {step["urn"]: refreshed_properties(step) for step in changed_steps}
     resources = [
         {**resource, **updated.get(resource["urn"], {})}
         for resource in deployment.get("resources", ())  # The key is missing if the stack was never deployed.
@@ -80,7 +80,7 @@ def real_state(exported: Mapping[str, Any], found: Sequence[Step]) -> dict[str, 
     return {**exported, "deployment": {**deployment, "resources": resources}}
 
 
-def bags(step: Step) -> dict[str, Any]:
+def refreshed_properties(step: Step) -> dict[str, Any]:
     """Return a resource's inputs and outputs as the refresh read them."""
     state = step.get("new") or {}
     return {name: state[name] for name in ("inputs", "outputs") if name in state}

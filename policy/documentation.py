@@ -6,7 +6,7 @@ from types import ModuleType
 
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.policy.catalogue import GROUPS, rules_of
-from kube_ha.policy.declared import UNDECLARED
+from kube_ha.policy.declared import DEFAULT_SCENARIO
 from kube_ha.policy.rule import Rule, StackRule
 
 HEAD = f"""\
@@ -21,7 +21,7 @@ and your own resources: those of pulumi-aws, pulumi-azure-native and pulumi-gcp,
 workloads of pulumi-kubernetes.
 
 - **Level.** A mandatory violation stops the update. An advisory violation is reported under `advice`. The level depends
-  on the scenario that the control plane declares. Resources outside a kube-ha control plane use `{UNDECLARED}`.
+  on the scenario that the control plane declares. Resources outside a kube-ha control plane use `{DEFAULT_SCENARIO}`.
 - **Unknown values.** Some values are not known during a preview. A rule that needs such a value reports this under
   `advice`. With `CI=true`, a mandatory rule fails instead. Topology rules read the control plane's declaration
   (kube_ha/control_plane/declaration.py), which is always known. If a policy document is not known yet, the rule checks

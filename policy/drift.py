@@ -13,19 +13,19 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from kube_ha.places import project
+from kube_ha.places import find_project
 from kube_ha.policy.differences import differences, real_state, steps
 from kube_ha.toolchain import interruption
 
-REPOSITORY = project()
+REPOSITORY = find_project()
 
 
 def main(stack: str, folder: Path = REPOSITORY) -> int:
     """Print the drift report and return the exit status."""
     print(f"stack {stack}: reading the real resources …", file=sys.stderr, flush=True)
     try:
-        events = told(folder, "refresh", "--preview-only", "--json", "--stack", stack)
-        exported = told(folder, "stack", "export", "--stack", stack)
+        events = run_pulumi(folder, "refresh", "--preview-only", "--json", "--stack", stack)
+        exported = run_pulumi(folder, "stack", "export", "--stack", stack)
     except subprocess.CalledProcessError as error:
         print(f"stack {stack}: cannot read the resources:\n{error.stdout}{error.stderr}", file=sys.stderr)
         return 2
@@ -39,18 +39,18 @@ def main(stack: str, folder: Path = REPOSITORY) -> int:
         print(f"  {difference}", flush=True)
     if changes:
         print(f"To revert the changes, run `pulumi up --refresh --stack {stack}`.", flush=True)
-    compliant = judged(folder, real_state(json.loads(exported), changed_steps))
+    compliant = analyze_state(folder, real_state(json.loads(exported), changed_steps))
     return int(bool(changes) or not compliant)
 
 
-def told(folder: Path, *arguments: str) -> str:
+def run_pulumi(folder: Path, *arguments: str) -> str:
     """Run a pulumi command and return its output. A preview prints one JSON event per line."""
     environment = {**os.environ, "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true"}
     command = ["pulumi", "--non-interactive", *arguments]
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=True).stdout
 
 
-def judged(folder: Path, state: dict[str, Any]) -> bool:
+def analyze_state(folder: Path, state: dict[str, Any]) -> bool:
     """Run the policy pack on a state and print the result. Return whether all mandatory rules pass."""
     with tempfile.TemporaryDirectory() as scratch:
         path = Path(scratch) / "state.json"
@@ -62,7 +62,7 @@ def judged(folder: Path, state: dict[str, Any]) -> bool:
 
 
 if __name__ == "__main__":
-    interruption.end_in_one_line()
+    interruption.install_interrupt_hook()
     if len(sys.argv) != 2:
         sys.exit("usage: python -m kube_ha.policy.drift STACK")
     sys.exit(main(sys.argv[1]))

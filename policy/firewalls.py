@@ -24,7 +24,7 @@ FIREWALLS: Final = (
 )
 
 EVERY_PORT: Final = (0, 65535)
-EVERYBODY: Final = ("*", "any", "internet")
+ANY_SOURCE: Final = ("*", "any", "internet")
 """Azure's keywords for any source address."""
 SHORTEST_PREFIX: Final = {4: 8, 6: 16}
 """Shortest prefix that counts as restricted, by IP version. No single owner has a larger network, and two /1 ranges are
@@ -39,17 +39,17 @@ class Opening:
     ports: tuple[int, int]
     sources: Callable[[], Sequence[str]]
 
-    def has(self, port: int) -> bool:
+    def includes_port(self, port: int) -> bool:
         return self.ports[0] <= port <= self.ports[1]
 
-    def world(self) -> str:
+    def public_source(self) -> str:
         """Return the first source that covers most of the internet, or an empty string."""
         return next((source for source in self.sources() if is_world(source)), "")
 
 
 def is_world(source: str) -> bool:
     """Return whether a CIDR range or keyword covers most of the internet."""
-    if source.lower() in EVERYBODY:
+    if source.lower() in ANY_SOURCE:
         return True
     try:
         network = ip_network(source, strict=False)

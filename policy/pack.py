@@ -77,22 +77,22 @@ class Pack:
     def check_resource(self, rule: ResourceRule, args: ResourceValidationArgs, report: ReportViolation) -> None:
         # Pulumi passes every resource to every policy. Convert it only once, since that is slower than most rules.
         if not self.ancestry.has_seen(args.urn):
-            self.ancestry.see(of_resource(args))
+            self.ancestry.record(from_validation_args(args))
         if matches(args.resource_type, rule.types):
-            resource = replace(of_resource(args), component=self.ancestry.component(args.urn))
-            self.tell(rule, resource, rule.check(resource, rule.configured(args.get_config())), report)
+            resource = replace(from_validation_args(args), component=self.ancestry.component(args.urn))
+            self.report_findings(rule, resource, rule.check(resource, rule.configured(args.get_config())), report)
 
     def check_stack(self, rule: StackRule, args: StackValidationArgs, report: ReportViolation) -> None:
         stack = Stack(
             [
-                replace(of_stack(resource), component=self.ancestry.component(resource.urn))
+                replace(from_policy_resource(resource), component=self.ancestry.component(resource.urn))
                 for resource in args.resources
             ]
         )
-        for subject in stack.of(*rule.types):
-            self.tell(rule, subject, rule.check(subject, stack, rule.configured(args.get_config())), report)
+        for subject in stack.of_type(*rule.types):
+            self.report_findings(rule, subject, rule.check(subject, stack, rule.configured(args.get_config())), report)
 
-    def tell(self, rule: Rule, resource: Resource, findings: Iterator[str], report: ReportViolation) -> None:
+    def report_findings(self, rule: Rule, resource: Resource, findings: Iterator[str], report: ReportViolation) -> None:
         judgement = judge(rule, findings, self.ancestry.scenario(resource.urn), strict=self.strict)
         for violation in judgement.violations:
             report(violation, resource.urn)
@@ -109,7 +109,7 @@ class Pack:
                 report(line, urn)
 
 
-def strict_here(environ: Mapping[str, str] = os.environ) -> bool:
+def is_strict(environ: Mapping[str, str] = os.environ) -> bool:
     """Return whether unknown values fail mandatory rules. They do in CI, where advice usually goes unread."""
     return environ.get("CI", "").lower() == "true"
 
@@ -124,25 +124,25 @@ def framework(rule: Rule) -> PolicyComplianceFramework | None:
     )
 
 
-def of_resource(args: ResourceValidationArgs) -> Resource:
+def from_validation_args(args: ResourceValidationArgs) -> Resource:
     """Convert a resource before its creation. The properties are its inputs."""
     return Resource(
         type=args.resource_type,
         name=args.name,
         urn=args.urn,
-        properties=Properties(known(args.props)),
+        properties=Properties(mark_unknowns(args.props)),
         protect=args.opts.protect,
         parent=args.opts.parent or "",
     )
 
 
-def of_stack(resource: PolicyResource) -> Resource:
+def from_policy_resource(resource: PolicyResource) -> Resource:
     """Convert a resource after the program has run. The properties are its outputs."""
     return Resource(
         type=resource.resource_type,
         name=resource.name,
         urn=resource.urn,
-        properties=Properties(known(resource.props)),
+        properties=Properties(mark_unknowns(resource.props)),
         protect=resource.opts.protect,
         parent=resource.parent.urn if resource.parent else "",
         dependencies={
@@ -151,17 +151,17 @@ def of_stack(resource: PolicyResource) -> Resource:
     )
 
 
-def known(value: Any) -> Any:
+def mark_unknowns(value: Any) -> Any:
     """Copy the SDK's properties, replacing unknown values with UNKNOWN. The SDK raises an error when it reads them."""
     if isinstance(value, Mapping):
-        return {key: at(value, key) for key in value}
+        return {key: read_item(value, key) for key in value}
     if isinstance(value, Sequence) and not isinstance(value, str):
-        return [at(value, index) for index in range(len(value))]
+        return [read_item(value, index) for index in range(len(value))]
     return value
 
 
-def at(container: Any, key: Any) -> Any:
+def read_item(container: Any, key: Any) -> Any:
     try:
-        return known(container[key])
+        return mark_unknowns(container[key])
     except UnknownValueError:
         return UNKNOWN

@@ -34,7 +34,7 @@ class Properties:
     values: Mapping[str, Any]
     path: str = ""
 
-    def named(self, path: str) -> str:
+    def full_path(self, path: str) -> str:
         return f"{self.path}.{path}" if self.path else path
 
     def has(self, path: str) -> bool:
@@ -52,7 +52,7 @@ class Properties:
                 return None
             current = current.get(part)
             if current is UNKNOWN:
-                raise UndecidedError(self.named(path))
+                raise UndecidedError(self.full_path(path))
         return current
 
     def text(self, path: str) -> str:
@@ -81,7 +81,7 @@ class Properties:
     def group(self, path: str) -> "Properties":
         """Return the nested properties, which are empty if the path is missing."""
         value = self.any(path)
-        return Properties(value if isinstance(value, Mapping) else {}, self.named(path))
+        return Properties(value if isinstance(value, Mapping) else {}, self.full_path(path))
 
     def items(self, path: str) -> Sequence[Any]:
         """Return the list, or an empty sequence. All items must be known."""
@@ -89,7 +89,7 @@ class Properties:
         if isinstance(value, str) or not isinstance(value, Sequence):
             return ()
         if UNKNOWN in value:
-            raise UndecidedError(self.named(path))
+            raise UndecidedError(self.full_path(path))
         return value
 
     def texts(self, path: str) -> Sequence[str]:
@@ -103,4 +103,4 @@ class Properties:
         """Yield the objects in a list as nested properties."""
         for index, item in enumerate(self.items(path)):
             if isinstance(item, Mapping):
-                yield Properties(item, self.named(f"{path}[{index}]"))
+                yield Properties(item, self.full_path(f"{path}[{index}]"))

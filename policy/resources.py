@@ -76,13 +76,13 @@ class Resource:
 class Stack:
     resources: Sequence[Resource]
 
-    def of(self, *patterns: str) -> Iterator[Resource]:
+    def of_type(self, *patterns: str) -> Iterator[Resource]:
         return (resource for resource in self.resources if resource.is_a(*patterns))
 
     def inside(self, component: Resource, *patterns: str) -> Iterator[Resource]:
         """Yield the resources of these types that are descendants of a component."""
         parents = {resource.urn: resource.parent for resource in self.resources}
-        for resource in self.of(*patterns):
+        for resource in self.of_type(*patterns):
             ancestor = resource.parent
             while ancestor and ancestor != component.urn:
                 ancestor = parents.get(ancestor, "")
@@ -97,11 +97,11 @@ class Stack:
             if name == path.split(".", maxsplit=1)[0]
             for urn in source_urns
         }
-        return (source for source in self.of(*patterns) if source.urn in urns)
+        return (source for source in self.of_type(*patterns) if source.urn in urns)
 
-    def about(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
+    def referring_to(self, subject: Resource, path: str, *patterns: str) -> Iterator[Resource]:
         """Yield the resources of these types whose property refers to `subject`, by dependency, name or ID."""
-        for resource in self.of(*patterns):
+        for resource in self.of_type(*patterns):
             if subject.urn in resource.dependencies.get(path, ()):
                 yield resource
             elif not resource.dependencies.get(path):

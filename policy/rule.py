@@ -82,17 +82,17 @@ class Rule:
     def defaults(self) -> dict[str, Any]:
         return {name: schema["default"] for name, schema in self.schema.items()}
 
-    def configured(self, given: Config) -> dict[str, Any]:
+    def configured(self, overrides: Config) -> dict[str, Any]:
         """Return the settings with defaults filled in.
 
         Raises:
             ValueError: A setting is unknown.
         """
-        unknown = sorted(set(given) - set(self.schema))
+        unknown = sorted(set(overrides) - set(self.schema))
         if unknown:
             accepted = ", ".join(sorted(self.schema)) or "none"
             raise ValueError(f"policy {self.name} has no setting {', '.join(unknown)}; accepted: {accepted}")
-        return {**self.defaults, **given}
+        return {**self.defaults, **overrides}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -109,17 +109,17 @@ class StackRule(Rule):
     check: StackCheck
 
 
-def resource_rule(**facts: Any) -> Callable[[ResourceCheck], ResourceRule]:
+def resource_rule(**fields: Any) -> Callable[[ResourceCheck], ResourceRule]:
     """Turn a function into a rule. The function's name is the rule's name, and its docstring is the description.
 
     The keyword arguments are fields of `Rule`.
     """
-    return lambda check: ResourceRule(**identity(check), **facts, check=check)
+    return lambda check: ResourceRule(**identity(check), **fields, check=check)
 
 
-def stack_rule(**facts: Any) -> Callable[[StackCheck], StackRule]:
+def stack_rule(**fields: Any) -> Callable[[StackCheck], StackRule]:
     """Turn a function that also takes the stack into a rule, as `resource_rule` does."""
-    return lambda check: StackRule(**identity(check), **facts, check=check)
+    return lambda check: StackRule(**identity(check), **fields, check=check)
 
 
 def identity(check: Callable[..., Iterator[str]]) -> dict[str, Any]:

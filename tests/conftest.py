@@ -65,7 +65,7 @@ def api(api_server: Any) -> Any:
 @pytest.fixture(scope="session")
 def emulator(tmp_path_factory: pytest.TempPathFactory) -> Generator[str]:
     """An emulated AWS in a process of its own; its URL."""
-    from kube_ha.offline.rehearsal import emulation
+    from tests.emulation.runs import emulation
 
     with emulation.emulator(tmp_path_factory.mktemp("emulator") / "log") as url:
         yield url

@@ -11,7 +11,7 @@ from ipaddress import IPv4Network
 from itertools import islice
 from typing import Final
 
-from kube_ha.control_plane.numbering import in_order
+from kube_ha.control_plane.numbering import assign_addresses
 from kube_ha.control_plane.topology import Topology
 
 ZONE_PREFIX: Final = 20
@@ -57,4 +57,4 @@ def reserved(private: IPv4Network) -> IPv4Network:
 
 def members(reserved: Mapping[str, IPv4Network], topology: Topology) -> Mapping[str, str]:
     """Assign each etcd member the next address in its zone's reserved range."""
-    return in_order(topology.members, reserved)
+    return assign_addresses(topology.members, reserved)

@@ -26,11 +26,11 @@ class Alarm:
     period: int = MINUTE
     missing: str = "breaching"
     """CloudWatch's treatment of missing data."""
-    says: str
+    description: str
 
 
 @dataclass(frozen=True, kw_only=True)
-class Excess(Alarm):
+class NonZeroAlarm(Alarm):
     """An alarm on a metric that should be zero. Missing data counts as zero."""
 
     statistic: str = "Maximum"
@@ -40,7 +40,7 @@ class Excess(Alarm):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Share:
+class RatioAlarm:
     """An alarm on the ratio of two metrics, `part` divided by `whole`."""
 
     namespace: str
@@ -50,10 +50,12 @@ class Share:
     above: float
     seconds: int
     """Length of the evaluation window. The maximum is one week."""
-    says: str
+    description: str
 
 
-def topic(name: str, key_arn: pulumi.Input[str], emails: Sequence[str], opts: pulumi.ResourceOptions) -> sns.Topic:
+def create_topic(
+    name: str, key_arn: pulumi.Input[str], emails: Sequence[str], opts: pulumi.ResourceOptions
+) -> sns.Topic:
     """Create the SNS topic for alarms. Each recipient must confirm the subscription by email."""
     sns_topic = sns.Topic(name, kms_master_key_id=key_arn, opts=opts)
     for email in emails:
@@ -67,7 +69,7 @@ def topic(name: str, key_arn: pulumi.Input[str], emails: Sequence[str], opts: pu
     return sns_topic
 
 
-def make(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
+def create_alarm(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
     """Create an alarm that notifies the topic when it fires and when it resolves."""
     return MetricAlarm(
         name,
@@ -80,14 +82,16 @@ def make(name: str, alarm: Alarm, topic_arn: pulumi.Input[str], opts: pulumi.Res
         period=alarm.period,
         evaluation_periods=alarm.minutes * MINUTE // alarm.period,
         treat_missing_data=alarm.missing,
-        alarm_description=alarm.says,
+        alarm_description=alarm.description,
         alarm_actions=[topic_arn],
         ok_actions=[topic_arn],
         opts=opts,
     )
 
 
-def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions) -> MetricAlarm:
+def create_ratio_alarm(
+    name: str, share: RatioAlarm, topic_arn: pulumi.Input[str], opts: pulumi.ResourceOptions
+) -> MetricAlarm:
     """Create an alarm on a ratio. Each evaluation covers the whole window."""
 
     def sum_query(name: str, metric: str) -> cloudwatch.MetricAlarmMetricQueryArgs:
@@ -114,25 +118,27 @@ def make_share(name: str, share: Share, topic_arn: pulumi.Input[str], opts: pulu
         threshold=share.above,
         evaluation_periods=1,
         treat_missing_data="notBreaching",
-        alarm_description=share.says,
+        alarm_description=share.description,
         alarm_actions=[topic_arn],
         ok_actions=[topic_arn],
         opts=opts,
     )
 
 
-def dashboard(name: str, region: str, shown: Mapping[str, list[list[Any]]], opts: pulumi.ResourceOptions) -> None:
-    widgets = [graph(region, title, metrics, position) for position, (title, metrics) in enumerate(shown.items())]
+def create_dashboard(
+    name: str, region: str, graphs: Mapping[str, list[list[Any]]], opts: pulumi.ResourceOptions
+) -> None:
+    widgets = [graph(region, title, metrics, position) for position, (title, metrics) in enumerate(graphs.items())]
     body = pulumi.Output.json_dumps({"widgets": widgets})
     cloudwatch.Dashboard(name, dashboard_name=name, dashboard_body=body, opts=opts)
 
 
-def graph(region: str, title: str, metrics: list[list[Any]], place: int) -> dict[str, Any]:
+def graph(region: str, title: str, metrics: list[list[Any]], position: int) -> dict[str, Any]:
     """Return a dashboard widget. Widgets are laid out two per row, in order of `position`."""
     return {
         "type": "metric",
-        "x": 12 * (place % 2),
-        "y": 6 * (place // 2),
+        "x": 12 * (position % 2),
+        "y": 6 * (position // 2),
         "width": 12,
         "height": 6,
         "properties": {"title": title, "region": region, "metrics": metrics, "stat": "Minimum", "period": MINUTE},

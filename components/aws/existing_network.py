@@ -8,7 +8,7 @@ import pulumi
 from pulumi_aws import ec2
 
 from kube_ha.components.aws import addresses, policies
-from kube_ha.components.aws.network import reserve
+from kube_ha.components.aws.network import reserve_member_addresses
 from kube_ha.components.base import IncompleteNetworkError
 from kube_ha.components.inputs import ASSUMED_RANGE
 from kube_ha.components.platform_spec import UNKNOWN
@@ -30,8 +30,8 @@ class Subnet:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Found:
-    named: ExistingNetworkSettings
+class NetworkInfo:
+    settings: ExistingNetworkSettings
     range: IPv4Network
     private: Mapping[str, Subnet]
     """Map from zone to private subnet, for the stack's zones."""
@@ -42,51 +42,55 @@ class Found:
         return {zone: subnet.reserved for zone, subnet in self.private.items()}
 
 
-def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Found:
+def look_up_network(settings: Settings, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> NetworkInfo:
     """Look up the existing network in AWS.
 
     Raises:
         SettingsError: A subnet is in the wrong zone or VPC or is too small, or address ranges overlap.
     """
     ranges = {"podCidr": settings.network.pod_cidr, "serviceCidr": settings.network.service_cidr}
-    vpc = range_of(named, ranges, opts)
-    private = {zone: subnet_of(zone, named, opts) for zone in settings.chosen_zones}
-    return Found(named=named, range=vpc, private=private)
+    vpc = vpc_range(existing, ranges, opts)
+    private = {zone: look_up_subnet(zone, existing, opts) for zone in settings.chosen_zones}
+    return NetworkInfo(settings=existing, range=vpc, private=private)
 
 
-def assumed(settings: Settings, named: ExistingNetworkSettings) -> Found:
+def placeholder_network(settings: Settings, existing: ExistingNetworkSettings) -> NetworkInfo:
     """Return a typical network, for a preview that cannot look up the real network."""
     private = {
-        zone: Subnet(named.private_subnets[zone], block, f"rtb-{UNKNOWN}-{zone}", f"arn:aws:ec2:::{UNKNOWN}-{zone}")
+        zone: Subnet(existing.private_subnets[zone], block, f"rtb-{UNKNOWN}-{zone}", f"arn:aws:ec2:::{UNKNOWN}-{zone}")
         for zone, block in zip(settings.chosen_zones, ASSUMED_RANGE.subnets(new_prefix=20), strict=False)
     }
-    return Found(named=named, range=ASSUMED_RANGE, private=private)
+    return NetworkInfo(settings=existing, range=ASSUMED_RANGE, private=private)
 
 
-def range_of(
-    named: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
+def vpc_range(
+    existing: ExistingNetworkSettings, others: Mapping[str, IPv4Network], opts: pulumi.InvokeOptions
 ) -> IPv4Network:
     """Return the VPC's address range. `others` maps setting names to the cluster's other ranges.
 
     Raises:
         SettingsError: One of the other ranges overlaps the VPC.
     """
-    vpc = IPv4Network(ec2.get_vpc(id=named.vpc, opts=opts).cidr_block)
+    vpc = IPv4Network(ec2.get_vpc(id=existing.vpc, opts=opts).cidr_block)
     for name, other in others.items():
         if other.overlaps(vpc):
-            raise SettingsError(f"kube-ha:network.{name}: {other} overlaps {vpc} of {named.vpc}; choose another range.")
+            raise SettingsError(
+                f"kube-ha:network.{name}: {other} overlaps {vpc} of {existing.vpc}; choose another range."
+            )
     return vpc
 
 
-def described(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> tuple[str, ec2.GetSubnetResult]:
+def describe_subnet(
+    zone: str, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+) -> tuple[str, ec2.GetSubnetResult]:
     """Look up a zone's private subnet. Return the name of its setting and AWS's description.
 
     Raises:
         SettingsError: The subnet is in another zone or VPC.
     """
     setting = f"kube-ha:network.existing.privateSubnets.{zone}"
-    result = ec2.get_subnet(id=named.private_subnets[zone], opts=opts)
-    if (result.vpc_id, result.availability_zone) != (named.vpc, zone):
+    result = ec2.get_subnet(id=existing.private_subnets[zone], opts=opts)
+    if (result.vpc_id, result.availability_zone) != (existing.vpc, zone):
         raise SettingsError(
             f"{setting}: {result.id} is in {result.availability_zone} of {result.vpc_id}; choose a subnet in this"
             " zone and VPC."
@@ -94,13 +98,13 @@ def described(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOpti
     return setting, result
 
 
-def subnet_of(zone: str, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Subnet:
+def look_up_subnet(zone: str, existing: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Subnet:
     """Return a zone's private subnet with its route table.
 
     Raises:
         SettingsError: The subnet is in another zone or VPC, has no route table, or is too small for etcd members.
     """
-    setting, result = described(zone, named, opts)
+    setting, result = describe_subnet(zone, existing, opts)
     try:
         table = ec2.get_route_table(subnet_id=result.id, opts=opts)
     except Exception as error:  # The SDK raises no more specific exception.
@@ -125,20 +129,20 @@ class ExistingNetwork(pulumi.ComponentResource):
     route_tables: Sequence[pulumi.Output[str]]
     groundwork: Sequence[pulumi.Resource]
 
-    def __init__(self, name: str, found: Found, opts: pulumi.ResourceOptions | None = None) -> None:
+    def __init__(self, name: str, network: NetworkInfo, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:ExistingNetwork", name, None, opts)
         child = pulumi.ResourceOptions(parent=self)
-        self.vpc_id = pulumi.Output.from_input(found.named.vpc)
-        self.machines_cidr = str(found.range)
-        self.private_subnets = {zone: pulumi.Output.from_input(subnet.id) for zone, subnet in found.private.items()}
+        self.vpc_id = pulumi.Output.from_input(network.settings.vpc)
+        self.machines_cidr = str(network.range)
+        self.private_subnets = {zone: pulumi.Output.from_input(subnet.id) for zone, subnet in network.private.items()}
         self.public_subnets = {
-            zone: pulumi.Output.from_input(subnet) for zone, subnet in found.named.public_subnets.items()
+            zone: pulumi.Output.from_input(subnet) for zone, subnet in network.settings.public_subnets.items()
         }
-        tables = {subnet.table_id: subnet.table_arn for subnet in found.private.values()}
+        tables = {subnet.table_id: subnet.table_arn for subnet in network.private.values()}
         self.route_tables = [pulumi.Output.from_input(arn) for arn in tables.values()]
         self.groundwork = [
-            reserve(name, zone, private_subnet.id, private_subnet.reserved, child)
-            for zone, private_subnet in found.private.items()
+            reserve_member_addresses(name, zone, private_subnet.id, private_subnet.reserved, child)
+            for zone, private_subnet in network.private.items()
         ]
         # Machines use these tags to find the route tables for their pod routes.
         tags = {policies.CLUSTER_TAG: name, policies.PODS_TAG: "routed"}

@@ -12,7 +12,7 @@ from kube_ha.components.base import ControlPlane, ControlPlaneArgs, check_accoun
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 
-OURS: Final = frozenset({"region", "default_tags"})
+MANAGED_ARGUMENTS: Final = frozenset({"region", "default_tags"})
 """Provider arguments that come from `kube-ha:region` and `kube-ha:tags`."""
 
 
@@ -27,26 +27,26 @@ class ControlPlaneOnAws(ControlPlane):
         provider = providers.callers_provider(opts, "aws")
         provider_region = region
         if provider is None:
-            self.said = provider_settings.chosen("aws", aws.ProviderArgs, OURS)
+            self.provider_arguments = provider_settings.configured_arguments("aws", aws.ProviderArgs, MANAGED_ARGUMENTS)
             """The provider's other arguments, such as `profile` and `assume_roles`."""
             default_tags = aws.ProviderDefaultTagsArgs(tags=tags)
             provider = aws.Provider(
-                name, region=region, default_tags=default_tags, **self.said, opts=provider_options(args)
+                name, region=region, default_tags=default_tags, **self.provider_arguments, opts=provider_options(args)
             )
             extra_options = pulumi.ResourceOptions(providers={"aws": provider})
         else:
             config = providers.config_of(provider)
-            self.said = config.arguments(aws.ProviderArgs, OURS)
+            self.provider_arguments = config.arguments(aws.ProviderArgs, MANAGED_ARGUMENTS)
             provider_region = config.values.get("region", "")
             extra_options = pulumi.ResourceOptions(
                 transformations=[providers.default_tags(tags, "tags", takes_default_tags)]
             )
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
-        self.frugal = self.topology.scenario is Scenario.DEVELOPMENT
-        self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
-        self.account = aws.get_caller_identity(opts=self.asking).account_id
+        self.is_development = self.topology.scenario is Scenario.DEVELOPMENT
+        self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)
+        self.account = aws.get_caller_identity(opts=self.invoke_options).account_id
         check_account(name, args, self.account)
-        self.partition = aws.get_partition(opts=self.asking).partition
+        self.partition = aws.get_partition(opts=self.invoke_options).partition
         provider_region = provider_region or self.region_of_profile()
         if provider_region != region:
             raise pulumi.RunError(
@@ -56,16 +56,16 @@ class ControlPlaneOnAws(ControlPlane):
 
     def region_of_profile(self) -> str:
         """Return the region of a provider that takes it from the AWS configuration files."""
-        return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.asking).value["region"])
+        return str(pulumi.runtime.invoke("aws:index/getRegion:getRegion", {}, self.invoke_options).value["region"])
 
-    def make_key(self) -> Key:
+    def create_key(self) -> Key:
         return Key(
             self.name,
             KeyArgs(
                 partition=self.partition,
                 region=self.settings.region,
                 account=self.account,
-                outlives_the_stack=not self.frugal,
+                outlives_the_stack=not self.is_development,
             ),
             opts=self.child,
         )

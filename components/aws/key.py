@@ -33,7 +33,7 @@ class Key(pulumi.ComponentResource):
             description=f"kube-ha: volumes, secrets and snapshots of {name}",
             enable_key_rotation=True,
             deletion_window_in_days=DELETION_DAYS,
-            policy=pulumi.Output.json_dumps(policies.key(args.partition, args.region, args.account)),
+            policy=pulumi.Output.json_dumps(policies.key_policy(args.partition, args.region, args.account)),
             opts=pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=args.outlives_the_stack),
         )
         kms.Alias(

@@ -14,7 +14,7 @@ MONITORING: Final = ec2.LaunchTemplateMonitoringArgs(enabled=True)
 
 
 @dataclass(frozen=True, kw_only=True)
-class Launched:
+class LaunchArgs:
     """Inputs that the Auto Scaling groups of all machine roles share."""
 
     cluster: str
@@ -28,18 +28,18 @@ class Launched:
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
     """The user's tags. A provider's default tags do not apply to instances that a group launches."""
-    needs: Sequence[pulumi.Resource]
+    depends_on: Sequence[pulumi.Resource]
     """Resources that must exist before the first machine. Children do not inherit a component's dependencies."""
 
 
-def template(
+def create_launch_template(
     name: str,
-    args: Launched,
+    args: LaunchArgs,
     *,
     root_gib: int,
     tags: Mapping[str, pulumi.Input[str]],
     launched_tags: Callable[[str], Mapping[str, pulumi.Input[str]]],
-    shows_tags: bool = False,
+    tags_in_metadata: bool = False,
     machine_type: str | None = None,
     opts: pulumi.ResourceOptions,
 ) -> ec2.LaunchTemplate:
@@ -59,16 +59,16 @@ def template(
         user_data=args.user_data.apply(lambda text: b64encode(text.encode()).decode()),
         update_default_version=True,
         instance_initiated_shutdown_behavior="terminate",
-        metadata_options=metadata(tags=shows_tags),
+        metadata_options=metadata(tags=tags_in_metadata),
         monitoring=MONITORING,
         block_device_mappings=[root_volume(root_gib, args.key_arn)],
-        tag_specifications=tagged(launched_tags),
+        tag_specifications=tag_specifications(launched_tags),
         tags=tags,
         opts=opts,
     )
 
 
-def tagged(
+def tag_specifications(
     launched_tags: Callable[[str], Mapping[str, pulumi.Input[str]]],
 ) -> list[ec2.LaunchTemplateTagSpecificationArgs]:
     return [

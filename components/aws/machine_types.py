@@ -7,7 +7,15 @@ from typing import Final
 import pulumi
 from pulumi_aws import ec2, ssm
 
-from kube_ha.components.aws.sizes import DEFAULTS, LEAST_MIB, LEAST_NODE_MIB, LEAST_WORKER_MIB, best, lacking, missing
+from kube_ha.components.aws.sizes import (
+    DEFAULT_TYPES,
+    MIN_MEMORY_MIB,
+    MIN_NODE_MEMORY_MIB,
+    MIN_WORKER_MEMORY_MIB,
+    first_available,
+    unavailable_message,
+    zones_without_types,
+)
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.node.boot.machine import Role
@@ -32,7 +40,7 @@ class MachineType:
     """Debian's name for the architecture."""
 
 
-def of_roles(
+def types_for_roles(
     settings: MachineSettings,
     scenario: Scenario,
     roles: Sequence[Role],
@@ -47,18 +55,18 @@ def of_roles(
     configured = {role: getattr(settings, ATTRIBUTE[role]) for role in roles}
     with_volume = Role.MEMBER if Role.MEMBER in roles else Role.MASTER
     info = {
-        role: described_type(name, role, opts, has_volume=role is with_volume)
+        role: look_up_type(name, role, opts, has_volume=role is with_volume)
         for role, name in configured.items()
         if name
     }
     architecture = next((item.architecture for item in info.values()), next(iter(ARCHITECTURES.values())))
     candidates = {
-        role: (configured[role],) if configured[role] else DEFAULTS[architecture][scenario, role] for role in roles
+        role: (configured[role],) if configured[role] else DEFAULT_TYPES[architecture][scenario, role] for role in roles
     }
-    offers = offered({name for names in candidates.values() for name in names}, zones, opts)
+    offers = zone_offerings({name for names in candidates.values() for name in names}, zones, opts)
     chosen = {}
     for role, names in candidates.items():
-        name = everywhere(f"kube-ha:machines.{SETTING[role]}", names, zones, offers)
+        name = best_type_in_all_zones(f"kube-ha:machines.{SETTING[role]}", names, zones, offers)
         chosen[role] = info.get(role, MachineType(name, architecture))
     if others := [role for role, item in chosen.items() if item.architecture != architecture]:
         mismatched = chosen[others[0]]
@@ -69,33 +77,36 @@ def of_roles(
     return chosen
 
 
-def everywhere(setting: str, names: Sequence[str], zones: Sequence[str], offers: Mapping[str, set[str]]) -> str:
+def best_type_in_all_zones(
+    setting: str, names: Sequence[str], zones: Sequence[str], offers: Mapping[str, set[str]]
+) -> str:
     """Return the best instance type that all zones offer.
 
     Raises:
         SettingsError: No type is offered in all zones.
     """
-    name = best(names, zones, offers)
+    name = first_available(names, zones, offers)
     if name is None:
         raise SettingsError(
-            f"{setting}: {missing(names, zones, offers)}; set a type that all of the stack's zones offer, or"
+            f"{setting}: {unavailable_message(names, zones, offers)}; set a type that all of the stack's zones"
+            " offer, or"
             " change kube-ha:zones."
         )
     return name
 
 
-def described_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_volume: bool) -> MachineType:
+def look_up_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_volume: bool) -> MachineType:
     """Look up and validate a configured instance type.
 
     Raises:
         SettingsError: The type has too little memory, lacks NVMe for the etcd volume, or cannot run Debian.
     """
     info = ec2.get_instance_type(instance_type=name, opts=opts)
-    if info.memory_size < LEAST_MIB[role]:
+    if info.memory_size < MIN_MEMORY_MIB[role]:
         machine = "a control plane node" if role is Role.MASTER else "an etcd member"
         raise SettingsError(
             f"kube-ha:machines.{SETTING[role]}: {name} has {info.memory_size} MiB of memory; {machine} needs "
-            f"{LEAST_MIB[role]} MiB or more."
+            f"{MIN_MEMORY_MIB[role]} MiB or more."
         )
     if has_volume and info.ebs_nvme_support == "unsupported":
         raise SettingsError(
@@ -111,7 +122,7 @@ def described_type(name: str, role: Role, opts: pulumi.InvokeOptions, *, has_vol
     return MachineType(name, ARCHITECTURES[aws_architecture])
 
 
-def offered(names: Collection[str], zones: Sequence[str], opts: pulumi.InvokeOptions) -> Mapping[str, set[str]]:
+def zone_offerings(names: Collection[str], zones: Sequence[str], opts: pulumi.InvokeOptions) -> Mapping[str, set[str]]:
     """Return a map from instance type to the zones that offer it."""
     offerings = ec2.get_instance_type_offerings(
         location_type="availability-zone",
@@ -132,7 +143,7 @@ def newest_image(machine_type: MachineType, opts: pulumi.InvokeOptions) -> pulum
     return ssm.get_parameter_output(name=name, opts=opts).value
 
 
-def of_nodes(
+def type_for_eks_nodes(
     names: Sequence[str], zones: Sequence[str], opts: pulumi.InvokeOptions, setting: str = "nodes.type"
 ) -> MachineType:
     """Return the best instance type for EKS nodes that all zones offer. Both architectures are supported.
@@ -140,17 +151,17 @@ def of_nodes(
     Raises:
         SettingsError: No type is offered in all zones, or the type has too little memory for a node.
     """
-    name = everywhere(f"kube-ha:{setting}", names, zones, offered(names, zones, opts))
+    name = best_type_in_all_zones(f"kube-ha:{setting}", names, zones, zone_offerings(names, zones, opts))
     info = ec2.get_instance_type(instance_type=name, opts=opts)
-    if info.memory_size < LEAST_NODE_MIB:
+    if info.memory_size < MIN_NODE_MEMORY_MIB:
         raise SettingsError(
-            f"kube-ha:{setting}: {name} has {info.memory_size} MiB of memory; a node needs {LEAST_NODE_MIB} MiB "
+            f"kube-ha:{setting}: {name} has {info.memory_size} MiB of memory; a node needs {MIN_NODE_MEMORY_MIB} MiB "
             "or more."
         )
     return MachineType(name, "arm64" if "arm64" in info.supported_architectures else "amd64")
 
 
-def of_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) -> Sequence[MachineType]:
+def types_for_node_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) -> Sequence[MachineType]:
     """Return an EKS node pool's instance types. If it sets none, return the best available type in `default`.
 
     Raises:
@@ -158,8 +169,8 @@ def of_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) 
     """
     setting = f"{pool.setting}.types"
     if not pool.types:
-        return [of_nodes(default, pool.zones, opts, setting)]
-    types = [of_nodes([name], pool.zones, opts, setting) for name in pool.types]
+        return [type_for_eks_nodes(default, pool.zones, opts, setting)]
+    types = [type_for_eks_nodes([name], pool.zones, opts, setting) for name in pool.types]
     if mismatched := [item for item in types if item.architecture != types[0].architecture]:
         raise SettingsError(
             f"kube-ha:{setting}: {mismatched[0].name} is {mismatched[0].architecture}, but {types[0].name} is"
@@ -168,7 +179,7 @@ def of_pool(pool: NodePool, default: Sequence[str], opts: pulumi.InvokeOptions) 
     return types
 
 
-def of_workers(
+def types_for_workers(
     setting: str, names: Sequence[str], architecture: str, zones: Sequence[str], opts: pulumi.InvokeOptions
 ) -> Sequence[str]:
     """Return those instance types of a worker group that at least one of its zones offers.
@@ -177,8 +188,8 @@ def of_workers(
         SettingsError: A zone offers none of the types, or a type has too little memory or differs in architecture from
             the control plane nodes, whose binaries the workers run.
     """
-    offers = offered(names, zones, opts)
-    if uncovered := lacking(names, zones, offers):
+    offers = zone_offerings(names, zones, opts)
+    if uncovered := zones_without_types(names, zones, offers):
         raise SettingsError(
             f"{setting}: {', '.join(uncovered)} does not offer {' or '.join(names)}; add a type that is offered"
             " there, or choose other zones."
@@ -187,9 +198,9 @@ def of_workers(
     available = [name for name in names if offers[name]]
     for name in available:
         info = ec2.get_instance_type(instance_type=name, opts=opts)
-        if info.memory_size < LEAST_WORKER_MIB:
+        if info.memory_size < MIN_WORKER_MEMORY_MIB:
             raise SettingsError(
-                f"{setting}: {name} has {info.memory_size} MiB of memory; a worker needs {LEAST_WORKER_MIB} MiB or"
+                f"{setting}: {name} has {info.memory_size} MiB of memory; a worker needs {MIN_WORKER_MEMORY_MIB} MiB or"
                 " more."
             )
         if architecture not in {ARCHITECTURES.get(item) for item in info.supported_architectures}:

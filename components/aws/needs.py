@@ -9,12 +9,12 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from kube_ha.components.aws import endpoints, prices
-from kube_ha.components.aws.managed.levers import LEVERS
-from kube_ha.components.aws.sizes import DEFAULTS, ROOT_GIB, VOLUME_GIB, WORKER_GIB, WORKERS
+from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.aws.sizes import DEFAULT_TYPES, DEFAULT_WORKER_TYPES, ROOT_GIB, VOLUME_GIB, WORKER_GIB
 from kube_ha.components.registry import Management
 from kube_ha.control_plane import machine_groups
 from kube_ha.control_plane.bill import Bill, Item
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.control_plane.secret_readers import readers
@@ -24,12 +24,12 @@ from kube_ha.settings.stack import Settings
 NODE_GIB: Final = 50
 """Disk size of an EKS node. Must equal `ROOT_GIB` in components/aws/managed/node_group.py."""
 
-SETTINGS: Final = {Role.MASTER: "machines.masterType", Role.MEMBER: "machines.memberType"}
-NODES: Final = "nodes.type"
+TYPE_SETTINGS: Final = {Role.MASTER: "machines.masterType", Role.MEMBER: "machines.memberType"}
+NODE_TYPE_SETTING: Final = "nodes.type"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Needs:
+class Requirements:
     machines: Mapping[str, int]
     """Instance type → number of on-demand instances."""
     spot: Mapping[str, int] = field(default_factory=dict)
@@ -49,18 +49,23 @@ class Needs:
     """EKS control plane tier, or None for a self-managed control plane."""
 
 
-def types(settings: Settings) -> Mapping[str, Sequence[str]]:
+def candidate_types(settings: Settings) -> Mapping[str, Sequence[str]]:
     """Return each instance type setting with its candidate types, best first.
 
     The stack uses the first candidate that all of its zones offer.
     """
     if settings.control_plane is Management.MANAGED:
-        return {NODES: [settings.nodes.type] if settings.nodes.type else LEVERS[settings.scenario].node_types}
+        return {
+            NODE_TYPE_SETTING: [settings.nodes.type]
+            if settings.nodes.type
+            else AVAILABILITY_SETTINGS[settings.scenario].node_types
+        }
     configured = {Role.MASTER: settings.machines.master_type, Role.MEMBER: settings.machines.member_type}
     roles = (Role.MASTER, Role.MEMBER) if settings.topology.external_etcd else (Role.MASTER,)
-    defaults = next(iter(DEFAULTS.values()))
+    defaults = next(iter(DEFAULT_TYPES.values()))
     return {
-        SETTINGS[role]: [name] if (name := configured[role]) else defaults[settings.scenario, role] for role in roles
+        TYPE_SETTINGS[role]: [name] if (name := configured[role]) else defaults[settings.scenario, role]
+        for role in roles
     }
 
 
@@ -71,32 +76,34 @@ def pool_types(settings: Settings) -> Iterator[tuple[str, Sequence[str], Sequenc
     """
     for pool in node_pools(settings) if settings.control_plane is Management.MANAGED else ():
         configured: list[Sequence[str]] = [(name,) for name in pool.types]
-        for names in configured or [LEVERS[settings.scenario].node_types]:
+        for names in configured or [AVAILABILITY_SETTINGS[settings.scenario].node_types]:
             yield f"{pool.setting}.types", names, pool.zones
 
 
-def types_of_workers(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
+def worker_types(settings: Settings) -> Mapping[str, tuple[Sequence[str], Sequence[str]]]:
     """Return setting → (candidate instance types, zones) for the worker groups of a self-managed cluster.
 
     The best candidate is first. Each zone must offer at least one candidate.
     """
     if settings.control_plane is Management.MANAGED:
         return {}
-    defaults = next(iter(WORKERS.values()))[settings.scenario]
+    defaults = next(iter(DEFAULT_WORKER_TYPES.values()))[settings.scenario]
     return {
         f"workers[{number}].types": (group.types or defaults, group.zones or settings.used_zones)
         for number, group in enumerate(settings.workers)
     }
 
 
-def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown: bool = False) -> Needs:
+def requirements(
+    settings: Settings, chosen: Mapping[str, str] | None = None, *, at_max_size: bool = False
+) -> Requirements:
     """Return the AWS resources that a stack with these settings requires.
 
     Args:
         chosen: Setting → instance type, selected from `candidate_types`, `pool_types` and `worker_types`.
         at_max_size: Whether to count each worker group at its autoscaling maximum.
     """
-    chosen = chosen or first_choice(settings)
+    chosen = chosen or preferred_types(settings)
     spot: Counter[str] = Counter()
     topology, is_development = settings.topology, settings.scenario is Scenario.DEVELOPMENT
     zones = topology.zones
@@ -104,27 +111,25 @@ def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown:
     public = settings.load_balancer.public and settings.control_plane is Management.SELF_MANAGED
     if settings.control_plane is Management.MANAGED:
         count = settings.nodes.per_zone * len(zones)
-        machines = Counter({chosen[NODES]: count})
+        machines = Counter({chosen[NODE_TYPE_SETTING]: count})
         for pool in node_pools(settings):
-            size = pool.most if grown else pool.fewest
+            size = pool.max_size if at_max_size else pool.min_size
             (spot if pool.spot else machines)[chosen[f"{pool.setting}.types"]] += size
             count += size
         disk, secrets = count * NODE_GIB, 0
         services: Sequence[str] = endpoints.EKS
     else:
         groups = machine_groups.groups(topology)
-        machines = Counter(chosen[SETTINGS[group.role]] for group in groups for _ in group.machines)
+        machines = Counter(chosen[TYPE_SETTINGS[group.role]] for group in groups for _ in group.machines)
         disk = sum(ROOT_GIB[group.role] * len(group.machines) + VOLUME_GIB * group.durable for group in groups)
-        for workers, (setting, (_, group_zones)) in zip(
-            settings.workers, types_of_workers(settings).items(), strict=True
-        ):
-            size = workers.sizes(len(group_zones))[grown]
+        for workers, (setting, (_, group_zones)) in zip(settings.workers, worker_types(settings).items(), strict=True):
+            size = workers.sizes(len(group_zones))[at_max_size]
             (spot if workers.spot else machines)[chosen[setting]] += size
             disk += WORKER_GIB * size
         # The extra secret holds the workers' join token.
         secrets = len(readers(external_etcd=topology.external_etcd)) + 1
         services = endpoints.SELF_MANAGED[settings.scenario]
-    return Needs(
+    return Requirements(
         machines=machines,
         spot=spot,
         zones=tuple(zones),
@@ -135,28 +140,28 @@ def needs(settings: Settings, chosen: Mapping[str, str] | None = None, *, grown:
         public_zones=len(zones) * public,
         disk_gib=disk,
         secrets=secrets,
-        managed=tier(settings),
+        managed=eks_tier(settings),
     )
 
 
-def first_choice(settings: Settings) -> dict[str, str]:
+def preferred_types(settings: Settings) -> dict[str, str]:
     """Return setting → preferred instance type, without checking what the region offers."""
     pools = {setting: names[0] for setting, names, _ in reversed([*pool_types(settings)])}
-    workers = {setting: names[0] for setting, (names, _) in types_of_workers(settings).items()}
-    return {setting: names[0] for setting, names in types(settings).items()} | pools | workers
+    workers = {setting: names[0] for setting, (names, _) in worker_types(settings).items()}
+    return {setting: names[0] for setting, names in candidate_types(settings).items()} | pools | workers
 
 
-def tier(settings: Settings) -> str | None:
+def eks_tier(settings: Settings) -> str | None:
     managed = settings.control_plane is Management.MANAGED
-    return PLANES[settings.cloud][settings.scenario].tier if managed else None
+    return MANAGED_PLANS[settings.cloud][settings.scenario].tier if managed else None
 
 
-def month(needs: Needs, region: str, *, extended: bool = False) -> Bill:
+def monthly_cost(needs: Requirements, region: str, *, extended: bool = False) -> Bill:
     """Return the monthly cost, most expensive item first. Set `extended` if the EKS version is in extended support."""
-    price_region, price = prices.of(region)
+    price_region, price = prices.for_region(region)
     hours = prices.HOURS
     items = [
-        Item.of_machines(
+        Item.for_machines(
             instance_type,
             count,
             price.machine[instance_type] * count * hours if instance_type in price.machine else None,

@@ -24,7 +24,7 @@ class NetworkArgs:
     region: str
     cidr: str
     zones: Mapping[str, Subnets]
-    frugal: bool
+    single_nat_gateway: bool
     has_members: bool
     """Whether to reserve fixed addresses for etcd members."""
     endpoints: Sequence[str]
@@ -53,7 +53,7 @@ class Network(pulumi.ComponentResource):
     """
 
     def __init__(self, name: str, args: NetworkArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        flow_log_policy = policies.outline(policies.flow_log(policies.NotYet()))
+        flow_log_policy = policies.to_preview_json(policies.flow_log_policy(policies.UnknownArn()))
         super().__init__("kube-ha:aws:Network", name, {"policy": flow_log_policy}, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
@@ -68,10 +68,12 @@ class Network(pulumi.ComponentResource):
         self.vpc_id, self.machines_cidr = self.vpc.id, args.cidr
         # Remove all rules from the default security group, which applies to resources that specify no group.
         ec2.DefaultSecurityGroup(name, vpc_id=self.vpc_id, opts=self.child)
-        public = {zone: self.subnet("public", zone, str(ranges.public)) for zone, ranges in args.zones.items()}
-        private = {zone: self.subnet("private", zone, str(ranges.private)) for zone, ranges in args.zones.items()}
+        public = {zone: self.create_subnet("public", zone, str(ranges.public)) for zone, ranges in args.zones.items()}
+        private = {
+            zone: self.create_subnet("private", zone, str(ranges.private)) for zone, ranges in args.zones.items()
+        }
         reservations = [
-            reserve(name, zone, private[zone].id, ranges.reserved, self.child)
+            reserve_member_addresses(name, zone, private[zone].id, ranges.reserved, self.child)
             for zone, ranges in args.zones.items()
             if args.has_members
         ]
@@ -79,16 +81,16 @@ class Network(pulumi.ComponentResource):
         self.private_subnets = {zone: subnet.id for zone, subnet in private.items()}
         self.gateway = ec2.InternetGateway(name, vpc_id=self.vpc_id, tags={"Name": name}, opts=self.child)
         self.groundwork = [self.gateway, *reservations]
-        self.routes_outside(public)
-        tables = self.routes_inside(public, private)
+        self.create_public_routes(public)
+        tables = self.create_private_routes(public, private)
         self.route_tables = [table.arn for table in tables]
-        self.s3_endpoint(tables)
+        self.create_s3_endpoint(tables)
         if args.endpoints:
-            self.interface_endpoints()
-        self.flow_log()
+            self.create_interface_endpoints()
+        self.create_flow_log()
         self.register_outputs({"vpcId": self.vpc_id})
 
-    def subnet(self, kind: str, zone: str, cidr: str) -> ec2.Subnet:
+    def create_subnet(self, kind: str, zone: str, cidr: str) -> ec2.Subnet:
         return ec2.Subnet(
             f"{self.name}-{kind}-{zone}",
             vpc_id=self.vpc_id,
@@ -99,30 +101,30 @@ class Network(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self.vpc),
         )
 
-    def routes_outside(self, public: Mapping[str, ec2.Subnet]) -> None:
-        table = self.route_table("public")
-        self.default_route("public", table, gateway_id=self.gateway.id)
+    def create_public_routes(self, public: Mapping[str, ec2.Subnet]) -> None:
+        table = self.create_route_table("public")
+        self.create_default_route("public", table, gateway_id=self.gateway.id)
         for zone, subnet in public.items():
             self.associate(f"public-{zone}", table, subnet)
 
-    def routes_inside(
+    def create_private_routes(
         self, public: Mapping[str, ec2.Subnet], private: Mapping[str, ec2.Subnet]
     ) -> list[ec2.RouteTable]:
         """Create a route table per zone, and a NAT gateway per zone unless `single_nat_gateway` is set.
 
         With a gateway per zone, a zone outage does not cut off the other zones' internet access.
         """
-        zones_with_gateway = list(public)[:1] if self.args.frugal else list(public)
-        gateways = [self.nat_gateway(zone, public[zone]) for zone in zones_with_gateway]
+        zones_with_gateway = list(public)[:1] if self.args.single_nat_gateway else list(public)
+        gateways = [self.create_nat_gateway(zone, public[zone]) for zone in zones_with_gateway]
         tables = []
         for number, (zone, subnet) in enumerate(private.items()):
-            table = self.route_table(f"private-{zone}", {policies.PODS_TAG: "routed"})
-            self.default_route(f"private-{zone}", table, nat_gateway_id=gateways[number % len(gateways)].id)
+            table = self.create_route_table(f"private-{zone}", {policies.PODS_TAG: "routed"})
+            self.create_default_route(f"private-{zone}", table, nat_gateway_id=gateways[number % len(gateways)].id)
             self.associate(f"private-{zone}", table, subnet)
             tables.append(table)
         return tables
 
-    def nat_gateway(self, zone: str, subnet: ec2.Subnet) -> ec2.NatGateway:
+    def create_nat_gateway(self, zone: str, subnet: ec2.Subnet) -> ec2.NatGateway:
         address = ec2.Eip(f"{self.name}-{zone}", domain="vpc", tags={"Name": f"{self.name}-{zone}"}, opts=self.child)
         return ec2.NatGateway(
             f"{self.name}-{zone}",
@@ -132,12 +134,12 @@ class Network(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self, depends_on=[self.gateway]),
         )
 
-    def route_table(self, name: str, tags: Mapping[str, str] | None = None) -> ec2.RouteTable:
+    def create_route_table(self, name: str, tags: Mapping[str, str] | None = None) -> ec2.RouteTable:
         # Routes are separate resources, not inline, because machines add pod routes to the same table.
         full_name = f"{self.name}-{name}"
         return ec2.RouteTable(full_name, vpc_id=self.vpc_id, tags={"Name": full_name, **(tags or {})}, opts=self.child)
 
-    def default_route(
+    def create_default_route(
         self,
         name: str,
         table: ec2.RouteTable,
@@ -161,7 +163,7 @@ class Network(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def s3_endpoint(self, tables: Sequence[ec2.RouteTable]) -> None:
+    def create_s3_endpoint(self, tables: Sequence[ec2.RouteTable]) -> None:
         """Create the S3 gateway endpoint. Unlike interface endpoints, it is free."""
         ec2.VpcEndpoint(
             f"{self.name}-s3",
@@ -173,7 +175,7 @@ class Network(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def interface_endpoints(self) -> None:
+    def create_interface_endpoints(self) -> None:
         group = ec2.SecurityGroup(
             f"{self.name}-endpoints",
             vpc_id=self.vpc_id,
@@ -203,17 +205,19 @@ class Network(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self, depends_on=self.groundwork),
             )
 
-    def flow_log(self) -> None:
+    def create_flow_log(self) -> None:
         logs = cloudwatch.LogGroup(
             f"{self.name}-flow", retention_in_days=FLOW_LOG_DAYS, kms_key_id=self.args.key_arn, opts=self.child
         )
         role = iam.Role(
-            f"{self.name}-flow", assume_role_policy=policies.assumed_by("vpc-flow-logs.amazonaws.com"), opts=self.child
+            f"{self.name}-flow",
+            assume_role_policy=policies.trust_policy("vpc-flow-logs.amazonaws.com"),
+            opts=self.child,
         )
         iam.RolePolicy(
             f"{self.name}-flow",
             role=role.id,
-            policy=pulumi.Output.json_dumps(policies.flow_log(logs.arn)),
+            policy=pulumi.Output.json_dumps(policies.flow_log_policy(logs.arn)),
             opts=pulumi.ResourceOptions(parent=role),
         )
         ec2.FlowLog(
@@ -230,7 +234,7 @@ class Network(pulumi.ComponentResource):
         )
 
 
-def reserve(
+def reserve_member_addresses(
     name: str, zone: str, subnet_id: pulumi.Input[str], block: IPv4Network, opts: pulumi.ResourceOptions
 ) -> ec2.SubnetCidrReservation:
     return ec2.SubnetCidrReservation(

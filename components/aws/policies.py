@@ -86,7 +86,7 @@ Worker instances do not have the tag, because it is used to find the control pla
 
 
 @dataclass(frozen=True, kw_only=True)
-class Machine:
+class MachineAccess:
     """Resources and capabilities that determine the IAM policy of one kind of machine."""
 
     partition: str
@@ -97,12 +97,12 @@ class Machine:
     bucket_arn: Text
     key_arn: Text
     secret_arns: Sequence[Text]
-    carries_members: bool
+    runs_etcd: bool
     """Whether the machine runs an etcd member, and so has a data volume and a reserved address."""
     runs_controllers: bool
     """Whether the machine runs the cluster's controllers, including the cloud controller manager."""
-    makes_volumes: bool
-    makes_balancers: bool
+    creates_volumes: bool
+    creates_load_balancers: bool
     scales_workers: bool
     """Whether the machine runs cluster-autoscaler."""
     route_table_arns: Sequence[Text]
@@ -118,14 +118,14 @@ def document(*statements: Statement) -> dict[str, Any]:
     return {"Version": "2012-10-17", "Statement": list(statements)}
 
 
-class NotYet:
+class UnknownArn:
     """Placeholder for the ARN of a resource that does not exist yet."""
 
-    def apply(self, change: Any) -> "NotYet":
+    def apply(self, change: Any) -> "UnknownArn":
         return self
 
 
-def outline(policy: Mapping[str, Any]) -> str:
+def to_preview_json(policy: Mapping[str, Any]) -> str:
     """Return a policy as JSON with placeholders for unknown values, for the policy pack to check in a preview."""
     return json.dumps(policy, default=lambda _: "not known yet")
 
@@ -135,14 +135,14 @@ def allow(actions: Sequence[str], resources: Any, condition: Mapping[str, Any] |
     return {**statement, "Condition": condition} if condition else statement
 
 
-def assumed_by(service: str, *actions: str) -> str:
+def trust_policy(service: str, *actions: str) -> str:
     """Return a trust policy for an AWS service. `actions` defaults to `sts:AssumeRole`."""
     action = list(actions) or "sts:AssumeRole"
     statement = {"Effect": "Allow", "Action": action, "Principal": {"Service": service}}
     return json.dumps(document(statement))
 
 
-def flow_log(group_arn: Text) -> dict[str, Any]:
+def flow_log_policy(group_arn: Text) -> dict[str, Any]:
     """Return the policy of a flow log's role, from the VPC User Guide.
 
     `logs:CreateLogGroup` is omitted because the stack creates the log group.
@@ -151,35 +151,35 @@ def flow_log(group_arn: Text) -> dict[str, Any]:
     return document(allow(actions, [group_arn, group_arn.apply(lambda arn: f"{arn}:*")]), allow(LOG_GROUPS, "*"))
 
 
-def machine(about: Machine) -> dict[str, Any]:
+def machine_policy(access: MachineAccess) -> dict[str, Any]:
     return document(
-        *objects(about),
-        *secrets(about),
-        *key_use(about),
-        *own_group(about),
-        *(own_volume(about) if about.carries_members else ()),
-        *(pod_routes(about) if about.route_table_arns else ()),
-        *((allow(INSTANCES, "*"),) if about.runs_controllers else ()),
-        *(volumes_of_pods(about) if about.makes_volumes else ()),
-        *(balancers_of_services(about) if about.makes_balancers else ()),
-        *(scaling(about) if about.scales_workers else ()),
+        *bucket_statements(access),
+        *secret_statements(access),
+        *key_statements(access),
+        *own_group(access),
+        *(own_volume(access) if access.runs_etcd else ()),
+        *(pod_route_statements(access) if access.route_table_arns else ()),
+        *((allow(INSTANCES, "*"),) if access.runs_controllers else ()),
+        *(persistent_volume_statements(access) if access.creates_volumes else ()),
+        *(load_balancer_statements(access) if access.creates_load_balancers else ()),
+        *(autoscaler_statements(access) if access.scales_workers else ()),
         allow(["cloudwatch:PutMetricData"], "*", {"StringEquals": {"cloudwatch:namespace": METRICS_NAMESPACE}}),
         allow(SESSION_MANAGER, "*"),
     )
 
 
-def objects(about: Machine) -> list[Statement]:
+def bucket_statements(access: MachineAccess) -> list[Statement]:
     """Allow reading the agent and artifacts, and reading and writing shared cluster state and snapshots.
 
     The statements do not allow bypassing an object lock.
     """
 
     def under(prefix: str) -> Text:
-        return about.bucket_arn.apply(lambda arn: f"{arn}/{prefix}/*")
+        return access.bucket_arn.apply(lambda arn: f"{arn}/{prefix}/*")
 
     write_actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:PutObject", "s3:PutObjectRetention"]
     return [
-        allow(["s3:ListBucket", "s3:ListBucketVersions"], about.bucket_arn),
+        allow(["s3:ListBucket", "s3:ListBucketVersions"], access.bucket_arn),
         allow(["s3:GetObject"], [under("agent"), under("artifacts"), under("clusters")]),
         # Needed to read the original version of a snapshot that was overwritten.
         allow(["s3:GetObjectVersion"], under("clusters")),
@@ -187,97 +187,99 @@ def objects(about: Machine) -> list[Statement]:
     ]
 
 
-def secrets(about: Machine) -> list[Statement]:
+def secret_statements(access: MachineAccess) -> list[Statement]:
     """Allow reading the machine's secrets, and writing the workers' join token."""
-    token_arns = [] if about.worker_token_arn is None else [about.worker_token_arn]
+    token_arns = [] if access.worker_token_arn is None else [access.worker_token_arn]
     write_statements = [allow(["secretsmanager:PutSecretValue"], token_arns)] if token_arns else []
-    return [allow(["secretsmanager:GetSecretValue"], [*about.secret_arns, *token_arns]), *write_statements]
+    return [allow(["secretsmanager:GetSecretValue"], [*access.secret_arns, *token_arns]), *write_statements]
 
 
-def key_use(about: Machine) -> list[Statement]:
+def key_statements(access: MachineAccess) -> list[Statement]:
     """Allow encryption, and allow decryption only through S3 and Secrets Manager.
 
     A machine therefore cannot decrypt the recovery keys, which are encrypted a second time for the account's owner.
     """
     return [
-        allow(["kms:GenerateDataKey"], about.key_arn),
-        opened_by("secretsmanager", about.region, about.key_arn),
-        opened_by("s3", about.region, about.key_arn),
+        allow(["kms:GenerateDataKey"], access.key_arn),
+        allow_decrypt_via("secretsmanager", access.region, access.key_arn),
+        allow_decrypt_via("s3", access.region, access.key_arn),
     ]
 
 
-def opened_by(service: str, region: str, key_arn: Text, context: Mapping[str, Text] | None = None) -> Statement:
+def allow_decrypt_via(service: str, region: str, key_arn: Text, context: Mapping[str, Text] | None = None) -> Statement:
     """Allow decryption through an AWS service, optionally limited to an encryption context."""
     conditions = {f"kms:EncryptionContext:{name}": value for name, value in (context or {}).items()}
     conditions["kms:ViaService"] = f"{service}.{region}.amazonaws.com"
     return allow(["kms:Decrypt"], key_arn, {"StringEquals": conditions})
 
 
-def worker(region: str, token_arn: Text, bucket_arn: Text, key_arn: Text, *more: Statement) -> dict[str, Any]:
+def worker_policy(
+    region: str, token_arn: Text, bucket_arn: Text, key_arn: Text, *extra_statements: Statement
+) -> dict[str, Any]:
     """Return a worker's policy, which allows reading the join token and binaries.
 
     Keep this policy small: any workload on the worker may be able to use the role.
     """
     return document(
         allow(["secretsmanager:GetSecretValue"], token_arn),
-        opened_by("secretsmanager", region, key_arn, {"SecretARN": token_arn}),
+        allow_decrypt_via("secretsmanager", region, key_arn, {"SecretARN": token_arn}),
         allow(["s3:GetObject"], bucket_arn.apply(lambda arn: f"{arn}/artifacts/*")),
         # With an S3 Bucket Key, the encryption context is the bucket's ARN, not the object's.
-        opened_by("s3", region, key_arn, {"aws:s3:arn": bucket_arn}),
-        *more,
+        allow_decrypt_via("s3", region, key_arn, {"aws:s3:arn": bucket_arn}),
+        *extra_statements,
     )
 
 
-def drained(partition: str, region: str, account: str, cluster: str) -> Statement:
+def allow_worker_lifecycle_hook(partition: str, region: str, account: str, cluster: str) -> Statement:
     """Allow completing the termination lifecycle hook of this cluster's worker groups."""
     groups = f"arn:{partition}:autoscaling:{region}:{account}:autoScalingGroup:*:autoScalingGroupName/*"
-    return to_workers("autoscaling:CompleteLifecycleAction", groups, cluster)
+    return allow_on_worker_groups("autoscaling:CompleteLifecycleAction", groups, cluster)
 
 
-def to_workers(action: str, groups: str, cluster: str) -> Statement:
+def allow_on_worker_groups(action: str, groups: str, cluster: str) -> Statement:
     """Allow an action on this cluster's worker groups, but not on its control plane or etcd groups."""
     tags = {CLUSTER_TAG: cluster, ROLE_TAG: WORKER}
     condition = {"StringEquals": {f"autoscaling:ResourceTag/{key}": value for key, value in tags.items()}}
     return allow([action], groups, condition)
 
 
-def own_group(about: Machine) -> list[Statement]:
+def own_group(access: MachineAccess) -> list[Statement]:
     """Allow a machine to find its Auto Scaling group, request its replacement and complete lifecycle hooks."""
     actions = [
         "autoscaling:CompleteLifecycleAction",
         "autoscaling:RecordLifecycleActionHeartbeat",
         "autoscaling:TerminateInstanceInAutoScalingGroup",
     ]
-    groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
-    condition = {"StringEquals": {f"autoscaling:ResourceTag/{CLUSTER_TAG}": about.cluster}}
+    groups = access.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
+    condition = {"StringEquals": {f"autoscaling:ResourceTag/{CLUSTER_TAG}": access.cluster}}
     return [allow(OWN_GROUP, "*"), allow(actions, groups, condition)]
 
 
-def scaling(about: Machine) -> list[Statement]:
+def autoscaler_statements(access: MachineAccess) -> list[Statement]:
     """Return cluster-autoscaler's permissions, from its AWS README. `own_group` already allows termination."""
-    groups = about.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
-    return [allow(SCALING, "*"), to_workers("autoscaling:SetDesiredCapacity", groups, about.cluster)]
+    groups = access.arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/*")
+    return [allow(SCALING, "*"), allow_on_worker_groups("autoscaling:SetDesiredCapacity", groups, access.cluster)]
 
 
-def own_volume(about: Machine) -> list[Statement]:
+def own_volume(access: MachineAccess) -> list[Statement]:
     """Allow an etcd member to attach its data volume and assign its reserved address, within this cluster."""
-    instances, volumes = about.arn("ec2", "instance/*"), about.arn("ec2", "volume/*")
-    interfaces = about.arn("ec2", "network-interface/*")
+    instances, volumes = access.arn("ec2", "instance/*"), access.arn("ec2", "volume/*")
+    interfaces = access.arn("ec2", "network-interface/*")
     return [
         allow(OWN_VOLUME, "*"),
-        allow(["ec2:AttachVolume"], [instances, volumes], tagged(about)),
-        allow(["ec2:AssignPrivateIpAddresses"], interfaces, tagged(about)),
+        allow(["ec2:AttachVolume"], [instances, volumes], cluster_tag_condition(access)),
+        allow(["ec2:AssignPrivateIpAddresses"], interfaces, cluster_tag_condition(access)),
     ]
 
 
-def volumes_of_pods(about: Machine) -> list[Statement]:
+def persistent_volume_statements(access: MachineAccess) -> list[Statement]:
     """Allow creating persistent volumes that are tagged with the cluster's name, and changing only those volumes.
 
     etcd data volumes do not have the tag. The KMS key policy lets EBS encrypt the volumes.
     """
-    instances, volumes = about.arn("ec2", "instance/*"), about.arn("ec2", "volume/*")
-    has_request_tag = {"StringEquals": {f"aws:RequestTag/{VOLUME_TAG}": about.cluster}}
-    has_resource_tag = {"StringEquals": {f"aws:ResourceTag/{VOLUME_TAG}": about.cluster}}
+    instances, volumes = access.arn("ec2", "instance/*"), access.arn("ec2", "volume/*")
+    has_request_tag = {"StringEquals": {f"aws:RequestTag/{VOLUME_TAG}": access.cluster}}
+    has_resource_tag = {"StringEquals": {f"aws:ResourceTag/{VOLUME_TAG}": access.cluster}}
     return [
         allow(VOLUMES, "*"),
         allow(["ec2:CreateVolume"], volumes, has_request_tag),
@@ -285,7 +287,7 @@ def volumes_of_pods(about: Machine) -> list[Statement]:
         allow(
             ["ec2:AttachVolume", "ec2:DeleteVolume", "ec2:DetachVolume", "ec2:ModifyVolume"], volumes, has_resource_tag
         ),
-        allow(["ec2:AttachVolume", "ec2:DetachVolume"], instances, tagged(about)),
+        allow(["ec2:AttachVolume", "ec2:DetachVolume"], instances, cluster_tag_condition(access)),
     ]
 
 
@@ -297,17 +299,17 @@ def kubernetes_tag(cluster: str) -> str:
     return f"kubernetes.io/cluster/{cluster}"
 
 
-def balancers_of_services(about: Machine) -> list[Statement]:
+def load_balancer_statements(access: MachineAccess) -> list[Statement]:
     """Allow managing Network Load Balancers and security groups that have this cluster's Kubernetes tag.
 
     The API load balancer does not have the tag, so these statements do not cover it.
     """
-    tag = kubernetes_tag(about.cluster)
+    tag = kubernetes_tag(access.cluster)
     has_request_tag = {"StringEquals": {f"aws:RequestTag/{tag}": OWNED}}
     has_resource_tag = {"StringEquals": {f"aws:ResourceTag/{tag}": OWNED}}
-    groups, networks = about.arn("ec2", "security-group/*"), about.arn("ec2", "vpc/*")
+    groups, networks = access.arn("ec2", "security-group/*"), access.arn("ec2", "vpc/*")
     balancers, listeners, targets = (
-        about.arn("elasticloadbalancing", f"{kind}/*") for kind in ("loadbalancer/net", "listener/net", "targetgroup")
+        access.arn("elasticloadbalancing", f"{kind}/*") for kind in ("loadbalancer/net", "listener/net", "targetgroup")
     )
 
     def elb(*actions: str) -> list[str]:
@@ -348,26 +350,26 @@ def balancers_of_services(about: Machine) -> list[Statement]:
             targets,
             has_resource_tag,
         ),
-        allow(["iam:CreateServiceLinkedRole"], f"arn:{about.partition}:iam::{about.account}:{linked_role}"),
+        allow(["iam:CreateServiceLinkedRole"], f"arn:{access.partition}:iam::{access.account}:{linked_role}"),
     ]
 
 
-def pod_routes(about: Machine) -> list[Statement]:
+def pod_route_statements(access: MachineAccess) -> list[Statement]:
     """Allow managing pod routes, and changing a node's network interface to accept pod traffic."""
     # IAM may also evaluate a change of an interface against its instance and its security groups.
-    interfaces = [about.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
+    interfaces = [access.arn("ec2", f"{kind}/*") for kind in ("network-interface", "instance", "security-group")]
     return [
         allow(ROUTES, "*"),
-        allow(["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"], list(about.route_table_arns)),
-        allow(["ec2:ModifyNetworkInterfaceAttribute"], interfaces, tagged(about)),
+        allow(["ec2:CreateRoute", "ec2:DeleteRoute", "ec2:ReplaceRoute"], list(access.route_table_arns)),
+        allow(["ec2:ModifyNetworkInterfaceAttribute"], interfaces, cluster_tag_condition(access)),
     ]
 
 
-def tagged(about: Machine) -> dict[str, Any]:
-    return {"StringEquals": {f"aws:ResourceTag/{CLUSTER_TAG}": about.cluster}}
+def cluster_tag_condition(access: MachineAccess) -> dict[str, Any]:
+    return {"StringEquals": {f"aws:ResourceTag/{CLUSTER_TAG}": access.cluster}}
 
 
-def key(partition: str, region: str, account: str) -> dict[str, Any]:
+def key_policy(partition: str, region: str, account: str) -> dict[str, Any]:
     """Return the KMS key policy. It delegates access to IAM, and lets EBS, CloudWatch Logs and alarms use the key."""
 
     def service(principal: str, condition: Mapping[str, Any]) -> Statement:
@@ -400,6 +402,6 @@ def tls_only(bucket_arn: Text, *allowed: Statement) -> dict[str, Any]:
     return document(deny_plaintext, *allowed)
 
 
-def published(bucket_arn: Text, keys: Sequence[str]) -> dict[str, Any]:
+def public_read_policy(bucket_arn: Text, keys: Sequence[str]) -> dict[str, Any]:
     objects = [bucket_arn.apply(lambda arn, key=key: f"{arn}/{key}") for key in keys]
     return tls_only(bucket_arn, {**allow(["s3:GetObject"], objects), "Principal": "*"})

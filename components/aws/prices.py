@@ -121,7 +121,7 @@ NEAREST: Final = {"us": "us-east-1", "ca": "us-east-1"}
 """Region prefix → region whose prices serve as an estimate. Other prefixes use eu-west-1."""
 
 
-def of(region: str) -> tuple[str, Prices]:
+def for_region(region: str) -> tuple[str, Prices]:
     """Return (source region, prices). If `region` has no price list, use the nearest region that has one."""
     price_region = region if region in PRICES else NEAREST.get(region.split("-", maxsplit=1)[0], "eu-west-1")
     return price_region, PRICES[price_region]

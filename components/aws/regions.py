@@ -12,7 +12,7 @@ does not have.
 from collections.abc import Mapping
 from typing import Final
 
-LETTERS: Final[Mapping[str, str]] = {
+ZONE_LETTERS: Final[Mapping[str, str]] = {
     "af-south-1": "abc",
     "ap-east-1": "abc",
     "ap-east-2": "abc",
@@ -49,5 +49,5 @@ LETTERS: Final[Mapping[str, str]] = {
 }
 
 REGIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    region: tuple(f"{region}{letter}" for letter in letters) for region, letters in LETTERS.items()
+    region: tuple(f"{region}{letter}" for letter in letters) for region, letters in ZONE_LETTERS.items()
 }

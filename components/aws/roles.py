@@ -9,8 +9,8 @@ from pulumi_aws import iam
 from kube_ha.components.aws import policies
 
 
-def role(
-    name: str, trust: str, managed_policies: Sequence[str], partition: str, opts: pulumi.ResourceOptions
+def create_role(
+    name: str, trust_policy: str, managed_policies: Sequence[str], partition: str, opts: pulumi.ResourceOptions
 ) -> tuple[iam.Role, list[pulumi.Resource]]:
     """Create an IAM role. Return the role and its policy attachments, which users of the role must depend on.
 
@@ -18,7 +18,7 @@ def role(
         trust_policy: Trust policy of the role, as JSON.
         managed_policies: Policy names with their paths, such as `service-role/AmazonEBSCSIDriverPolicy`.
     """
-    iam_role = iam.Role(name, assume_role_policy=trust, opts=opts)
+    iam_role = iam.Role(name, assume_role_policy=trust_policy, opts=opts)
     attachments: list[pulumi.Resource] = [
         iam.RolePolicyAttachment(
             f"{name}-{policy.rsplit('/', 1)[-1]}",
@@ -31,5 +31,5 @@ def role(
     return iam_role, attachments
 
 
-POD_IDENTITY: Final = policies.assumed_by("pods.eks.amazonaws.com", "sts:AssumeRole", "sts:TagSession")
+POD_IDENTITY: Final = policies.trust_policy("pods.eks.amazonaws.com", "sts:AssumeRole", "sts:TagSession")
 """Trust policy of a role that pods assume through EKS Pod Identity."""

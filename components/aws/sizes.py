@@ -6,7 +6,7 @@ from typing import Final
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.node.boot.machine import Role
 
-DEFAULTS: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]]]] = {
+DEFAULT_TYPES: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]]]] = {
     "amd64": {
         (Scenario.DEVELOPMENT, Role.MASTER): ("t3a.medium", "t3.medium"),
         (Scenario.PRODUCTION, Role.MASTER): ("m7a.large", "m7i.large", "m6a.large", "m6i.large", "m5.large"),
@@ -25,7 +25,7 @@ DEFAULTS: Final[Mapping[str, Mapping[tuple[Scenario, Role], tuple[str, ...]]]] =
 Only development uses burstable types, because etcd loses its leader when CPU credits run out.
 """
 
-WORKERS: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
+DEFAULT_WORKER_TYPES: Final[Mapping[str, Mapping[Scenario, tuple[str, ...]]]] = {
     "amd64": {
         Scenario.DEVELOPMENT: ("t3a.large", "t3.large"),
         Scenario.PRODUCTION: ("m7a.large", "m7i.large", "m6a.large", "m6i.large", "m5.large"),
@@ -43,17 +43,17 @@ A group prefers the first type and falls back to the next when AWS has no capaci
 an autoscaler assumes that all machines in a group are alike.
 """
 
-LEAST_MIB: Final = {Role.MASTER: 4096, Role.MEMBER: 2048}
+MIN_MEMORY_MIB: Final = {Role.MASTER: 4096, Role.MEMBER: 2048}
 """Minimum memory for each role.
 
 An idle control plane node with stacked etcd uses 0.9 GiB (docs/measurements.md) and needs more for watches. etcd
 memory-maps its 8 GiB quota and keeps the used part in the page cache.
 """
 
-LEAST_NODE_MIB: Final = 4096
+MIN_NODE_MEMORY_MIB: Final = 4096
 """Minimum memory of an EKS node. The kubelet reserves 1 GiB, and the add-ons use 1 GiB."""
 
-LEAST_WORKER_MIB: Final = 2048
+MIN_WORKER_MEMORY_MIB: Final = 2048
 """Minimum memory of a worker. The system uses half of it."""
 
 ROOT_DEVICE: Final = "/dev/xvda"
@@ -72,15 +72,17 @@ VOLUME_IOPS: Final = 3000
 """IOPS that gp3 includes at no extra cost. etcd recommends 500 sequential IOPS for a busy cluster."""
 
 
-def best(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:
+def first_available(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str | None:
     """Return the first instance type that all zones offer, or None. `offers` maps each type to its zones."""
     return next((name for name in names if set(offers[name]) >= set(zones)), None)
 
 
-def lacking(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> list[str]:
+def zones_without_types(
+    names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]
+) -> list[str]:
     return [zone for zone in zones if not any(zone in offers[name] for name in names)]
 
 
-def missing(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str:
+def unavailable_message(names: Sequence[str], zones: Collection[str], offers: Mapping[str, Collection[str]]) -> str:
     zone_list = ", ".join(zone for zone in zones if zone not in offers[names[0]])
     return f"{zone_list} does not offer {' or '.join(names)}"

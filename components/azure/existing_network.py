@@ -5,7 +5,15 @@ from typing import Any
 
 import pulumi
 
-from kube_ha.components.azure.virtual_network import KEY, Outbound, ResourceId, lacking, outbound, route_table, subnet
+from kube_ha.components.azure.virtual_network import (
+    KEY,
+    Outbound,
+    ResourceId,
+    find_problems,
+    find_subnet,
+    outbound_type,
+    route_table,
+)
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings, SettingsError
@@ -20,40 +28,42 @@ class ExistingNetwork:
     outbound: Outbound
 
 
-def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> ExistingNetwork:
+def look_up(
+    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+) -> ExistingNetwork:
     """Look up and validate the existing network.
 
     Raises:
         SettingsError: The network is unsuitable. The message has one line per problem.
     """
-    network = ask("VirtualNetwork", named.vpc, opts)
-    table = route_table(network, named)
-    routes = ask("RouteTable", table, opts).get("routes", []) if table else []
-    if lines := [f"{line}." for line in lacking(settings, named, network, routes)]:
+    network = get_resource("VirtualNetwork", network_settings.vpc, opts)
+    table = route_table(network, network_settings)
+    routes = get_resource("RouteTable", table, opts).get("routes", []) if table else []
+    if lines := [f"{line}." for line in find_problems(settings, network_settings, network, routes)]:
         raise SettingsError("\n".join(lines))
-    ids = {use: f"{network['id']}/subnets/{name}" for use, name in named.private_subnets.items()}
-    egress = outbound(subnet(network, named.private_subnets[NODES]), routes)
+    ids = {use: f"{network['id']}/subnets/{name}" for use, name in network_settings.private_subnets.items()}
+    egress = outbound_type(find_subnet(network, network_settings.private_subnets[NODES]), routes)
     return ExistingNetwork(nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=egress)
 
 
-def assumed(named: ExistingNetworkSettings) -> ExistingNetwork:
+def placeholder(network_settings: ExistingNetworkSettings) -> ExistingNetwork:
     """Return a placeholder network for a preview that cannot look up the real network."""
-    ids = {use: f"{named.vpc}/subnets/{name}" for use, name in named.private_subnets.items()}
+    ids = {use: f"{network_settings.vpc}/subnets/{name}" for use, name in network_settings.private_subnets.items()}
     return ExistingNetwork(
         nodes_subnet=ids[NODES], api_server_subnet=ids[CONTROL_PLANE], outbound=Outbound.LOAD_BALANCER
     )
 
 
-def ask(kind: str, identity: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
+def get_resource(kind: str, resource_id: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
     """Return a network resource with the property names of the Azure API, as `kube-ha check` also reads it.
 
     Raises:
         SettingsError: The resource does not exist or is not readable.
     """
-    parsed_id = ResourceId.of(identity)
+    parsed_id = ResourceId.of(resource_id)
     arguments = {"resourceGroupName": parsed_id.group, f"{kind[0].lower()}{kind[1:]}Name": parsed_id.name}
     try:
         resource: dict[str, Any] = pulumi.runtime.invoke(f"azure-native:network:get{kind}", arguments, opts).value
     except Exception as error:  # The SDK raises no more specific type.
-        raise SettingsError(f"{KEY}.vpc: cannot read {identity}: {' '.join(str(error).split())}") from None
+        raise SettingsError(f"{KEY}.vpc: cannot read {resource_id}: {' '.join(str(error).split())}") from None
     return resource

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 import pulumi
 from pulumi_azure_native import managedidentity
 
-from kube_ha.components.azure.place import Place
-from kube_ha.components.azure.roles import Role, assign, settled
+from kube_ha.components.azure.placement import Placement
+from kube_ha.components.azure.roles import Role, after_propagation, assign
 
 
 @dataclass(frozen=True, kw_only=True)
 class IdentityArgs:
-    place: Place
+    place: Placement
     subnets: Mapping[str, pulumi.Input[str]]
     """Name → ID of the subnets that the cluster uses."""
 
@@ -32,8 +32,8 @@ class Identity(pulumi.ComponentResource):
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Identity", name, None, opts)
         self.args, self.child = args, pulumi.ResourceOptions(parent=self)
-        control_plane = self.identity(f"{name}-control-plane")
-        self.kubelet = self.identity(f"{name}-kubelet")
+        control_plane = self.create_identity(f"{name}-control-plane")
+        self.kubelet = self.create_identity(f"{name}-kubelet")
         self.principal_id = control_plane.principal_id
         operator_assignment = assign(
             f"{name}-hands-kubelets-theirs",
@@ -48,10 +48,10 @@ class Identity(pulumi.ComponentResource):
             )
             for subnet, subnet_id in args.subnets.items()
         ]
-        self.id = settled(control_plane.id, [operator_assignment, *subnet_assignments])
+        self.id = after_propagation(control_plane.id, [operator_assignment, *subnet_assignments])
         self.register_outputs({"id": self.id, "principalId": self.principal_id})
 
-    def identity(self, name: str) -> managedidentity.UserAssignedIdentity:
+    def create_identity(self, name: str) -> managedidentity.UserAssignedIdentity:
         return managedidentity.UserAssignedIdentity(
             name,
             **self.args.place.arguments,

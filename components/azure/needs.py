@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.components.azure import prices
-from kube_ha.components.azure.managed.levers import LEVERS, Levers
+from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS, AvailabilitySettings
 from kube_ha.control_plane.bill import Bill, Item
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 from kube_ha.settings.stack import Settings
 
@@ -36,14 +36,14 @@ class Pool:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Needs:
+class Requirements:
     pools: tuple[Pool, ...]
     tier: str
 
 
-def needs(settings: Settings, *, grown: bool = False) -> Needs:
+def requirements(settings: Settings, *, at_max_size: bool = False) -> Requirements:
     """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
-    availability, zones = LEVERS[settings.scenario], settings.topology.zones
+    availability, zones = AVAILABILITY_SETTINGS[settings.scenario], settings.topology.zones
     default_pool_zones = [tuple(zones), *([(zone,) for zone in zones] if availability.own_system_pool else [])]
     pools = [
         Pool(
@@ -58,32 +58,32 @@ def needs(settings: Settings, *, grown: bool = False) -> Needs:
         Pool(
             setting=f"{pool.setting}.types",
             type=pool.types[0],
-            nodes=pool.most if grown else pool.fewest,
+            nodes=pool.max_size if at_max_size else pool.min_size,
             zones=tuple(pool.zones),
             spot=pool.spot,
         )
         for pool in node_pools(settings, availability.node_type)
     ]
-    return Needs(pools=tuple(pools), tier=PLANES[settings.cloud][settings.scenario].tier)
+    return Requirements(pools=tuple(pools), tier=MANAGED_PLANS[settings.cloud][settings.scenario].tier)
 
 
-def namespaces(levers: Levers) -> tuple[str, ...]:
+def namespaces(availability: AvailabilitySettings) -> tuple[str, ...]:
     """Return the Azure resource providers that a scenario uses."""
     return (
         *("Microsoft.Compute", "Microsoft.ContainerService", "Microsoft.Insights"),
         *("Microsoft.ManagedIdentity", "Microsoft.Network"),
-        *(("Microsoft.OperationalInsights",) if levers.log_days else ()),
-        *(("Microsoft.AlertsManagement", "Microsoft.Monitor") if levers.insights else ()),
-        *(("Microsoft.KeyVault",) if levers.etcd_key else ()),
+        *(("Microsoft.OperationalInsights",) if availability.log_days else ()),
+        *(("Microsoft.AlertsManagement", "Microsoft.Monitor") if availability.insights else ()),
+        *(("Microsoft.KeyVault",) if availability.etcd_key else ()),
         *(
             ("Microsoft.DataProtection", "Microsoft.KubernetesConfiguration", "Microsoft.Storage")
-            if levers.backup
+            if availability.backup
             else ()
         ),
     )
 
 
-def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
+def monthly_cost(needs: Requirements, region: str, *, has_load_balancer: bool = True) -> Bill:
     """Return the monthly cost, most expensive item first.
 
     Set `has_load_balancer` if AKS creates a load balancer for outbound traffic.
@@ -93,13 +93,13 @@ def month(needs: Needs, region: str, *, balanced: bool = True) -> Bill:
         machines[pool.type, pool.spot] += pool.nodes
     items = []
     for (vm_size, spot), count in machines.items():
-        hourly_price = prices.machine(vm_size, region)
-        items.append(Item.of_machines(vm_size, count, hourly_price and hourly_price * prices.HOURS * count, spot=spot))
+        hourly_price = prices.hourly_price(vm_size, region)
+        items.append(Item.for_machines(vm_size, count, hourly_price and hourly_price * prices.HOURS * count, spot=spot))
     if tier := prices.TIER_HOUR[needs.tier]:
         items.append(Item(f"AKS, {needs.tier}", tier * prices.HOURS))
-    if balanced:
+    if has_load_balancer:
         outbound_cost = (prices.BALANCER_HOUR + prices.ADDRESS_HOUR) * prices.HOURS
         items.append(Item("outbound load balancer and its public address: 1", outbound_cost))
-    if managed_disks := sum(pool.nodes for pool in needs.pools if prices.size(pool.type)[1] == DISKLESS_CORES):
+    if managed_disks := sum(pool.nodes for pool in needs.pools if prices.parse_size(pool.type)[1] == DISKLESS_CORES):
         items.append(Item(f"node OS disks: {managed_disks}", prices.DISK_MONTH * managed_disks))
     return Bill.of(items, f"Azure's price list of {prices.AS_OF} for {region}")

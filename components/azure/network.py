@@ -7,8 +7,8 @@ from typing import Final
 import pulumi
 from pulumi_azure_native import network
 
-from kube_ha.components.azure.place import Place
-from kube_ha.components.azure.virtual_network import API_SERVER_PREFIX, DELEGATED, STORAGE, Outbound
+from kube_ha.components.azure.placement import Placement
+from kube_ha.components.azure.virtual_network import AKS_DELEGATION, API_SERVER_PREFIX, STORAGE, Outbound
 
 NODES_PREFIX: Final = 18
 """Prefix length of the node subnet: about 16,000 addresses.
@@ -19,7 +19,7 @@ Pods use a separate range, so only nodes and surge nodes need an address.
 
 @dataclass(frozen=True, kw_only=True)
 class NetworkArgs:
-    place: Place
+    place: Placement
     cidr: IPv4Network
     """Address range of the network, which must be a /16."""
 
@@ -44,7 +44,7 @@ class Network(pulumi.ComponentResource):
             address_space=network.AddressSpaceArgs(address_prefixes=[str(args.cidr)]),
             opts=pulumi.ResourceOptions(parent=self),
         )
-        nodes_cidr, api_server_cidr = parts(args.cidr)
+        nodes_cidr, api_server_cidr = subnet_ranges(args.cidr)
         nodes = network.Subnet(
             f"{name}-nodes",
             subnet_name="nodes",
@@ -62,7 +62,7 @@ class Network(pulumi.ComponentResource):
             virtual_network_name=virtual_network.name,
             address_prefix=str(api_server_cidr),
             delegations=[
-                network.DelegationArgs(name="aks", service_name=DELEGATED),
+                network.DelegationArgs(name="aks", service_name=AKS_DELEGATION),
             ],
             # Azure changes only one subnet of a network at a time.
             opts=pulumi.ResourceOptions(parent=virtual_network, depends_on=[nodes]),
@@ -71,7 +71,7 @@ class Network(pulumi.ComponentResource):
         self.register_outputs({"nodesSubnet": self.nodes_subnet, "apiServerSubnet": self.api_server_subnet})
 
 
-def parts(cidr: IPv4Network) -> tuple[IPv4Network, IPv4Network]:
+def subnet_ranges(cidr: IPv4Network) -> tuple[IPv4Network, IPv4Network]:
     """Return the node subnet (the first range of the network) and the API server subnet (the last range)."""
     *_, last = cidr.subnets(new_prefix=API_SERVER_PREFIX)
     return next(cidr.subnets(new_prefix=NODES_PREFIX)), last

@@ -57,14 +57,14 @@ CORE_HOUR: Final[Mapping[str, tuple[float, ...]]] = {
 SIZE: Final = re.compile(r"Standard_(D)(\d+)(a?ds_v\d+)")
 
 
-def size(node_type: str) -> tuple[str, int]:
+def parse_size(node_type: str) -> tuple[str, int]:
     """Return the series and vCPU count of a VM size, or `("", 0)` if the series is not in `SERIES`."""
     match = SIZE.fullmatch(node_type)
     series = f"{match[1]}{match[3]}" if match else ""
     return (series, int(match[2])) if match and series in SERIES else ("", 0)
 
 
-def machine(node_type: str, region: str) -> float | None:
+def hourly_price(node_type: str, region: str) -> float | None:
     """Return the hourly price of a VM size, or None if the price is unknown."""
-    series, cores = size(node_type)
+    series, cores = parse_size(node_type)
     return CORE_HOUR[region][SERIES.index(series)] * cores if series else None

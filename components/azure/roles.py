@@ -8,9 +8,9 @@ from typing import Any, Final
 import pulumi
 from pulumi_azure_native import authorization
 
-from kube_ha.control_plane.managed_delays import old_enough
+from kube_ha.control_plane.managed_delays import wait_for_propagation
 
-SPREADS_IN_SECONDS: Final = 120
+PROPAGATION_SECONDS: Final = 120
 """Time to wait for a role assignment to propagate.
 
 Azure documents up to ten minutes ("Troubleshoot Azure RBAC"), but usually takes one or two.
@@ -39,7 +39,7 @@ def assign(
     to: pulumi.Input[str],
     on: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
-    who: str | None = "ServicePrincipal",
+    principal_type: str | None = "ServicePrincipal",
 ) -> authorization.RoleAssignment:
     """Assign a built-in role to a principal on a resource.
 
@@ -54,14 +54,14 @@ def assign(
         # A new identity takes time to appear in the directory. With an explicit type, Azure skips the lookup.
         # The SDK replaces a plain None with "User", but the deployer may be a pipeline, so None is wrapped in an
         # output.
-        principal_type=who or pulumi.Output.from_input(None),
-        role_definition_id=pulumi.Output.from_input(on).apply(lambda scope: definition(scope, role)),
+        principal_type=principal_type or pulumi.Output.from_input(None),
+        role_definition_id=pulumi.Output.from_input(on).apply(lambda scope: role_definition_id(scope, role)),
         scope=on,
         opts=opts,
     )
 
 
-def settled(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignment]) -> pulumi.Output[str]:
+def after_propagation(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignment]) -> pulumi.Output[str]:
     """Return `value` as an output that resolves after the role assignments have propagated.
 
     Only an update that has just created the assignments waits.
@@ -70,7 +70,7 @@ def settled(value: pulumi.Input[str], grants: Sequence[authorization.RoleAssignm
     async def wait(values: Sequence[str]) -> str:
         result, *creation_times = values
         newest = max(map(datetime.fromisoformat, creation_times))
-        await old_enough(newest, SPREADS_IN_SECONDS, "the Azure role assignments have propagated")
+        await wait_for_propagation(newest, PROPAGATION_SECONDS, "the Azure role assignments have propagated")
         return result
 
     return pulumi.Output.all(value, *[grant.created_on for grant in grants]).apply(wait)
@@ -85,6 +85,6 @@ def principal_of(resource: pulumi.CustomResource, identity: pulumi.Output[Any]) 
     return pulumi.Output.all(resource.id, principal).apply(lambda values: str(values[1]))
 
 
-def definition(scope: str, role: Role) -> str:
+def role_definition_id(scope: str, role: Role) -> str:
     subscription = scope.split("/")[2]
     return f"/subscriptions/{subscription}/providers/Microsoft.Authorization/roleDefinitions/{role}"

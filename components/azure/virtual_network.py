@@ -10,8 +10,8 @@ from enum import StrEnum
 from ipaddress import IPv4Network
 from typing import Any, Final, Self
 
-from kube_ha.components.azure.managed.levers import LEVERS
-from kube_ha.components.azure.needs import needs
+from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.azure.needs import requirements
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.managed import RESERVED_RANGES
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
@@ -20,11 +20,11 @@ from kube_ha.settings.stack import NAMESPACE, Settings
 
 API_SERVER_PREFIX: Final = 28
 """Smallest subnet that API Server VNet Integration accepts (Microsoft Learn, aks/api-server-vnet-integration)."""
-DELEGATED: Final = "Microsoft.ContainerService/managedClusters"
+AKS_DELEGATION: Final = "Microsoft.ContainerService/managedClusters"
 """Service to which the API server's subnet must be delegated."""
 STORAGE: Final = "Microsoft.Storage"
 
-RESERVED: Final = 5
+RESERVED_ADDRESSES: Final = 5
 """Number of addresses that Azure reserves in each subnet ("Virtual network FAQ")."""
 EVERYWHERE: Final = "0.0.0.0/0"
 
@@ -49,34 +49,34 @@ class ResourceId:
     name: str
 
     @classmethod
-    def of(cls, identity: str) -> Self:
-        _, _, subscription, _, group, *_, name = identity.split("/")
+    def of(cls, resource_id: str) -> Self:
+        _, _, subscription, _, group, *_, name = resource_id.split("/")
         return cls(subscription, group, name)
 
 
-def flat(found: Any) -> Any:
+def flatten(data: Any) -> Any:
     """Convert a REST API response to the provider's format by merging `properties` into its parent."""
-    if isinstance(found, list):
-        return [flat(item) for item in found]
-    if not isinstance(found, dict):
-        return found
-    return {name: flat(value) for name, value in {**found, **found.get("properties", {})}.items()}
+    if isinstance(data, list):
+        return [flatten(item) for item in data]
+    if not isinstance(data, dict):
+        return data
+    return {name: flatten(value) for name, value in {**data, **data.get("properties", {})}.items()}
 
 
-def subnet(network: Properties, name: str) -> Properties | None:
+def find_subnet(network: Properties, name: str) -> Properties | None:
     """Return the subnet with this name, or None. Azure names are case-insensitive."""
     return next((item for item in network.get("subnets", []) if item["name"].lower() == name.lower()), None)
 
 
-def route_table(network: Properties, named: ExistingNetworkSettings) -> str | None:
+def route_table(network: Properties, network_settings: ExistingNetworkSettings) -> str | None:
     """Return the ID of the node subnet's route table, or None."""
-    nodes = subnet(network, named.private_subnets[NODES])
+    nodes = find_subnet(network, network_settings.private_subnets[NODES])
     return nodes["routeTable"]["id"] if nodes and nodes.get("routeTable") else None
 
 
-def ranges(found: Properties) -> list[IPv4Network]:
+def ranges(resource: Properties) -> list[IPv4Network]:
     """Return the IPv4 ranges of a subnet or an address space."""
-    prefixes = found.get("addressPrefixes") or [found.get("addressPrefix")]
+    prefixes = resource.get("addressPrefixes") or [resource.get("addressPrefix")]
     return [IPv4Network(prefix) for prefix in prefixes if prefix and ":" not in prefix]
 
 
@@ -85,7 +85,7 @@ def next_hop(routes: Sequence[Properties]) -> str | None:
     return next((item["nextHopType"] for item in routes if item["addressPrefix"] == EVERYWHERE), None)
 
 
-def outbound(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound:
+def outbound_type(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound:
     """Return the outbound type of the node subnet.
 
     A route to an appliance or a gateway takes precedence over a NAT gateway ("What is Azure NAT Gateway?").
@@ -95,8 +95,8 @@ def outbound(nodes: Properties | None, routes: Sequence[Properties]) -> Outbound
     return Outbound.NAT_GATEWAY if nodes and nodes.get("natGateway") else Outbound.LOAD_BALANCER
 
 
-def lacking(
-    settings: Settings, named: ExistingNetworkSettings, network: Properties, routes: Sequence[Properties]
+def find_problems(
+    settings: Settings, network_settings: ExistingNetworkSettings, network: Properties, routes: Sequence[Properties]
 ) -> Iterator[str]:
     """Yield one message for each problem that prevents the stack from using the network.
 
@@ -112,11 +112,11 @@ def lacking(
             " Use another network"
         )
     yield from overlaps(settings, network)
-    checks = {NODES: of_nodes, CONTROL_PLANE: of_control_plane}
+    checks = {NODES: node_subnet_problems, CONTROL_PLANE: api_server_subnet_problems}
     for use, check in checks.items():
-        subnet_name = named.private_subnets[use]
+        subnet_name = network_settings.private_subnets[use]
         key = f"{KEY}.privateSubnets.{use}"
-        if (resource := subnet(network, subnet_name)) is None:
+        if (resource := find_subnet(network, subnet_name)) is None:
             available = ", ".join(item["name"] for item in network.get("subnets", [])) or "none"
             yield f"{key}: {name} has no subnet {subnet_name}. Available subnets: {available}"
         else:
@@ -149,31 +149,32 @@ def overlaps(settings: Settings, network: Properties) -> Iterator[str]:
                 )
 
 
-def of_nodes(settings: Settings, found: Properties) -> Iterator[str]:
-    if found.get("delegations"):
+def node_subnet_problems(settings: Settings, resource: Properties) -> Iterator[str]:
+    if resource.get("delegations"):
         yield (
-            f"is delegated to {found['delegations'][0]['serviceName']}. Use a subnet without a delegation for the nodes"
+            f"is delegated to {resource['delegations'][0]['serviceName']}. Use a subnet without a delegation for"
+            " the nodes"
         )
-    pools = needs(settings, grown=True).pools
+    pools = requirements(settings, at_max_size=True).pools
     required = sum(pool.nodes + (0 if pool.spot else 1) for pool in pools)
-    capacity = sum(block.num_addresses - RESERVED for block in ranges(found))
+    capacity = sum(block.num_addresses - RESERVED_ADDRESSES for block in ranges(resource))
     if capacity < required:
         yield (
             f"has {capacity} addresses, but the stack needs up to {required} for its nodes and the extra nodes of an"
             " upgrade. Use a larger subnet"
         )
-    services = {item["service"] for item in found.get("serviceEndpoints") or []}
-    if LEVERS[settings.scenario].backup and not services & {STORAGE, f"{STORAGE}.Global"}:
+    services = {item["service"] for item in resource.get("serviceEndpoints") or []}
+    if AVAILABILITY_SETTINGS[settings.scenario].backup and not services & {STORAGE, f"{STORAGE}.Global"}:
         yield (
             f"has no service endpoint for {STORAGE}, which backups need to reach their storage account. Add the"
             " endpoint"
         )
 
 
-def of_control_plane(settings: Settings, found: Properties) -> Iterator[str]:
+def api_server_subnet_problems(settings: Settings, resource: Properties) -> Iterator[str]:
     """Yield the problems of the API server's subnet ("API Server VNet Integration", bring your own VNet)."""
-    services = [item["serviceName"] for item in found.get("delegations") or []]
-    if DELEGATED.lower() not in map(str.lower, services):
-        yield f"is delegated to {', '.join(services) or 'no service'}. Delegate it to {DELEGATED}"
-    if not any(block.prefixlen <= API_SERVER_PREFIX for block in ranges(found)):
-        yield f"has the range {', '.join(map(str, ranges(found)))}, but AKS needs a /{API_SERVER_PREFIX} or larger"
+    services = [item["serviceName"] for item in resource.get("delegations") or []]
+    if AKS_DELEGATION.lower() not in map(str.lower, services):
+        yield f"is delegated to {', '.join(services) or 'no service'}. Delegate it to {AKS_DELEGATION}"
+    if not any(block.prefixlen <= API_SERVER_PREFIX for block in ranges(resource)):
+        yield f"has the range {', '.join(map(str, ranges(resource)))}, but AKS needs a /{API_SERVER_PREFIX} or larger"

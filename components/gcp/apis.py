@@ -2,7 +2,7 @@
 
 from typing import Final
 
-BEFORE: Final = ("cloudresourcemanager", "serviceusage")
+PREREQUISITE_APIS: Final = ("cloudresourcemanager", "serviceusage")
 """APIs that must already be enabled. The provider uses them to read the project and to enable other APIs."""
 
 APIS: Final = ("cloudkms", "compute", "container", "gkebackup", "iam", "logging", "monitoring", "pubsub")

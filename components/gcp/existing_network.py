@@ -6,7 +6,7 @@ from typing import Any
 
 import pulumi
 
-from kube_ha.components.gcp.vpc_network import KEY, lacking, subnetworks
+from kube_ha.components.gcp.vpc_network import KEY, find_problems, subnetworks
 from kube_ha.components.inputs import ASSUMED_RANGE
 from kube_ha.settings.existing_network import CONTROL_PLANE, NODES
 from kube_ha.settings.network import ExistingNetworkSettings
@@ -27,33 +27,35 @@ class ExistingNetwork:
     """Primary range of the nodes' subnetwork."""
 
 
-def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> ExistingNetwork:
+def look_up(
+    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+) -> ExistingNetwork:
     """Look up and validate the existing network.
 
     Raises:
         SettingsError: The network is unsuitable. The message has one line per problem.
     """
-    names = subnetworks(settings, named)
-    descriptions = {use: ask(use, name, opts) for use, name in names.items()}
-    if lines := [f"{line}." for line in lacking(settings, named, descriptions)]:
+    names = subnetworks(settings, network_settings)
+    descriptions = {use: get_subnetwork(use, name, opts) for use, name in names.items()}
+    if lines := [f"{line}." for line in find_problems(settings, network_settings, descriptions)]:
         raise SettingsError("\n".join(lines))
-    return replace(assumed(settings, named), cidr=IPv4Network(descriptions[NODES]["ipCidrRange"]))
+    return replace(placeholder(settings, network_settings), cidr=IPv4Network(descriptions[NODES]["ipCidrRange"]))
 
 
-def assumed(settings: Settings, named: ExistingNetworkSettings) -> ExistingNetwork:
+def placeholder(settings: Settings, network_settings: ExistingNetworkSettings) -> ExistingNetwork:
     """Return the network as the settings describe it, for a preview that cannot look up the real network."""
-    names = subnetworks(settings, named)
+    names = subnetworks(settings, network_settings)
     return ExistingNetwork(
-        network=named.vpc,
+        network=network_settings.vpc,
         subnetwork=names[NODES],
         endpoint_subnetwork=names.get(CONTROL_PLANE),
-        pod_range=named.pod_range,
-        service_range=named.service_range,
+        pod_range=network_settings.pod_range,
+        service_range=network_settings.service_range,
         cidr=ASSUMED_RANGE,
     )
 
 
-def ask(use: str, name: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
+def get_subnetwork(use: str, name: str, opts: pulumi.InvokeOptions) -> dict[str, Any]:
     """Return a subnetwork with the property names of the Google API, as `kube-ha check` also reads it.
 
     Raises:

@@ -11,7 +11,7 @@ from kube_ha.components.gcp import prices
 from kube_ha.components.gcp.managed.pools import pools
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.bill import Bill, Item
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.settings.stack import Settings
 
 
@@ -24,7 +24,7 @@ class Machine:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Needs:
+class Requirements:
     machines: Mapping[Machine, int]
     disk_gb: int
     largest_disk_gb: int
@@ -34,32 +34,32 @@ class Needs:
     """Whether the stack creates its own network and Cloud NAT."""
 
 
-def needs(settings: Settings, *, grown: bool = False) -> Needs:
+def requirements(settings: Settings, *, at_max_size: bool = False) -> Requirements:
     """Return the resources that a stack requires. `at_max_size` counts each pool at its autoscaling maximum."""
     machines: Counter[Machine] = Counter()
     disk, largest = 0, 0
     for pool in pools(settings):
-        count = pool.most if grown else pool.fewest
+        count = pool.max_size if at_max_size else pool.min_size
         machines[Machine(pool.machine_type, pool.spot)] += count
         disk += pool.disk_gb * count
         largest = max(largest, pool.disk_gb)
-    return Needs(
+    return Requirements(
         machines=machines,
         disk_gb=disk,
         largest_disk_gb=largest,
-        tier=PLANES[Cloud.GCP][settings.scenario].tier,
+        tier=MANAGED_PLANS[Cloud.GCP][settings.scenario].tier,
         own_network=settings.network.existing is None,
     )
 
 
-def month(needs: Needs, region: str) -> Bill:
+def monthly_cost(needs: Requirements, region: str) -> Bill:
     """Return the monthly cost, most expensive item first."""
     count = sum(needs.machines.values())
     items = [
-        Item.of_machines(
+        Item.for_machines(
             machine.kind,
             quantity,
-            price * quantity if (price := prices.machine(machine.kind, region)) else None,
+            price * quantity if (price := prices.monthly_price(machine.kind, region)) else None,
             spot=machine.spot,
         )
         for machine, quantity in needs.machines.items()

@@ -12,7 +12,7 @@ from typing import Final
 import pulumi
 from pulumi_gcp import compute
 
-from kube_ha.components.gcp.marks import description
+from kube_ha.components.gcp.ownership import network_description
 
 PODS: Final = "pods"
 SERVICES: Final = "services"
@@ -49,13 +49,13 @@ class Network(pulumi.ComponentResource):
         self.child = pulumi.ResourceOptions(parent=self)
         network = compute.Network(
             name,
-            description=description(name),
+            description=network_description(name),
             auto_create_subnetworks=False,
             # Global routing makes dynamic routes available to clients in other regions.
             routing_mode="GLOBAL",
             opts=self.child,
         )
-        nodes = self.nodes(network)
+        nodes = self.create_node_subnetwork(network)
         endpoint = compute.Subnetwork(
             f"{name}-endpoint",
             description="kube-ha: the private endpoint of the API",
@@ -65,13 +65,13 @@ class Network(pulumi.ComponentResource):
             private_ip_google_access=True,
             opts=self.child,
         )
-        nat = self.way_out(network)
+        nat = self.create_nat(network)
         self.network, self.endpoint_subnetwork = network.id, endpoint.id
         # Nodes pull images when they first boot, so resolve the subnetwork's ID only after Cloud NAT exists.
         self.subnetwork = pulumi.Output.all(nodes.id, nat.id).apply(lambda ids: str(ids[0]))
         self.register_outputs({"network": self.network, "subnetwork": self.subnetwork})
 
-    def nodes(self, network: compute.Network) -> compute.Subnetwork:
+    def create_node_subnetwork(self, network: compute.Network) -> compute.Subnetwork:
         flow_log = compute.SubnetworkLogConfigArgs(
             aggregation_interval="INTERVAL_5_SEC", flow_sampling=FLOW_SAMPLING, metadata="INCLUDE_ALL_METADATA"
         )
@@ -91,7 +91,7 @@ class Network(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def way_out(self, network: compute.Network) -> compute.RouterNat:
+    def create_nat(self, network: compute.Network) -> compute.RouterNat:
         """Create a Cloud NAT gateway. It is regional, so it does not depend on any zone."""
         router = compute.Router(self.name, region=self.args.region, network=network.id, opts=self.child)
         return compute.RouterNat(

@@ -19,7 +19,7 @@ GATEWAY_HOUR: Final = 0.0014
 """Hourly price of Cloud NAT for each machine that uses it."""
 ADDRESS_HOUR: Final = 0.005
 
-PROCESSOR: Final[Mapping[str, float]] = {
+VCPU_MONTH: Final[Mapping[str, float]] = {
     "e2-standard": 24.46, "e2-highmem": 33.00, "e2-highcpu": 18.06,
     "n2-standard": 28.37, "n2-highmem": 38.27, "n2-highcpu": 20.94,
     "n2d-standard": 24.68, "n2d-highmem": 33.29, "n2d-highcpu": 18.22,
@@ -31,7 +31,7 @@ PROCESSOR: Final[Mapping[str, float]] = {
 
 The prices of n2 and n2d include the sustained use discount for a full month.
 """
-OLDER: Final = ("e2", "n2", "n2d")
+OLDER_FAMILIES: Final = ("e2", "n2", "n2d")
 """Machine families whose regional price factor is `Region.older`. In asia-south1, n2d costs less than this estimate."""
 
 
@@ -68,11 +68,11 @@ REGIONS: Final[Mapping[str, Region]] = {
 }
 
 
-def machine(kind: str, region: str) -> float | None:
+def monthly_price(machine_type: str, region: str) -> float | None:
     """Return the monthly price of a machine type, such as `e2-standard-4`, or None if the price is unknown."""
-    shape, _, size = kind.rpartition("-")
-    if shape not in PROCESSOR or not size.isdigit():
+    shape, _, size = machine_type.rpartition("-")
+    if shape not in VCPU_MONTH or not size.isdigit():
         return None
     prices = REGIONS[region]
-    factor = prices.older if shape.split("-")[0] in OLDER else prices.newer
-    return PROCESSOR[shape] * int(size) * factor
+    factor = prices.older if shape.split("-")[0] in OLDER_FAMILIES else prices.newer
+    return VCPU_MONTH[shape] * int(size) * factor

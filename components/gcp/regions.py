@@ -6,7 +6,7 @@ Source: "Available regions and zones" in the Compute Engine documentation. Newer
 from collections.abc import Mapping
 from typing import Final
 
-LETTERS: Final[Mapping[str, str]] = {
+ZONE_LETTERS: Final[Mapping[str, str]] = {
     "asia-east1": "abc",
     "asia-northeast1": "abc",
     "asia-south1": "abc",
@@ -28,5 +28,5 @@ LETTERS: Final[Mapping[str, str]] = {
 }
 
 REGIONS: Final[Mapping[str, tuple[str, ...]]] = {
-    region: tuple(f"{region}-{letter}" for letter in letters) for region, letters in LETTERS.items()
+    region: tuple(f"{region}-{letter}" for letter in letters) for region, letters in ZONE_LETTERS.items()
 }

@@ -9,7 +9,7 @@ import pulumi_random as random
 from pulumi_gcp import organizations, projects
 
 from kube_ha.components.gcp.apis import APIS
-from kube_ha.control_plane.managed_delays import old_enough
+from kube_ha.control_plane.managed_delays import wait_for_propagation
 
 AGENTS: Final = {
     "compute": "compute-system",
@@ -19,11 +19,11 @@ AGENTS: Final = {
 }
 """API → domain of its service agent (Google's IAM documentation, "Service agents")."""
 
-MADE_WITH_THE_API: Final = ("compute",)
+AGENT_CREATED_WITH_API: Final = ("compute",)
 """APIs whose service agent is created when the API is enabled. The other agents must be requested explicitly."""
 
 
-SPREADS_IN_SECONDS: Final = 60
+PROPAGATION_SECONDS: Final = 60
 """Time to wait until a newly enabled API responds (the provider's guide on google_project_service)."""
 
 
@@ -49,7 +49,7 @@ class Services(pulumi.ComponentResource):
                 opts=pulumi.ResourceOptions(parent=self),
             )
             enabled.append(service)
-            if api in AGENTS and api not in MADE_WITH_THE_API:
+            if api in AGENTS and api not in AGENT_CREATED_WITH_API:
                 projects.ServiceIdentity(
                     f"{name}-{api}",
                     project=args.project,
@@ -57,7 +57,7 @@ class Services(pulumi.ComponentResource):
                     opts=pulumi.ResourceOptions(parent=service),
                 )
         since = random.RandomUuid7(name, opts=pulumi.ResourceOptions(parent=self, depends_on=enabled))
-        propagated: pulumi.Output[str] = since.result.apply(answers)
+        propagated: pulumi.Output[str] = since.result.apply(wait_for_apis)
         # This child resolves only after the delay, so resources that depend on the component wait for the APIs.
         random.RandomId(
             f"{name}-answers",
@@ -72,8 +72,8 @@ class Services(pulumi.ComponentResource):
         return f"serviceAccount:service-{self.number}@{AGENTS[api]}.iam.gserviceaccount.com"
 
 
-async def answers(since: str) -> str:
+async def wait_for_apis(since: str) -> str:
     """Wait until the APIs have propagated, then return `since`, a UUIDv7 that encodes when they were enabled."""
     enabled_at = datetime.fromtimestamp(int(since.replace("-", "")[:12], 16) / 1000, UTC)
-    await old_enough(enabled_at, SPREADS_IN_SECONDS, "the Google Cloud APIs are available in this project")
+    await wait_for_propagation(enabled_at, PROPAGATION_SECONDS, "the Google Cloud APIs are available in this project")
     return since

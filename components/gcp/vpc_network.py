@@ -13,7 +13,7 @@ from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import NAMESPACE, Settings
 
-RESERVED: Final = 4
+RESERVED_ADDRESSES: Final = 4
 """Number of addresses that Google reserves in each primary range ("Subnets", unusable addresses)."""
 NODE_PREFIX: Final = 24
 """Prefix length of each node's pod range, which fits the GKE default of 110 pods per node."""
@@ -23,45 +23,53 @@ KEY: Final = f"{NAMESPACE}:network.existing"
 Properties = Mapping[str, Any]
 
 
-def host(network: str) -> str:
+def host_project(network: str) -> str:
     """Return the project that owns a network. With Shared VPC, it differs from the stack's project."""
     return network.split("/")[1]
 
 
-def subnetworks(settings: Settings, named: ExistingNetworkSettings) -> dict[str, str]:
+def subnetworks(settings: Settings, network_settings: ExistingNetworkSettings) -> dict[str, str]:
     """Return purpose → full resource name of the subnetwork."""
-    prefix = f"projects/{host(named.vpc)}/regions/{settings.region}/subnetworks"
-    return {use: f"{prefix}/{name}" for use, name in named.private_subnets.items()}
+    prefix = f"projects/{host_project(network_settings.vpc)}/regions/{settings.region}/subnetworks"
+    return {use: f"{prefix}/{name}" for use, name in network_settings.private_subnets.items()}
 
 
-def secondary(nodes: Properties) -> dict[str, IPv4Network]:
+def secondary_ranges(nodes: Properties) -> dict[str, IPv4Network]:
     """Return name → CIDR range for a subnetwork's secondary ranges."""
     return {item["rangeName"]: IPv4Network(item["ipCidrRange"]) for item in nodes.get("secondaryIpRanges") or []}
 
 
-def lacking(settings: Settings, named: ExistingNetworkSettings, found: Mapping[str, Properties]) -> Iterator[str]:
+def find_problems(
+    settings: Settings, network_settings: ExistingNetworkSettings, descriptions: Mapping[str, Properties]
+) -> Iterator[str]:
     """Yield one message for each problem that prevents the stack from using the network.
 
     Args:
         descriptions: Purpose → properties of the subnetwork.
     """
-    for use, subnetwork in found.items():
-        if not subnetwork["network"].endswith(f"/{named.vpc}") and subnetwork["network"] != named.vpc:
+    for use, subnetwork in descriptions.items():
+        if (
+            not subnetwork["network"].endswith(f"/{network_settings.vpc}")
+            and subnetwork["network"] != network_settings.vpc
+        ):
             network = subnetwork["network"].partition("/v1/")[2] or subnetwork["network"]
-            yield f"{KEY}.privateSubnets.{use}: {subnetwork['name']} is in {network}. Use a subnetwork of {named.vpc}"
-    yield from of_nodes(settings, found[NODES])
-    yield from of_pods(settings, named, found[NODES])
+            yield (
+                f"{KEY}.privateSubnets.{use}: {subnetwork['name']} is in {network}."
+                f" Use a subnetwork of {network_settings.vpc}"
+            )
+    yield from node_subnetwork_problems(settings, descriptions[NODES])
+    yield from secondary_range_problems(settings, network_settings, descriptions[NODES])
 
 
-def of_nodes(settings: Settings, nodes: Properties) -> Iterator[str]:
+def node_subnetwork_problems(settings: Settings, nodes: Properties) -> Iterator[str]:
     key, name = f"{KEY}.privateSubnets.{NODES}", nodes["name"]
     if not nodes.get("privateIpGoogleAccess"):
         yield (
             f"{key}: Private Google Access is disabled on {name}. Enable it, so that nodes without public"
             " addresses can reach Google APIs"
         )
-    required = sum(pool.most + 1 for pool in pools(settings))
-    capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED
+    required = sum(pool.max_size + 1 for pool in pools(settings))
+    capacity = IPv4Network(nodes["ipCidrRange"]).num_addresses - RESERVED_ADDRESSES
     if capacity < required:
         yield (
             f"{key}: {name} has {capacity} addresses, but the stack needs up to {required} for its nodes and the"
@@ -69,19 +77,25 @@ def of_nodes(settings: Settings, nodes: Properties) -> Iterator[str]:
         )
 
 
-def of_pods(settings: Settings, named: ExistingNetworkSettings, nodes: Properties) -> Iterator[str]:
-    ranges = secondary(nodes)
-    for key, name in {"podRange": named.pod_range, "serviceRange": named.service_range}.items():
+def secondary_range_problems(
+    settings: Settings, network_settings: ExistingNetworkSettings, nodes: Properties
+) -> Iterator[str]:
+    ranges = secondary_ranges(nodes)
+    for key, name in {"podRange": network_settings.pod_range, "serviceRange": network_settings.service_range}.items():
         if name not in ranges:
             available = ", ".join(ranges) or "none"
             yield f"{KEY}.{key}: {nodes['name']} has no secondary range {name}. Available ranges: {available}"
-    if named.pod_range == named.service_range:
+    if network_settings.pod_range == network_settings.service_range:
         yield (
-            f"{KEY}.serviceRange: {named.service_range} is also the podRange. Use separate ranges for pods and Services"
+            f"{KEY}.serviceRange: {network_settings.service_range} is also the podRange. Use separate ranges for"
+            " pods and Services"
         )
-    required = sum(pool.most for pool in pools(settings))
-    if (pods := ranges.get(named.pod_range)) and (capacity := 2**NODE_PREFIX // 2**pods.prefixlen) < required:
+    required = sum(pool.max_size for pool in pools(settings))
+    if (pods := ranges.get(network_settings.pod_range)) and (
+        capacity := 2**NODE_PREFIX // 2**pods.prefixlen
+    ) < required:
         yield (
-            f"{KEY}.podRange: {named.pod_range} ({pods}) has room for the pods of {capacity} nodes, but the stack"
+            f"{KEY}.podRange: {network_settings.pod_range} ({pods}) has room for the pods of {capacity} nodes,"
+            " but the stack"
             f" has up to {required}. Use a larger range"
         )

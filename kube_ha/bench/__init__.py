@@ -2,4 +2,4 @@
 
 from kube_ha.toolchain import interruption
 
-interruption.end_in_one_line()
+interruption.install_interrupt_hook()

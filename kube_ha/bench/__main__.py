@@ -11,19 +11,19 @@ from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError, root
 from kube_ha.local.provider.faults import Faults
-from kube_ha.local.provider.ownership import StrangerError, own, refuse
+from kube_ha.local.provider.ownership import OwnershipError, check_ownership, current_backend
 from kube_ha.local.provider.processes import descendants
 from kube_ha.local.provider.view import MachineView
-from kube_ha.offline.rehearsal.project import rehearsable
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
-from kube_ha.toolchain.progress import complain, print_table, step
+from kube_ha.toolchain.progress import print_error, print_table, step
+from tests.emulation.runs.project import cloud_stack_names
 
-REASONS = (EngineError, MissingToolError, RefusedError, CloudRefusalError, UnreachableError, StrangerError)
+EXPECTED_ERRORS = (EngineError, MissingToolError, RefusedError, CloudRefusalError, UnreachableError, OwnershipError)
 """Errors that are reported without a traceback."""
 SAMPLES = 5
 SAMPLE_SECONDS = 6.0
-SHOWN = 12
+TOP_PROCESSES = 12
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -31,42 +31,46 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--stack", default="local", help="stack name, as in stacks/Pulumi.<stack>.yaml (default: %(default)s)"
     )
-    parser.add_argument("--runs", type=count, default=3, help="number of runs per measurement (default: %(default)s)")
+    parser.add_argument(
+        "--runs", type=positive_int, default=3, help="number of runs per measurement (default: %(default)s)"
+    )
     options = parser.parse_args(arguments)
     try:
-        if options.stack in rehearsable():
-            rows = cloud_program.measured(options.stack, options.runs)
+        if options.stack in cloud_stack_names():
+            rows = cloud_program.measure_cloud_stack(options.stack, options.runs)
         else:
-            refuse(root(), options.stack, own())
-            rows = measured(Engine(options.stack, environment.REPOSITORY), Faults(options.stack), options.runs)
-    except REASONS as error:
-        complain(error)
+            check_ownership(root(), options.stack, current_backend())
+            rows = measure_local_stack(
+                Engine(options.stack, environment.REPOSITORY), Faults(options.stack), options.runs
+            )
+    except EXPECTED_ERRORS as error:
+        print_error(error)
         return 1
     print_table(("", "min", "median", "max", "runs"), rows, log_width=None)
     return 0
 
 
-def count(text: str) -> int:
+def positive_int(text: str) -> int:
     """Parse the number of runs. Raise ArgumentTypeError unless it is a positive integer."""
     if not text.isdecimal() or int(text) < 1:
         raise argparse.ArgumentTypeError(f"expected a positive integer, got {text!r}")
     return int(text)
 
 
-def processes(views: Sequence[MachineView]) -> list[int]:
+def machine_pids(views: Sequence[MachineView]) -> list[int]:
     return [pid for view in views if view.init_pid for pid in [view.init_pid, *descendants(view.init_pid)]]
 
 
-def measured(engine: Engine, faults: Faults, runs: int) -> list[spread.Row]:
+def measure_local_stack(engine: Engine, faults: Faults, runs: int) -> list[spread.Row]:
     """Return the result rows for a local stack. Memory is measured first, because newly replaced machines use less."""
     with step("memory and CPU"):
-        views = replacement.wait(faults.machines, replacement.whole)
-        pid_lists = (processes(views) for _ in range(SAMPLES))
-        samples = [(usage.by_name(usage.memory, pids), usage.sample(pids, SAMPLE_SECONDS)) for pids in pid_lists]
+        views = replacement.wait_for_machines(faults.machines, replacement.all_ready)
+        pid_lists = (machine_pids(views) for _ in range(SAMPLES))
+        samples = [(usage.by_name(usage.memory, pids), usage.sample_cpu(pids, SAMPLE_SECONDS)) for pids in pid_lists]
     memory_samples, cpu_samples = zip(*samples, strict=True)
     rows = [
-        *spread.rows_by_name("memory", memory_samples, SHOWN, "MiB", usage.KIB_PER_MIB),
-        *spread.rows_by_name("CPU", cpu_samples, SHOWN, "%", usage.THOUSANDTHS / 100),
+        *spread.rows_by_name("memory", memory_samples, TOP_PROCESSES, "MiB", usage.KIB_PER_MIB),
+        *spread.rows_by_name("CPU", cpu_samples, TOP_PROCESSES, "%", usage.MILLICORES_PER_CORE / 100),
     ]
     with step("pulumi preview"):
         resources, stack_seconds, baseline_seconds = program.measure(engine, runs)

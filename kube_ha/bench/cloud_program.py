@@ -15,14 +15,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.bench import spread
-from kube_ha.bench.program import PROJECT, timed
+from kube_ha.bench.program import PROJECT, run_timed
 from kube_ha.components.aws.machine_types import ARCHITECTURES, IMAGE
-from kube_ha.offline.rehearsal import environment
-from kube_ha.offline.rehearsal.project import REPOSITORY, Project
-from kube_ha.offline.rehearsal.scenes import scene
 from kube_ha.toolchain.cache import binary
+from tests.emulation.runs import environment
+from tests.emulation.runs.project import REPOSITORY, Project
+from tests.emulation.runs.scenes import scene
 
-BARE: Final = """
+BASELINE_SOURCE: Final = """
 import importlib, json
 import pulumi
 
@@ -36,12 +36,12 @@ for number, (kind, name, custom, inputs) in enumerate(json.load(open("resources.
     else:
         pulumi.ComponentResource(kind, f"{{name}}-{{number}}")
 """
-ENGINES_OWN: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
+ENGINE_TYPES: Final = ("pulumi:pulumi:Stack", "pulumi:providers:")
 MORE_MEMBERS: Final = 7
 """Larger etcd size, used to show how the time grows with the number of machines. prod-aws has 5 members."""
 
 
-Described = tuple[str, str, bool, Mapping[str, Any]]
+ResourceDescription = tuple[str, str, bool, Mapping[str, Any]]
 """A resource's type, name, whether it is a custom resource, and its inputs."""
 
 
@@ -55,32 +55,32 @@ class Program:
     def preview(self, *options: str) -> tuple[list[dict[str, Any]], float]:
         """Run a preview and return its steps and its duration in seconds."""
         command = [str(binary("pulumi")), "preview", "--json", "--non-interactive", *options]
-        output, seconds = timed(command, self.folder, self.env)
+        output, seconds = run_timed(command, self.folder, self.env)
         return json.loads(output)["steps"], seconds
 
-    def begin(self, stack: str) -> None:
+    def select_stack(self, stack: str) -> None:
         command = [str(binary("pulumi")), "stack", "select", "--create", stack, "--non-interactive"]
         subprocess.run(command, cwd=self.folder, env=self.env, capture_output=True, check=True)
 
 
-def measured(stack: str, runs: int) -> list[spread.Row]:
+def measure_cloud_stack(stack: str, runs: int) -> list[spread.Row]:
     """Return the result rows. The programs run alternately, so that they see the same host load."""
     with ExitStack() as exit_stack:
         folder = exit_stack.enter_context(tempfile.TemporaryDirectory())
         project = Project(Path(folder) / "project", stack)
         settings = project.settings
         cloud = exit_stack.enter_context(scene(project, settings))
-        env = environment.whole(project.home, project.state, cloud.environment)
+        env = environment.full_environment(project.home, project.state, cloud.environment)
         program = Program(project.folder, env)
-        program.begin(stack)
+        program.select_stack(stack)
         steps, _ = program.preview()
-        baseline = bare_program(Path(folder) / "bare", env, steps)
+        baseline = baseline_program(Path(folder) / "bare", env, steps)
         policy_options = ("--policy-pack", str(project.program / "policy"))
         durations = [
             (program.preview()[1], program.preview(*policy_options)[1], baseline.preview()[1]) for _ in range(runs)
         ]
         program_seconds, with_policies, baseline_seconds = zip(*durations, strict=True)
-        larger_stack_rows = grown_up(project, program) if settings.topology.external_etcd else []
+        larger_stack_rows = measure_larger_stack(project, program) if settings.topology.external_etcd else []
     return [
         spread.row(f"pulumi preview of {stack}, {len(steps)} resources", program_seconds, "s"),
         spread.row("… with policy checks", with_policies, "s"),
@@ -91,35 +91,35 @@ def measured(stack: str, runs: int) -> list[spread.Row]:
     ]
 
 
-def grown_up(project: Project, own: Program) -> list[spread.Row]:
+def measure_larger_stack(project: Project, program: Program) -> list[spread.Row]:
     """Measure one preview with `MORE_MEMBERS` etcd members."""
     project.configure({"etcd": {"members": MORE_MEMBERS}})
-    steps, seconds = own.preview()
+    steps, seconds = program.preview()
     return [spread.row(f"pulumi preview with {MORE_MEMBERS} members, {len(steps)} resources", [seconds], "s")]
 
 
-def ratios(own: Sequence[float], bare: Sequence[float]) -> list[float]:
-    return [numerator / denominator for numerator, denominator in zip(own, bare, strict=True)]
+def ratios(numerators: Sequence[float], denominators: Sequence[float]) -> list[float]:
+    return [numerator / denominator for numerator, denominator in zip(numerators, denominators, strict=True)]
 
 
-def bare_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[str, Any]]) -> Program:
+def baseline_program(folder: Path, env: Mapping[str, str], steps: Sequence[Mapping[str, Any]]) -> Program:
     """Write a baseline program with the same imports and resources, but no logic and no dependencies between values."""
     folder.mkdir()
-    all_resources = [described(step["newState"]) for step in steps]
-    resources = [resource for resource in all_resources if not resource[0].startswith(ENGINES_OWN)]
+    all_resources = [describe_resource(step["newState"]) for step in steps]
+    resources = [resource for resource in all_resources if not resource[0].startswith(ENGINE_TYPES)]
     (folder / "resources.json").write_text(json.dumps(resources))
-    classes = sorted({sdk_type for kind, _, custom, _ in resources if custom and (sdk_type := class_of(kind))})
+    classes = sorted({sdk_type for kind, _, custom, _ in resources if custom and (sdk_type := sdk_class(kind))})
     on_aws = any(kind.startswith("aws:") for kind, _, _, _ in resources)
     aws_lookups = lookups(resources) if on_aws else []
-    (folder / "__main__.py").write_text(BARE.format(classes=classes, lookups=aws_lookups))
+    (folder / "__main__.py").write_text(BASELINE_SOURCE.format(classes=classes, lookups=aws_lookups))
     (folder / "Pulumi.yaml").write_text(PROJECT.format(virtualenv=REPOSITORY / ".venv"))
     (folder / "Pulumi.bare.yaml").write_text("config: {aws:region: eu-west-1}\n")
     program = Program(folder, env)
-    program.begin("bare")
+    program.select_stack("bare")
     return program
 
 
-def lookups(resources: Sequence[Described]) -> list[tuple[str, dict[str, Any]]]:
+def lookups(resources: Sequence[ResourceDescription]) -> list[tuple[str, dict[str, Any]]]:
     """Return the token and arguments of each AWS lookup that the real program makes."""
     types = sorted({inputs["instanceType"] for _, _, _, inputs in resources if "instanceType" in inputs})
     return [
@@ -133,12 +133,12 @@ def lookups(resources: Sequence[Described]) -> list[tuple[str, dict[str, Any]]]:
     ]
 
 
-def described(state: Mapping[str, Any]) -> Described:
+def describe_resource(state: Mapping[str, Any]) -> ResourceDescription:
     inputs = {name: value for name, value in (state.get("inputs") or {}).items() if not name.startswith("__")}
     return state["type"], state["urn"].rsplit("::", 1)[1], bool(state.get("custom")), inputs
 
 
-def class_of(kind: str) -> tuple[str, str] | None:
+def sdk_class(kind: str) -> tuple[str, str] | None:
     """Return the SDK module and class for a type token: `aws:ec2/vpc:Vpc` gives `pulumi_aws.ec2` and `Vpc`.
 
     The part after the slash is optional, because Azure's tokens omit it. Importing a class loads its whole namespace,

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from kube_ha.cli.engine import Engine
 
-BARE = """
+BASELINE_SOURCE = """
 import pulumi
 
 for number in range({resources}):
@@ -23,25 +23,25 @@ def measure(engine: Engine, runs: int) -> tuple[int, list[float], list[float]]:
     """Return the resource count, and the preview durations in seconds of the stack and of the baseline program."""
     engine.select()
     arguments = [engine.pulumi, "preview", "--json", "--stack", engine.stack, "--non-interactive"]
-    preview, _ = timed(arguments, engine.repository, engine.env)
+    preview, _ = run_timed(arguments, engine.repository, engine.env)
     # Count resources from the summary, because the steps omit unchanged resources.
     resources = sum(json.loads(preview)["changeSummary"].values())
-    durations = [timed(arguments, engine.repository, engine.env)[1] for _ in range(runs)]
+    durations = [run_timed(arguments, engine.repository, engine.env)[1] for _ in range(runs)]
     with tempfile.TemporaryDirectory() as folder:
-        return resources, durations, bare(Path(folder), engine, resources, runs)
+        return resources, durations, measure_baseline(Path(folder), engine, resources, runs)
 
 
-def bare(folder: Path, engine: Engine, resources: int, runs: int) -> list[float]:
+def measure_baseline(folder: Path, engine: Engine, resources: int, runs: int) -> list[float]:
     """Return the preview durations in seconds of a program that only registers resources."""
     (folder / "Pulumi.yaml").write_text(PROJECT.format(virtualenv=sys.prefix))
-    (folder / "__main__.py").write_text(BARE.format(resources=resources - 1))
+    (folder / "__main__.py").write_text(BASELINE_SOURCE.format(resources=resources - 1))
     (folder / "state").mkdir()
     env = {**engine.env, "PULUMI_BACKEND_URL": f"file://{folder}/state", "PULUMI_CONFIG_PASSPHRASE": "bench"}
-    timed([engine.pulumi, "stack", "init", "bench", "--non-interactive"], folder, env)
-    return [timed([engine.pulumi, "preview", "--json", "--non-interactive"], folder, env)[1] for _ in range(runs)]
+    run_timed([engine.pulumi, "stack", "init", "bench", "--non-interactive"], folder, env)
+    return [run_timed([engine.pulumi, "preview", "--json", "--non-interactive"], folder, env)[1] for _ in range(runs)]
 
 
-def timed(command: list[str], cwd: Path, env: Mapping[str, str]) -> tuple[str, float]:
+def run_timed(command: list[str], cwd: Path, env: Mapping[str, str]) -> tuple[str, float]:
     """Run a command and return its output and its duration in seconds."""
     started = time.monotonic()
     result = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, text=True, check=True)

@@ -10,7 +10,7 @@ from kube_ha.local.provider.faults import Faults
 from kube_ha.local.provider.view import MachineView
 
 POLL_SECONDS = 0.1
-PATIENCE_SECONDS = 300.0
+TIMEOUT_SECONDS = 300.0
 
 
 def measure(faults: Faults, runs: int) -> list[float]:
@@ -19,37 +19,39 @@ def measure(faults: Faults, runs: int) -> list[float]:
     Raises:
         RefusedError: The machines did not become ready in time, before or after a kill.
     """
-    views = wait(faults.machines, whole)
+    views = wait_for_machines(faults.machines, all_ready)
     masters = [view for view in views if view.role == "master"]
     seconds = []
     for master in islice(cycle(masters), runs):
         before = next(view for view in faults.machines() if view.machine == master.machine)
         started = time.monotonic()
         faults.kill(master.machine)
-        wait(faults.machines, partial(replaced, old=before))
+        wait_for_machines(faults.machines, partial(is_replaced, old=before))
         seconds.append(time.monotonic() - started)
-        wait(faults.machines, whole)
+        wait_for_machines(faults.machines, all_ready)
     return seconds
 
 
-def whole(views: Sequence[MachineView]) -> bool:
+def all_ready(views: Sequence[MachineView]) -> bool:
     return bool(views) and all(view.ready for view in views)
 
 
-def replaced(views: Sequence[MachineView], old: MachineView) -> bool:
+def is_replaced(views: Sequence[MachineView], old: MachineView) -> bool:
     return any(view.machine == old.machine and view.incarnation > old.incarnation and view.ready for view in views)
 
 
-def wait(look: Callable[[], list[MachineView]], done: Callable[[list[MachineView]], bool]) -> list[MachineView]:
+def wait_for_machines(
+    list_machines: Callable[[], list[MachineView]], condition: Callable[[list[MachineView]], bool]
+) -> list[MachineView]:
     """Poll the machines until `condition` is true, and return their last state."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not done(views := look()):
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not condition(views := list_machines()):
         if time.monotonic() > deadline:
             details = "; ".join(
                 f"{view.machine}: {view.phase} {view.message}".strip() for view in views if not view.ready
             )
             raise RefusedError(
-                f"machines are not ready after {PATIENCE_SECONDS:.0f} s:"
+                f"machines are not ready after {TIMEOUT_SECONDS:.0f} s:"
                 f" {details or 'no machines found. Run `kube-ha up` first'}"
             )
         time.sleep(POLL_SECONDS)

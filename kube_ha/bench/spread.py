@@ -7,19 +7,19 @@ from statistics import median
 Row = tuple[str, str, str, str, str]
 
 
-def row(what: str, values: Sequence[float], unit: str) -> Row:
+def row(label: str, values: Sequence[float], unit: str) -> Row:
     """Return a row with the label, min, median, max and number of runs."""
     low, middle, high = (f"{value:.1f} {unit}" for value in (min(values), median(values), max(values)))
-    return what, low, middle, high, str(len(values))
+    return label, low, middle, high, str(len(values))
 
 
-def rows_by_name(what: str, samples: Sequence[Counter[str]], shown: int, unit: str, per: float = 1) -> Iterator[Row]:
+def rows_by_name(label: str, samples: Sequence[Counter[str]], top: int, unit: str, divisor: float = 1) -> Iterator[Row]:
     """Yield a row for each of the `top` largest names, one for all others and one for the total.
 
     Values are divided by `divisor` to convert them to `unit`.
     """
     names = [name for name, _ in sum(samples, Counter()).most_common()]
-    for name in names[:shown]:
-        yield row(f"{what}, {name}", [sample[name] / per for sample in samples], unit)
-    yield row(f"{what}, all others", [sum(sample[name] for name in names[shown:]) / per for sample in samples], unit)
-    yield row(f"{what}, total", [sample.total() / per for sample in samples], unit)
+    for name in names[:top]:
+        yield row(f"{label}, {name}", [sample[name] / divisor for sample in samples], unit)
+    yield row(f"{label}, all others", [sum(sample[name] for name in names[top:]) / divisor for sample in samples], unit)
+    yield row(f"{label}, total", [sample.total() / divisor for sample in samples], unit)

@@ -10,20 +10,20 @@ from typing import Final
 
 PROC: Final = Path("/proc")
 KIB_PER_MIB: Final = 1024
-TICKS: Final = os.sysconf("SC_CLK_TCK")
-THOUSANDTHS: Final = 1000
-SPENT: Final = slice(11, 15)
+TICKS_PER_SECOND: Final = os.sysconf("SC_CLK_TCK")
+MILLICORES_PER_CORE: Final = 1000
+CPU_TIME_FIELDS: Final = slice(11, 15)
 """Fields utime, stime, cutime and cstime of /proc/<pid>/stat, counted after the process name (proc_pid_stat(5)). The
 last two hold the CPU time of children that have exited.
 """
 
 
-def by_name(used: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC) -> Counter[str]:
+def by_name(measure: Callable[[Path], int], pids: Iterable[int], proc: Path = PROC) -> Counter[str]:
     """Sum `measure` over the processes' /proc directories, by process name. Processes that have exited are skipped."""
     total: Counter[str] = Counter()
     for pid in pids:
         try:
-            total[(proc / str(pid) / "comm").read_text().strip()] += used(proc / str(pid))
+            total[(proc / str(pid) / "comm").read_text().strip()] += measure(proc / str(pid))
         except (FileNotFoundError, ProcessLookupError):
             continue
     return total
@@ -35,15 +35,17 @@ def memory(process: Path) -> int:
     return int(match.group(1)) if match else 0
 
 
-def ticks(process: Path) -> int:
+def cpu_ticks(process: Path) -> int:
     """Return the CPU time of a process in clock ticks."""
-    return sum(map(int, (process / "stat").read_text().rsplit(")", 1)[1].split()[SPENT]))
+    return sum(map(int, (process / "stat").read_text().rsplit(")", 1)[1].split()[CPU_TIME_FIELDS]))
 
 
-def sample(pids: Sequence[int], seconds: float) -> Counter[str]:
+def sample_cpu(pids: Sequence[int], seconds: float) -> Counter[str]:
     """Measure for `seconds` and return the CPU usage by process name, in millicores."""
-    before, started = by_name(ticks, pids), time.monotonic()
+    before, started = by_name(cpu_ticks, pids), time.monotonic()
     time.sleep(seconds)
-    spent = by_name(ticks, pids) - before
-    elapsed_ticks = TICKS * (time.monotonic() - started)
-    return Counter({name: round(THOUSANDTHS * used_ticks / elapsed_ticks) for name, used_ticks in spent.items()})
+    spent = by_name(cpu_ticks, pids) - before
+    elapsed_ticks = TICKS_PER_SECOND * (time.monotonic() - started)
+    return Counter(
+        {name: round(MILLICORES_PER_CORE * used_ticks / elapsed_ticks) for name, used_ticks in spent.items()}
+    )

@@ -17,11 +17,11 @@ from kube_ha.cli import (
     component_upgrade,
     fetch_snapshot,
     kubeconfig,
-    moments,
     monitoring,
     recovery_keys,
     rotation,
     snapshots,
+    time_parsing,
     worker,
 )
 from kube_ha.cli.check import check
@@ -29,13 +29,13 @@ from kube_ha.cli.component_engine import ComponentEngine, is_own_program
 from kube_ha.cli.connect import connect
 from kube_ha.cli.down import down
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.cli.key_rotation import ServiceKeys
+from kube_ha.cli.key_rotation import ServiceKeyRotation
 from kube_ha.cli.kubectl import install_kubectl
 from kube_ha.cli.monitor import monitor
-from kube_ha.cli.object_store import memory
+from kube_ha.cli.object_store import open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore import Wanted, restore
-from kube_ha.cli.undelete import Deleted, undelete
+from kube_ha.cli.restore import RestoreOptions, restore
+from kube_ha.cli.undelete import UndeleteOptions, undelete
 from kube_ha.cli.up import preview, up
 from kube_ha.cli.upgrade import upgrade
 from kube_ha.commands import FOR_COMPONENTS
@@ -43,8 +43,8 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.settings.text_files import UnreadableError
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import MissingToolError
-from kube_ha.toolchain.progress import complain, say
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.progress import print_error, print_info
 
 USE_KUBECTL: Final = ("add-ons", "restore", "undelete", "upgrade", "worker")
 
@@ -60,8 +60,8 @@ def main(arguments: Sequence[str]) -> int:
                 f"CLUSTER={options.cluster}: a stack file has one cluster, named like its stack; remove it"
             )
         return COMMANDS[options.command].run(Engine(options.stack, environment.REPOSITORY), options)
-    except (WayError, EngineError, RefusedError, MissingToolError, CloudError, UnreadableError) as error:
-        complain(error)
+    except (InstallMethodError, EngineError, RefusedError, MissingToolError, CloudError, UnreadableError) as error:
+        print_error(error)
         return 1
 
 
@@ -103,7 +103,7 @@ def parser() -> argparse.ArgumentParser:
     made["upgrade"].add_argument("--to", default="", help="a version of Kubernetes; default: only say which there are")
     restoring = made["restore"]
     for each in (restoring, made["undelete"]):
-        each.add_argument("--at", help=f"as it was at this time: {moments.ACCEPTED}")
+        each.add_argument("--at", help=f"as it was at this time: {time_parsing.EXAMPLES}")
     made["changes"].add_argument("--since", default="30m", help="30m, 2h, 1d, or a time")
     made["changes"].add_argument("--kind", default="", help="only of this kind, also one that is left out otherwise")
     for name, use in (("undelete", "whose deleted objects come back"), ("changes", "only what is in it")):
@@ -125,20 +125,20 @@ def parser() -> argparse.ArgumentParser:
 def run_restore(engine: Engine, options: argparse.Namespace) -> int:
     """`restore` with its options."""
     at = moment(options.at) if options.at else None
-    wanted = Wanted(options.snapshot, at, options.dry_run, options.yes, options.supersede, options.source)
+    wanted = RestoreOptions(options.snapshot, at, options.dry_run, options.yes, options.supersede, options.source)
     return restore(engine, wanted)
 
 
 def run_changes(engine: Engine, options: argparse.Namespace) -> int:
     """`changes` with its options."""
-    wanted = changes.Asked(options.since, options.namespace, options.kind, options.object)
-    return changes.show(memory(engine), wanted)
+    wanted = changes.ChangesOptions(options.since, options.namespace, options.kind, options.object)
+    return changes.print_changes(open_storage(engine), wanted)
 
 
 def run_undelete(engine: Engine, options: argparse.Namespace) -> int:
     """`undelete` with its options."""
     at = moment(options.at) if options.at else None
-    deleted = Deleted(options.namespace, options.object, options.snapshot, at, options.yes, options.overwrite)
+    deleted = UndeleteOptions(options.namespace, options.object, options.snapshot, at, options.yes, options.overwrite)
     return undelete(engine, deleted)
 
 
@@ -149,10 +149,10 @@ def moment(text: str) -> str:
         RefusedError: that is not clear.
     """
     try:
-        found = moments.read(text, datetime.now().astimezone())
-    except moments.UnclearError as error:
+        found = time_parsing.parse_time(text, datetime.now().astimezone())
+    except time_parsing.InvalidTimeError as error:
         raise RefusedError(f"AT={text}: {error}") from None
-    say(f"AT={text}: {found:%A} {found.isoformat(sep=' ')}")
+    print_info(f"AT={text}: {found:%A} {found.isoformat(sep=' ')}")
     return found.isoformat()
 
 
@@ -191,12 +191,18 @@ COMMANDS: Final[Mapping[str, Command]] = {
     "check": Command("what would stop an up in a cloud's account, and its cost", lambda engine, _: check(engine)),
     "preview": Command("what up would change, judged by the policies", lambda engine, _: preview(engine)),
     "connect": Command("open a way to a private API, until Ctrl-C", lambda engine, _: connect(engine)),
-    "kubeconfig": Command("print the administrator's kubeconfig", lambda engine, _: kubeconfig.show(engine)),
-    "add-ons": Command("print what spreads a managed cluster's add-ons", lambda engine, _: add_ons.show(engine)),
-    "worker": Command("print a worker's cloud-init", lambda engine, options: worker.show(engine, options.zone)),
+    "kubeconfig": Command(
+        "print the administrator's kubeconfig", lambda engine, _: kubeconfig.print_kubeconfig(engine)
+    ),
+    "add-ons": Command(
+        "print what spreads a managed cluster's add-ons", lambda engine, _: add_ons.print_manifests(engine)
+    ),
+    "worker": Command(
+        "print a worker's cloud-init", lambda engine, options: worker.print_user_data(engine, options.zone)
+    ),
     "balancer": Command(
         "print the configuration for a load balancer of your own",
-        lambda engine, options: balancer.show(engine, options.kind, options.address),
+        lambda engine, options: balancer.print_configuration(engine, options.kind, options.address),
     ),
     "cis": Command("judge the machines by the CIS Kubernetes Benchmark", lambda engine, _: cis.run(engine)),
     "monitor": Command("show dashboards and alerts of a local stack, until Ctrl-C", lambda engine, _: monitor(engine)),
@@ -204,22 +210,22 @@ COMMANDS: Final[Mapping[str, Command]] = {
         "write dashboards, alert rules and scrape configuration",
         lambda engine, options: monitoring.write(engine, options.folder),
     ),
-    "snapshot": Command("snapshot etcd now", lambda engine, _: snapshots.take(memory(engine))),
-    "snapshots": Command("show etcd's snapshots", lambda engine, _: snapshots.show(memory(engine))),
+    "snapshot": Command("snapshot etcd now", lambda engine, _: snapshots.take(open_storage(engine))),
+    "snapshots": Command("show etcd's snapshots", lambda engine, _: snapshots.print_snapshots(open_storage(engine))),
     "prove": Command(
         "restore a snapshot beside the cluster and compare",
-        lambda engine, options: snapshots.prove(memory(engine), options.snapshot),
+        lambda engine, options: snapshots.verify(open_storage(engine), options.snapshot),
     ),
     "fetch-snapshot": Command(
         "write a snapshot to a file",
-        lambda engine, options: fetch_snapshot.fetch(memory(engine), options.snapshot, new(options.file)),
+        lambda engine, options: fetch_snapshot.fetch(open_storage(engine), options.snapshot, new(options.file)),
     ),
     "restore": Command("make etcd what it was, or what a snapshot holds", run_restore),
     "changes": Command("show what was created, changed and deleted", run_changes),
     "undelete": Command("bring deleted objects back", run_undelete),
     "recovery-keys": Command(
         "write the keys that a restore into another stack takes",
-        lambda engine, options: recovery_keys.write(memory(engine), new(options.file)),
+        lambda engine, options: recovery_keys.export_keys(open_storage(engine), new(options.file)),
     ),
     "adopt-keys": Command(
         "give a stack that is not up yet the keys of another",
@@ -227,11 +233,11 @@ COMMANDS: Final[Mapping[str, Command]] = {
     ),
     "rotate-authorities": Command(
         "take the next of three steps to new certificate authorities",
-        lambda engine, options: rotation.rotate(engine, rotation.Authorities(), yes=options.yes),
+        lambda engine, options: rotation.rotate(engine, rotation.CaRotation(), yes=options.yes),
     ),
     "rotate-keys": Command(
         "take the next of three steps to new keys of service accounts and of Secrets at rest",
-        lambda engine, options: rotation.rotate(engine, ServiceKeys(at_once=options.now), yes=options.yes),
+        lambda engine, options: rotation.rotate(engine, ServiceKeyRotation(at_once=options.now), yes=options.yes),
     ),
 }
 

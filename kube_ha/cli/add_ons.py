@@ -9,30 +9,30 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.cli.deletion import Resource, declared
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import Resource, control_plane_inputs
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.control_plane import storage_class
 from kube_ha.control_plane.spreading import manifests
-from kube_ha.control_plane.storage_class import GOOGLES, NAME
-from kube_ha.node.kubernetes.storage_class import DEFAULT
+from kube_ha.control_plane.storage_class import GKE_BUILT_IN, NAME
+from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION
 from kube_ha.policy.clusters import EKS
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import console, print_error
 
-KEY: Final = "aws:kms/key:Key"
-POOL: Final = "gcp:container/nodePool:NodePool"
+KMS_KEY_TYPE: Final = "aws:kms/key:Key"
+NODE_POOL_TYPE: Final = "gcp:container/nodePool:NodePool"
 
 
-def show(engine: Engine) -> int:
+def print_manifests(engine: Engine) -> int:
     """Print YAML for `kubectl apply --server-side --force-conflicts`.
 
     Raises:
         RefusedError: The stack is not deployed, or its control plane is self-managed.
     """
     resources = engine.resources()
-    declaration = declared(resources)
+    declaration = control_plane_inputs(resources)
     if declaration is None:
         raise RefusedError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
     if declaration["controlPlane"] != Management.MANAGED:
@@ -49,8 +49,10 @@ def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
     need a StorageClass with that key too.
     """
     if any(resource["type"] == EKS for resource in resources):
-        return [storage_class.eks(resource["outputs"]["arn"]) for resource in resources if resource["type"] == KEY]
-    node_configs = [resource["outputs"]["nodeConfig"] for resource in resources if resource["type"] == POOL]
+        return [
+            storage_class.eks(resource["outputs"]["arn"]) for resource in resources if resource["type"] == KMS_KEY_TYPE
+        ]
+    node_configs = [resource["outputs"]["nodeConfig"] for resource in resources if resource["type"] == NODE_POOL_TYPE]
     return [
         storage_class.gke(config["resourceLabels"], key)
         for config in node_configs[:1]
@@ -58,20 +60,20 @@ def storage_classes(resources: Sequence[Resource]) -> list[dict[str, Any]]:
     ]
 
 
-def complete(engine: Engine, kubectl: Kubectl) -> int:
+def create_default_storage_class(engine: Engine, kubectl: Kubectl) -> int:
     """Create the default StorageClass unless the cluster has one. Return the exit status."""
     try:
         for manifest in storage_classes(engine.resources()):
             existing = [item["metadata"] for item in kubectl.get("storageclasses")["items"]]
-            others = [metadata for metadata in existing if metadata["name"] not in GOOGLES]
+            others = [metadata for metadata in existing if metadata["name"] not in GKE_BUILT_IN]
             if not any(
-                metadata["name"] == NAME or metadata.get("annotations", {}).get(DEFAULT) == "true"
+                metadata["name"] == NAME or metadata.get("annotations", {}).get(DEFAULT_ANNOTATION) == "true"
                 for metadata in others
             ):
                 kubectl.create(manifest)
                 console.print(f"created the default StorageClass {NAME}, which encrypts volumes with the stack's key")
     except RefusedError as error:
-        complain(
+        print_error(
             f"stack {engine.stack} is deployed, but its default StorageClass could not be created: {error}. Run"
             f" `kube-ha up --stack {engine.stack}` again"
         )

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from kube_ha.cli.object_store import Memory, Store
-from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, day
+from kube_ha.cli.object_store import ClusterStorage, Store
+from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, utc_date
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.stored import Name
@@ -21,18 +21,18 @@ WRITES: Final = frozenset({"create", "update", "patch"})
 DELETIONS: Final = frozenset({"delete", "deletecollection"})
 READS: Final = (b'"verb":"get"', b'"verb":"list"', b'"verb":"watch"')
 """Markers of read requests. Reads are most of a log, so they are skipped before JSON parsing."""
-APART_SECONDS: Final = 10.0
+MAX_SKEW_SECONDS: Final = 10.0
 """Maximum time between an audit event and the recorded change. Covers slow responses and clock skew."""
-CONTROLLERS: Final = "system:serviceaccount:kube-system:"
-TOGETHER: Final = 8
+CONTROLLER_PREFIX: Final = "system:serviceaccount:kube-system:"
+PARALLEL_DOWNLOADS: Final = 8
 
 
 @dataclass(frozen=True)
 class Request:
     at: float
-    did: frozenset[str]
+    effects: frozenset[str]
     """Possible effects on the object: `created`, `changed` or `deleted`."""
-    by: str
+    user: str
 
 
 class AuditTrail:
@@ -48,22 +48,24 @@ class AuditTrail:
             # A request for a Namespace has the same value in `namespace` and `name`.
             namespace = "" if resource == "namespaces" else object_ref.get("namespace", "")
             at = datetime.fromisoformat(event["stageTimestamp"].replace("Z", "+00:00")).timestamp()
-            request = Request(at, effects(event), who(event))
+            request = Request(at, effects(event), describe_user(event))
             self._requests[resource, namespace, object_ref.get("name", "")].append(request)
 
-    def author(self, name: Name, at: float, what: str) -> str:
+    def author(self, name: Name, at: float, effect: str) -> str:
         """Return the user who `created`, `changed` or `deleted` an object at Unix time `at`, or "" if unknown.
 
         A delete request can be much older than the deletion, because finalizers and graceful termination run first.
         """
         requests = self._requests.get((name.resource, name.namespace, name.name), ())
-        if what == "deleted":
+        if effect == "deleted":
             requests = (*requests, *self._requests.get((name.resource, name.namespace, ""), ()))
-        max_delay = math.inf if what == "deleted" else APART_SECONDS
+        max_delay = math.inf if effect == "deleted" else MAX_SKEW_SECONDS
         candidates = [
-            request for request in requests if what in request.did and -APART_SECONDS < at - request.at < max_delay
+            request
+            for request in requests
+            if effect in request.effects and -MAX_SKEW_SECONDS < at - request.at < max_delay
         ]
-        return min(candidates, key=lambda request: abs(at - request.at)).by if candidates else ""
+        return min(candidates, key=lambda request: abs(at - request.at)).user if candidates else ""
 
 
 def effects(event: dict[str, Any]) -> frozenset[str]:
@@ -77,26 +79,28 @@ def effects(event: dict[str, Any]) -> frozenset[str]:
     return frozenset({"changed"} if event["objectRef"].get("subresource") else {"changed", "created"})
 
 
-def who(event: dict[str, Any]) -> str:
+def describe_user(event: dict[str, Any]) -> str:
     """Return a controller's name, or a user and client such as `kubernetes-admin (kubectl)`."""
     user = str(event["user"].get("username", ""))
-    if user.startswith(CONTROLLERS):
-        return user.removeprefix(CONTROLLERS)
+    if user.startswith(CONTROLLER_PREFIX):
+        return user.removeprefix(CONTROLLER_PREFIX)
     program = str(event.get("userAgent", "")).partition("/")[0]
     return f"{user} ({program})" if program else user
 
 
-def read(known: Memory, begin: float, now: float) -> AuditTrail:
+def read(storage: ClusterStorage, begin: float, now: float) -> AuditTrail:
     """Load the audit events since Unix time `begin`. Raise `CloudError` if the object store is unreachable."""
-    days = {day(min(moment, now)) for moment in range(int(begin), int(now + DAY_SECONDS), int(DAY_SECONDS))}
-    entries = (entry for name in sorted(days) for entry in known.store.list(f"{Keys(known.uid).audit}{name}/"))
+    days = {utc_date(min(moment, now)) for moment in range(int(begin), int(now + DAY_SECONDS), int(DAY_SECONDS))}
+    entries = (entry for name in sorted(days) for entry in storage.store.list(f"{Keys(storage.uid).audit}{name}/"))
     # A file contains only events from before its upload.
     keys = [entry.key for entry in entries if entry.modified >= begin]
-    with ThreadPoolExecutor(TOGETHER) as pool:
-        return AuditTrail(event for batch in pool.map(lambda key: events(known.store, key), keys) for event in batch)
+    with ThreadPoolExecutor(PARALLEL_DOWNLOADS) as pool:
+        return AuditTrail(
+            event for batch in pool.map(lambda key: read_events(storage.store, key), keys) for event in batch
+        )
 
 
-def events(store: Store, key: str) -> list[dict[str, Any]]:
+def read_events(store: Store, key: str) -> list[dict[str, Any]]:
     """Return the events of one log file, except reads. Tolerate a deleted file and a truncated last line."""
     parsed = []
     with suppress(NotFoundError):

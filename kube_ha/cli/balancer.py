@@ -12,9 +12,9 @@ from kube_ha.components.registry import Cloud
 from kube_ha.load_balancers import citrix, envoy, f5, haproxy, nginx
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.boot.machine import Peer
-from kube_ha.settings.load_balancer import numeric
+from kube_ha.settings.load_balancer import is_ip_address
 from kube_ha.settings.stack import NAMESPACE, Settings
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.progress import print_info
 
 KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "haproxy": haproxy.render,
@@ -23,27 +23,27 @@ KINDS: Final[Mapping[str, Callable[[Front], str]]] = {
     "f5": f5.render,
     "citrix": citrix.render,
 }
-ADDRESSED: Final = ("f5", "citrix")
+KINDS_WITH_ADDRESS: Final = ("f5", "citrix")
 """Load balancers that serve many virtual addresses, so their configuration must name one."""
 
 
-def show(engine: Engine, kind: str, address: str) -> int:
-    settings = configuration.settings(engine)
-    front = told(engine.stack, settings, kind, address)
-    sys.stdout.write(KINDS[kind](replace(front, nodes=nodes(engine, settings))))
+def print_configuration(engine: Engine, kind: str, address: str) -> int:
+    settings = configuration.load_settings(engine)
+    front = build_frontend(engine.stack, settings, kind, address)
+    sys.stdout.write(KINDS[kind](replace(front, nodes=backend_nodes(engine, settings))))
     return 0
 
 
-def remind(engine: Engine) -> None:
-    endpoint = configuration.settings(engine).load_balancer.endpoint
+def print_setup_reminder(engine: Engine) -> None:
+    endpoint = configuration.load_settings(engine).load_balancer.endpoint
     if endpoint is not None and not engine.resources():
-        say(
+        print_info(
             f"the nodes of {engine.stack} become ready only after your load balancer at {endpoint} forwards"
             f" to them. Print its configuration with `kube-ha balancer --stack {engine.stack} --kind haproxy`"
         )
 
 
-def told(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
+def build_frontend(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
     """Return the load balancer's frontend, without nodes.
 
     Args:
@@ -61,17 +61,17 @@ def told(stack: str, settings: Settings, kind: str, address: str = "") -> Front:
         )
     if kind not in KINDS:
         raise RefusedError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
-    if address and not numeric(address):
+    if address and not is_ip_address(address):
         raise RefusedError(f"--address {address}: expected an IPv4 address, such as 192.0.2.10")
     host, _, port = endpoint.partition(":")
-    frontend_address = address or settings.load_balancer.own_address
-    if frontend_address is None and kind in ADDRESSED:
+    frontend_address = address or settings.load_balancer.external_address
+    if frontend_address is None and kind in KINDS_WITH_ADDRESS:
         raise RefusedError(f"--kind {kind} needs the IP address of {host}. Add it, for example --address 192.0.2.10")
-    return Front(stack=stack, address=frontend_address, port=int(port), asks_agents=settings.cloud is Cloud.LOCAL)
+    return Front(stack=stack, address=frontend_address, port=int(port), can_reach_agents=settings.cloud is Cloud.LOCAL)
 
 
-def nodes(engine: Engine, settings: Settings) -> Sequence[Peer]:
+def backend_nodes(engine: Engine, settings: Settings) -> Sequence[Peer]:
     """Return the control plane nodes with their fixed addresses. The stack does not have to be deployed."""
     topology = settings.topology
-    reserved = cloud_commands.of(settings.cloud).reserved_addresses(engine, settings)
+    reserved = cloud_commands.for_cloud(settings.cloud).reserved_addresses(engine, settings)
     return [Peer(name=master.name, zone=master.zone, address=reserved[master.name]) for master in topology.masters]

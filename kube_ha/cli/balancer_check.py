@@ -20,7 +20,7 @@ from kube_ha.cli.finding import Finding, fact, note, problem
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import API_PORT
 
-PATIENCE_SECONDS: Final = 5.0
+TIMEOUT_SECONDS: Final = 5.0
 TRIES: Final = 3
 """Number of attempts. A connection can go to a node that has just stopped."""
 IDLE_SECONDS: Final = 65.0
@@ -32,7 +32,7 @@ DETECTION_SECONDS: Final = 7.0
 
 
 @dataclass(frozen=True)
-class Front:
+class Endpoint:
     host: str
     port: int
     tls: ssl.SSLContext
@@ -40,8 +40,8 @@ class Front:
     def __str__(self) -> str:
         return f"{self.host}:{self.port}"
 
-    def connected(self) -> ssl.SSLSocket:
-        tcp_socket = socket.create_connection((self.host, self.port), PATIENCE_SECONDS)
+    def connect(self) -> ssl.SSLSocket:
+        tcp_socket = socket.create_connection((self.host, self.port), TIMEOUT_SECONDS)
         try:
             return self.tls.wrap_socket(tcp_socket, server_hostname=self.host)
         except OSError:
@@ -50,7 +50,7 @@ class Front:
 
     def status(self, path: str) -> int:
         """Return the HTTP status of a GET request, or 0 if there is no response."""
-        connection = http.client.HTTPSConnection(self.host, self.port, timeout=PATIENCE_SECONDS, context=self.tls)
+        connection = http.client.HTTPSConnection(self.host, self.port, timeout=TIMEOUT_SECONDS, context=self.tls)
         try:
             connection.request("GET", path)
             return connection.getresponse().status
@@ -59,7 +59,7 @@ class Front:
         finally:
             connection.close()
 
-    def ready(self) -> bool:
+    def is_ready(self) -> bool:
         return self.status("/readyz") == http.client.OK
 
 
@@ -69,76 +69,79 @@ def findings(
     """Test the endpoint of a kubeconfig. `port` is the API server port on the nodes."""
     host, endpoint_port = kubeconfig.endpoint(text)
     document = yaml.safe_load(text)
-    ca_certificate = kubeconfig.authorities(text).decode()
-    endpoint = Front(host, endpoint_port, cluster_tls.trusting(ca_certificate))
+    ca_certificate = kubeconfig.ca_certificates(text).decode()
+    endpoint = Endpoint(host, endpoint_port, cluster_tls.client_context(ca_certificate))
     if (
-        failure := unreachable(endpoint) or refused(endpoint, ca_certificate, document["users"][0]["user"])
+        failure := check_handshake(endpoint)
+        or check_client_certificate(endpoint, ca_certificate, document["users"][0]["user"])
     ) is not None:
         yield failure
         return
     yield fact(f"{endpoint} presents the API server's certificate and passes client certificates through")
     with ThreadPoolExecutor(1) as pool:
-        idle_test = pool.submit(silent, endpoint, idle)
-        yield from shares(endpoint, {node.name: Front(node.address, port, endpoint.tls) for node in nodes})
+        idle_test = pool.submit(check_idle_timeout, endpoint, idle)
+        yield from check_distribution(
+            endpoint, {node.name: Endpoint(node.address, port, endpoint.tls) for node in nodes}
+        )
         yield idle_test.result()
 
 
-def unreachable(front: Front) -> Finding | None:
+def check_handshake(endpoint: Endpoint) -> Finding | None:
     for tries_left in reversed(range(TRIES)):
         try:
-            front.connected().close()
+            endpoint.connect().close()
         except socket.gaierror:
-            return problem(f"{front.host} does not resolve. Add a DNS record for it")
+            return problem(f"{endpoint.host} does not resolve. Add a DNS record for it")
         except ssl.SSLCertVerificationError as error:
             return problem(
-                f"{front} does not present the API server's certificate ({error.verify_message}). The load"
+                f"{endpoint} does not present the API server's certificate ({error.verify_message}). The load"
                 " balancer terminates TLS, which breaks client certificates. Configure it to forward TCP"
                 " unchanged (layer 4)"
             )
         except OSError as error:
             if not tries_left:
-                return no_api(front, error)
+                return no_api_problem(endpoint, error)
         else:
             break
     return None
 
 
-def no_api(front: Front, error: object) -> Finding:
+def no_api_problem(endpoint: Endpoint, error: object) -> Finding:
     return problem(
-        f"no API server responds through {front} ({error}). Check that the load balancer is running, that"
+        f"no API server responds through {endpoint} ({error}). Check that the load balancer is running, that"
         f" this workstation can reach it, and that it can reach port {API_PORT} of the nodes that `kube-ha"
         " balancer` lists"
     )
 
 
-def refused(front: Front, authority: str, user: Mapping[str, str]) -> Finding | None:
+def check_client_certificate(endpoint: Endpoint, ca_certificate: str, user: Mapping[str, str]) -> Finding | None:
     """Return a problem if the administrator's client certificate does not work through the load balancer."""
-    tls = cluster_tls.trusting(authority)
+    tls = cluster_tls.client_context(ca_certificate)
     # Python loads a client certificate only from a file. A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile() as pair:
         pair.write(b"".join(base64.b64decode(user[f"client-{part}-data"]) for part in ("certificate", "key")))
         pair.flush()
         tls.load_cert_chain(pair.name)
-    administrator = Front(front.host, front.port, tls)
+    administrator = Endpoint(endpoint.host, endpoint.port, tls)
     status = next(filter(None, (administrator.status("/api/v1/nodes?limit=1") for _ in range(TRIES))), 0)
     if status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN):
         return problem(
-            f"{front} does not pass the administrator's client certificate through (HTTP {status}). Configure"
+            f"{endpoint} does not pass the administrator's client certificate through (HTTP {status}). Configure"
             " the load balancer to forward TCP unchanged (layer 4)"
         )
-    return None if status == http.client.OK else no_api(front, f"HTTP {status}" if status else "no response")
+    return None if status == http.client.OK else no_api_problem(endpoint, f"HTTP {status}" if status else "no response")
 
 
-def shares(front: Front, nodes: dict[str, Front]) -> Iterator[Finding]:
+def check_distribution(endpoint: Endpoint, nodes: dict[str, Endpoint]) -> Iterator[Finding]:
     """Report how connections are distributed, and whether unready nodes receive any."""
-    not_ready = unready(nodes)
+    not_ready = unready_nodes(nodes)
     if no_direct_access := len(not_ready) == len(nodes):  # One node has just responded, so direct access is blocked.
         not_ready = []
     if not_ready:
         time.sleep(DETECTION_SECONDS)
-    counts, failed = count(front, nodes, CONNECTIONS * len(nodes))
+    counts, failed = count_connections(endpoint, nodes, CONNECTIONS * len(nodes))
     # Readiness can change during the test. Judge only nodes that were unready both before and after it.
-    not_ready = [name for name in unready(nodes) if name in not_ready]
+    not_ready = [name for name in unready_nodes(nodes) if name in not_ready]
     yield fact("new connections: " + ", ".join(f"{name} {counts[name]}" for name in nodes))
     for name in not_ready:
         if counts[name]:
@@ -165,18 +168,18 @@ def shares(front: Front, nodes: dict[str, Front]) -> Iterator[Finding]:
         )
 
 
-def unready(nodes: dict[str, Front]) -> list[str]:
+def unready_nodes(nodes: dict[str, Endpoint]) -> list[str]:
     with ThreadPoolExecutor(len(nodes)) as pool:
-        answers = pool.map(Front.ready, nodes.values())
+        answers = pool.map(Endpoint.is_ready, nodes.values())
         return [name for name, ready in zip(nodes, answers, strict=True) if not ready]
 
 
-def count(front: Front, nodes: dict[str, Front], times: int) -> tuple[Counter[str], int]:
+def count_connections(endpoint: Endpoint, nodes: dict[str, Endpoint], times: int) -> tuple[Counter[str], int]:
     """Open `times` connections. Return the count per node (identified by certificate) and the number of failures."""
     counts, failed = Counter[str](), 0
     for _ in range(times):
         try:
-            with front.connected() as connection:
+            with endpoint.connect() as connection:
                 names = {str(entry[1]) for entry in (connection.getpeercert() or {}).get("subjectAltName", ())}
         except OSError:
             failed += 1
@@ -185,8 +188,10 @@ def count(front: Front, nodes: dict[str, Front], times: int) -> tuple[Counter[st
     return counts, failed
 
 
-def silent(front: Front, seconds: float) -> Finding:
-    connection = http.client.HTTPSConnection(front.host, front.port, timeout=PATIENCE_SECONDS, context=front.tls)
+def check_idle_timeout(endpoint: Endpoint, seconds: float) -> Finding:
+    connection = http.client.HTTPSConnection(
+        endpoint.host, endpoint.port, timeout=TIMEOUT_SECONDS, context=endpoint.tls
+    )
     try:
         for pause in (seconds, 0):
             connection.request("GET", "/readyz")

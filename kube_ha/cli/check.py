@@ -9,7 +9,7 @@ from kube_ha.cli.finding import Finding, Kind, note
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import Settings
-from kube_ha.toolchain.progress import console, say, step
+from kube_ha.toolchain.progress import console, print_info, step
 
 
 def check(engine: Engine) -> int:
@@ -18,40 +18,42 @@ def check(engine: Engine) -> int:
     Raises:
         RefusedError: The stack has neither a cloud account nor an existing load balancer to check.
     """
-    settings = configuration.settings(engine)
+    settings = configuration.load_settings(engine)
     has_own_balancer = settings.load_balancer.endpoint is not None
     if settings.cloud is Cloud.LOCAL and not has_own_balancer:
         raise RefusedError(f"stack {engine.stack} is local: there is no cloud account to check")
-    findings = [] if settings.cloud is Cloud.LOCAL else account(engine, settings)
-    return tell(engine.stack, [*findings, *(behaviour(engine, settings) if has_own_balancer else ())])
+    findings = [] if settings.cloud is Cloud.LOCAL else account_findings(engine, settings)
+    return print_findings(engine.stack, [*findings, *(balancer_findings(engine, settings) if has_own_balancer else ())])
 
 
-def refuse(engine: Engine) -> None:
+def require_usable_account(engine: Engine) -> None:
     """Raise `RefusedError` if the cloud account has a problem that would make an update fail."""
-    settings = configuration.settings(engine)
-    if settings.cloud is not Cloud.LOCAL and tell(engine.stack, account(engine, settings)) != 0:
+    settings = configuration.load_settings(engine)
+    if settings.cloud is not Cloud.LOCAL and print_findings(engine.stack, account_findings(engine, settings)) != 0:
         raise RefusedError(
             f"stack {engine.stack} was not changed, because the update would fail. Fix the problems above. To"
             f" skip this check, run `pulumi up --stack {engine.stack}`"
         )
 
 
-def account(engine: Engine, settings: Settings) -> list[Finding]:
-    commands = cloud_commands.of(settings.cloud)
+def account_findings(engine: Engine, settings: Settings) -> list[Finding]:
+    commands = cloud_commands.for_cloud(settings.cloud)
     with step(f"checking the cloud account of {engine.stack}"):
-        return commands.check_account(engine.stack, settings, configuration.provider(engine, settings.cloud))
+        return commands.check_account(engine.stack, settings, configuration.provider_config(engine, settings.cloud))
 
 
-def behaviour(engine: Engine, settings: Settings) -> list[Finding]:
+def balancer_findings(engine: Engine, settings: Settings) -> list[Finding]:
     if not engine.resources():
         return [note("your load balancer can be checked only after the stack is deployed")]
     with step(f"checking the load balancer of {engine.stack}"):
-        return list(balancer_check.findings(kubeconfig.of(engine), balancer.nodes(engine, settings)))
+        return list(
+            balancer_check.findings(kubeconfig.admin_kubeconfig(engine), balancer.backend_nodes(engine, settings))
+        )
 
 
-def tell(stack: str, found: list[Finding]) -> int:
+def print_findings(stack: str, findings: list[Finding]) -> int:
     """Print one line per finding. Return 1 if any finding is a problem, otherwise 0."""
     console.print(f"stack {stack}:")
-    for finding in found:
-        say(f"  {finding}")
-    return int(any(finding.kind is Kind.PROBLEM for finding in found))
+    for finding in findings:
+        print_info(f"  {finding}")
+    return int(any(finding.kind is Kind.PROBLEM for finding in findings))

@@ -5,16 +5,16 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from kube_ha.cli.cis_table import CHECKS, Check, Facts
-from kube_ha.cli.deletion import Resource, declared
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.object_store import Memory, memory
+from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import Resource, control_plane_inputs
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys
 from kube_ha.toolchain.progress import print_table, step
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 
-GONE_SECONDS: Final = 7200.0
+STALE_SECONDS: Final = 7200.0
 """A report that is this much older than the newest report belongs to a machine that no longer exists."""
 WAIT_SECONDS: Final = 180.0
 """Maximum wait for the reports. Each agent inspects its machine once a minute."""
@@ -22,24 +22,24 @@ PAUSE_SECONDS: Final = 2.0
 
 
 def run(engine: Engine) -> int:
-    return show(memory(engine), machine_names(engine.resources()))
+    return print_results(open_storage(engine), machine_names(engine.resources()))
 
 
 def machine_names(resources: Sequence[Resource]) -> set[str]:
-    declaration = declared(resources) or {}
+    declaration = control_plane_inputs(resources) or {}
     return {machine["name"] for role in ("masters", "members") for machine in declaration.get(role, ())}
 
 
-def show(memory: Memory, expected: Collection[str] = ()) -> int:
+def print_results(storage: ClusterStorage, expected: Collection[str] = ()) -> int:
     """Print the result of every check. Return 1 if a check fails that is not a documented exception, otherwise 0.
 
     Wait for the `expected` machines first, because right after an update some have not reported their settings yet.
     """
-    machines = found(memory)
+    machines = read_reports(storage)
     if not is_complete(machines, expected):
         with step("waiting for the machines to report their settings"):
-            comes_true(lambda: is_complete(found(memory), expected), WAIT_SECONDS, PAUSE_SECONDS)
-        machines = found(memory)
+            wait_until(lambda: is_complete(read_reports(storage), expected), WAIT_SECONDS, PAUSE_SECONDS)
+        machines = read_reports(storage)
     if missing := unreported(machines, expected):
         raise RefusedError(
             f"received no settings from {', '.join(missing)} after {WAIT_SECONDS:.0f} s. Check that `kubectl"
@@ -49,11 +49,11 @@ def show(memory: Memory, expected: Collection[str] = ()) -> int:
     rows = []
     failures = 0
     for check in CHECKS:
-        failure = otherwise(check, machines)
+        failure = describe_failures(check, machines)
         failures += bool(failure and not check.reason)
-        pass_text = "pass" if any(map(check.about, machines.values())) else "pass: not applicable"
+        pass_text = "pass" if any(map(check.applies_to, machines.values())) else "pass: not applicable"
         result = f"exception: {check.reason}" if check.reason else f"FAIL: {failure}" if failure else pass_text
-        rows.append((check.number, check.title, str(check.look or "manual check"), result))
+        rows.append((check.number, check.title, str(check.rule or "manual check"), result))
     print_table(("", "check", "inspected", "result"), rows)
     exceptions = sum(bool(check.reason) for check in CHECKS)
     passed = len(CHECKS) - exceptions - failures
@@ -75,20 +75,20 @@ def is_complete(machines: Mapping[str, Facts], expected: Collection[str]) -> boo
     return not unreported(machines, expected) and not any(starting)
 
 
-def found(memory: Memory) -> Mapping[str, Facts]:
-    keys = Keys(memory.uid)
-    entries = memory.store.list(keys.all_settings)
+def read_reports(storage: ClusterStorage) -> Mapping[str, Facts]:
+    keys = Keys(storage.uid)
+    entries = storage.store.list(keys.all_settings)
     newest = max((entry.modified for entry in entries), default=0.0)
     return {
-        entry.key.removeprefix(keys.all_settings).removesuffix(".json"): json.loads(memory.store.get(entry.key)[0])
+        entry.key.removeprefix(keys.all_settings).removesuffix(".json"): json.loads(storage.store.get(entry.key)[0])
         for entry in entries
-        if newest - entry.modified < GONE_SECONDS
+        if newest - entry.modified < STALE_SECONDS
     }
 
 
-def otherwise(check: Check, machines: Mapping[str, Facts]) -> str:
+def describe_failures(check: Check, machines: Mapping[str, Facts]) -> str:
     """Describe the failure on each machine. Return "" if the check passes everywhere."""
-    if check.look is None:
+    if check.rule is None:
         return ""
-    results = {name: check.look.wrong(facts) for name, facts in machines.items() if check.about(facts)}
+    results = {name: check.rule.violation(facts) for name, facts in machines.items() if check.applies_to(facts)}
     return "; ".join(f"{name}: {result}" for name, result in results.items() if result)

@@ -14,39 +14,39 @@ Facts = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
-class Wanted:
+class Requirement:
     """A requirement on a value, as a description and a predicate. The predicate receives None for an unset value."""
 
-    words: str
+    description: str
     holds: Callable[[Any], bool]
 
 
-def equals(value: object) -> Wanted:
-    return Wanted(f"is {value}", lambda actual: actual == value)
+def equals(value: object) -> Requirement:
+    return Requirement(f"is {value}", lambda actual: actual == value)
 
 
-def has(word: str) -> Wanted:
-    return Wanted(f"includes {word}", lambda actual: word in (actual or "").split(","))
+def has(word: str) -> Requirement:
+    return Requirement(f"includes {word}", lambda actual: word in (actual or "").split(","))
 
 
-def lacks(word: str) -> Wanted:
-    return Wanted(f"does not include {word}", lambda actual: word not in (actual or "").split(","))
+def lacks(word: str) -> Requirement:
+    return Requirement(f"does not include {word}", lambda actual: word not in (actual or "").split(","))
 
 
-def at_least(number: int) -> Wanted:
-    return Wanted(f"is {number} or more", lambda actual: actual is not None and int(actual) >= number)
+def at_least(number: int) -> Requirement:
+    return Requirement(f"is {number} or more", lambda actual: actual is not None and int(actual) >= number)
 
 
-def unless(value: object) -> Wanted:
-    return Wanted(f"is not {value}", lambda actual: actual != value)
+def differs_from(value: object) -> Requirement:
+    return Requirement(f"is not {value}", lambda actual: actual != value)
 
 
-SET: Final = Wanted("is set", lambda actual: actual not in (None, ""))
-UNSET: Final = Wanted("is not set", lambda actual: actual is None)
+SET: Final = Requirement("is set", lambda actual: actual not in (None, ""))
+UNSET: Final = Requirement("is not set", lambda actual: actual is None)
 
 ON, OFF = equals("true"), equals("false")
 """Requirements on command-line flags, whose values are strings."""
-YES, NO, NOT_YES = equals(True), equals(False), unless(True)
+YES, NO, NOT_YES = equals(True), equals(False), differs_from(True)
 """Requirements on configuration file fields, whose values are booleans."""
 
 STRONG: Final = {
@@ -56,82 +56,84 @@ STRONG: Final = {
 }
 
 
-def strong(found: Any) -> bool:
-    ciphers = found.split(",") if isinstance(found, str) else found or ()
+def has_only_strong_ciphers(actual: Any) -> bool:
+    ciphers = actual.split(",") if isinstance(actual, str) else actual or ()
     return bool(ciphers) and set(ciphers) <= STRONG
 
 
-LOOPBACK: Final = Wanted("is on 127.0.0.1", lambda actual: (actual or "").startswith("127.0.0.1"))
-CIPHERS: Final = Wanted("has strong ciphers only", strong)
+LOOPBACK: Final = Requirement("is on 127.0.0.1", lambda actual: (actual or "").startswith("127.0.0.1"))
+CIPHERS: Final = Requirement("has strong ciphers only", has_only_strong_ciphers)
 
 
 @dataclass(frozen=True)
-class Value:
+class SettingRule:
     source: str
     path: tuple[str, ...]
-    wanted: Wanted
+    requirement: Requirement
 
     def __str__(self) -> str:
         shown = f"--{self.path[-1]}" if self.path[0] == "flags" else ".".join(self.path[1:])
-        return f"{self.source}: {shown} {self.wanted.words}"
+        return f"{self.source}: {shown} {self.requirement.description}"
 
-    def wrong(self, facts: Facts) -> str | None:
+    def violation(self, facts: Facts) -> str | None:
         """Describe the violation, or return None if the value is correct."""
         actual: Any = facts
         for name in self.path:
             actual = actual.get(name) if isinstance(actual, Mapping) else None
-        return None if self.wanted.holds(actual) else f"{self.path[-1]} is {'not set' if actual is None else actual}"
+        return (
+            None if self.requirement.holds(actual) else f"{self.path[-1]} is {'not set' if actual is None else actual}"
+        )
 
 
 @dataclass(frozen=True)
-class File:
+class FileRule:
     """A requirement on the owner or the permissions of the files that match a pattern."""
 
     pattern: str
     owner: str = ""
-    most: int = 0
+    max_mode: int = 0
     """Most permissive file mode that is allowed."""
     optional: bool = False
 
     def __str__(self) -> str:
-        return f"{self.pattern}: {f'owned by {self.owner}' if self.owner else f'{self.most:o} or less'}"
+        return f"{self.pattern}: {f'owned by {self.owner}' if self.owner else f'{self.max_mode:o} or less'}"
 
-    def wrong(self, facts: Facts) -> str | None:
+    def violation(self, facts: Facts) -> str | None:
         files = {path: entry for path, entry in facts["files"].items() if fnmatch(path, self.pattern)}
         if not files and not self.optional:
             return f"{self.pattern} is missing"
         violations = [
             f"{path} is {entry['owner'] if self.owner else entry['mode']}"
             for path, entry in files.items()
-            if (entry["owner"] != self.owner if self.owner else int(entry["mode"], 8) & ~self.most)
+            if (entry["owner"] != self.owner if self.owner else int(entry["mode"], 8) & ~self.max_mode)
         ]
         return ", ".join(violations) or None
 
 
 @dataclass(frozen=True)
-class Other:
+class CustomRule:
     """A requirement that depends on more than one value."""
 
-    words: str
-    right: Callable[[Facts], bool]
+    description: str
+    holds: Callable[[Facts], bool]
 
     def __str__(self) -> str:
-        return self.words
+        return self.description
 
-    def wrong(self, facts: Facts) -> str | None:
-        return None if self.right(facts) else f"not met: {self.words}"
+    def violation(self, facts: Facts) -> str | None:
+        return None if self.holds(facts) else f"not met: {self.description}"
 
 
 @dataclass(frozen=True)
 class Check:
     number: str
     title: str
-    look: Value | File | Other | None
+    rule: SettingRule | FileRule | CustomRule | None
     """The automated test, or None if the recommendation can only be checked manually."""
     reason: str = ""
     """Why kube-ha does not follow the recommendation. Empty if it does."""
 
-    def about(self, facts: Facts) -> bool:
+    def applies_to(self, facts: Facts) -> bool:
         """Return whether the check applies to a machine. etcd runs on control plane nodes or on dedicated machines."""
         if self.number.startswith("4.3."):
             # A network plugin may replace kube-proxy. A kube-proxy that runs but does not respond on loopback is still
@@ -141,36 +143,36 @@ class Check:
         return bool(facts["etcd"]) if etcd else facts["role"] == "master"
 
 
-def api(name: str, wanted: Wanted = SET) -> Value:
-    return Value("kube-apiserver", ("flags", "kube-apiserver", name), wanted)
+def api(name: str, requirement: Requirement = SET) -> SettingRule:
+    return SettingRule("kube-apiserver", ("flags", "kube-apiserver", name), requirement)
 
 
-def plugins(wanted: Wanted, which: str = "enable") -> Value:
-    return api(f"{which}-admission-plugins", wanted)
+def plugins(requirement: Requirement, action: str = "enable") -> SettingRule:
+    return api(f"{action}-admission-plugins", requirement)
 
 
-def manager(name: str, wanted: Wanted = SET) -> Value:
-    return Value("kube-controller-manager", ("flags", "kube-controller-manager", name), wanted)
+def manager(name: str, requirement: Requirement = SET) -> SettingRule:
+    return SettingRule("kube-controller-manager", ("flags", "kube-controller-manager", name), requirement)
 
 
-def scheduler(name: str, wanted: Wanted) -> Value:
-    return Value("kube-scheduler", ("flags", "kube-scheduler", name), wanted)
+def scheduler(name: str, requirement: Requirement) -> SettingRule:
+    return SettingRule("kube-scheduler", ("flags", "kube-scheduler", name), requirement)
 
 
-def etcd(path: str, wanted: Wanted = SET) -> Value:
-    return Value("etcd", ("etcd", *path.split("/")), wanted)
+def etcd(path: str, requirement: Requirement = SET) -> SettingRule:
+    return SettingRule("etcd", ("etcd", *path.split("/")), requirement)
 
 
-def kubelet(path: str, wanted: Wanted = SET) -> Value:
-    return Value("kubelet", ("kubelet", *path.split(".")), wanted)
+def kubelet(path: str, requirement: Requirement = SET) -> SettingRule:
+    return SettingRule("kubelet", ("kubelet", *path.split(".")), requirement)
 
 
-def private(
-    mode: str, owner: str, title: str, pattern: str, *, most: int = 0o600, optional: bool = False
+def file_checks(
+    mode: str, owner: str, title: str, pattern: str, *, max_mode: int = 0o600, optional: bool = False
 ) -> list[Check]:
     return [
-        Check(mode, f"{title}: permissions", File(pattern, most=most, optional=optional)),
-        Check(owner, f"{title}: owner", File(pattern, owner="root:root", optional=optional)),
+        Check(mode, f"{title}: permissions", FileRule(pattern, max_mode=max_mode, optional=optional)),
+        Check(owner, f"{title}: owner", FileRule(pattern, owner="root:root", optional=optional)),
     ]
 
 
@@ -182,19 +184,19 @@ METRICS: Final = ("kube-proxy", "metricsBindAddress")
 DATA: Final = "/var/lib/etcd/*-*-*"
 
 
-def encrypts(facts: Facts) -> bool:
+def encrypts_at_rest(facts: Facts) -> bool:
     return bool(facts["encryption"]) and all(
         entry[0] in {"aescbc", "kms", "secretbox"} for entry in facts["encryption"]
     )
 
 
-def own_authority(facts: Facts) -> bool:
+def has_dedicated_etcd_ca(facts: Facts) -> bool:
     """Return whether etcd's client CA differs from the cluster CA. Dedicated etcd machines have neither file."""
     digests = [facts["files"].get(f"{PKI}/{name}", {}).get("sha256") for name in ("etcd/ca.crt", "ca.crt")]
     return digests == [None, None] or (None not in digests and digests[0] != digests[1])
 
 
-def covers(facts: Facts) -> bool:
+def has_complete_audit_policy(facts: Facts) -> bool:
     """Return whether the audit policy has a catch-all rule and logs Secrets without their content."""
     rules = facts["audit"]
     secrets = [rule for rule in rules if any("secrets" in entry["resources"] for entry in rule.get("resources", ()))]
@@ -202,27 +204,31 @@ def covers(facts: Facts) -> bool:
 
 
 CHECKS: Final = (
-    *private("1.1.1", "1.1.2", "API server's manifest", f"{MANIFESTS}/kube-apiserver.yaml"),
-    *private("1.1.3", "1.1.4", "Controller manager's manifest", f"{MANIFESTS}/kube-controller-manager.yaml"),
-    *private("1.1.5", "1.1.6", "Scheduler's manifest", f"{MANIFESTS}/kube-scheduler.yaml"),
+    *file_checks("1.1.1", "1.1.2", "API server's manifest", f"{MANIFESTS}/kube-apiserver.yaml"),
+    *file_checks("1.1.3", "1.1.4", "Controller manager's manifest", f"{MANIFESTS}/kube-controller-manager.yaml"),
+    *file_checks("1.1.5", "1.1.6", "Scheduler's manifest", f"{MANIFESTS}/kube-scheduler.yaml"),
     # etcd runs under systemd.
-    *private("1.1.7", "1.1.8", "etcd's manifest", f"{MANIFESTS}/etcd.yaml", optional=True),
-    *private("1.1.9", "1.1.10", "Network plugin's configuration", "/etc/cni/net.d/*", optional=True),
-    Check("1.1.11", "etcd's data: permissions", File(DATA, most=0o700)),
-    Check("1.1.12", "etcd's data: owner", File(DATA, owner="etcd:etcd")),
-    *private("1.1.13", "1.1.14", "Administrators' kubeconfigs", "/etc/kubernetes/*admin.conf"),
-    *private("1.1.15", "1.1.16", "Scheduler's kubeconfig", "/etc/kubernetes/scheduler.conf"),
-    *private("1.1.17", "1.1.18", "Controller manager's kubeconfig", "/etc/kubernetes/controller-manager.conf"),
-    Check("1.1.19", "Keys and certificates: owner", File(f"{PKI}*", owner="root:root")),
-    Check("1.1.20", "Certificates: permissions", File(f"{PKI}/*.crt", most=0o644)),
-    Check("1.1.21", "Keys: permissions", File(f"{PKI}/*.key", most=0o600)),
+    *file_checks("1.1.7", "1.1.8", "etcd's manifest", f"{MANIFESTS}/etcd.yaml", optional=True),
+    *file_checks("1.1.9", "1.1.10", "Network plugin's configuration", "/etc/cni/net.d/*", optional=True),
+    Check("1.1.11", "etcd's data: permissions", FileRule(DATA, max_mode=0o700)),
+    Check("1.1.12", "etcd's data: owner", FileRule(DATA, owner="etcd:etcd")),
+    *file_checks("1.1.13", "1.1.14", "Administrators' kubeconfigs", "/etc/kubernetes/*admin.conf"),
+    *file_checks("1.1.15", "1.1.16", "Scheduler's kubeconfig", "/etc/kubernetes/scheduler.conf"),
+    *file_checks("1.1.17", "1.1.18", "Controller manager's kubeconfig", "/etc/kubernetes/controller-manager.conf"),
+    Check("1.1.19", "Keys and certificates: owner", FileRule(f"{PKI}*", owner="root:root")),
+    Check("1.1.20", "Certificates: permissions", FileRule(f"{PKI}/*.crt", max_mode=0o644)),
+    Check("1.1.21", "Keys: permissions", FileRule(f"{PKI}/*.key", max_mode=0o600)),
     Check(
-        "1.2.1", "Anonymous requests are off", api("anonymous-auth", OFF),
+        "1.2.1",
+        "Anonymous requests are off",
+        api("anonymous-auth", OFF),
         "Allowed on four exact paths only: health checks, and discovery for kubeadm join.",
     ),
     Check("1.2.2", "There is no file of static tokens", api("token-auth-file", UNSET)),
     Check(
-        "1.2.3", "Admission plugin DenyServiceExternalIPs", plugins(has("DenyServiceExternalIPs")),
+        "1.2.3",
+        "Admission plugin DenyServiceExternalIPs",
+        plugins(has("DenyServiceExternalIPs")),
         "It blocks updates to Services with external IPs. A ValidatingAdmissionPolicy can forbid new ones.",
     ),
     Check("1.2.4", "The API server has a client certificate for kubelets", api("kubelet-client-certificate")),
@@ -231,12 +237,16 @@ CHECKS: Final = (
     Check("1.2.7", "Authorization mode Node is on", api("authorization-mode", has("Node"))),
     Check("1.2.8", "Authorization mode RBAC is on", api("authorization-mode", has("RBAC"))),
     Check(
-        "1.2.9", "Admission plugin EventRateLimit", plugins(has("EventRateLimit")),
+        "1.2.9",
+        "Admission plugin EventRateLimit",
+        plugins(has("EventRateLimit")),
         "The plugin is alpha. API Priority and Fairness already stops one client from starving others.",
     ),
     Check("1.2.10", "No admission plugin AlwaysAdmit", plugins(lacks("AlwaysAdmit"))),
     Check(
-        "1.2.11", "Admission plugin AlwaysPullImages", plugins(has("AlwaysPullImages")),
+        "1.2.11",
+        "Admission plugin AlwaysPullImages",
+        plugins(has("AlwaysPullImages")),
         "During a registry outage no pod could start, including the control plane's pods.",
     ),
     Check("1.2.12", "Admission plugin ServiceAccount", plugins(lacks("ServiceAccount"), "disable")),
@@ -248,14 +258,22 @@ CHECKS: Final = (
     Check("1.2.18", "The audit log keeps 10 files", api("audit-log-maxbackup", at_least(10))),
     Check("1.2.19", "The audit log is rotated at 100 MB", api("audit-log-maxsize", at_least(100))),
     Check("1.2.20", "Requests time out after a minute, the default", api("request-timeout", UNSET)),
-    Check("1.2.21", "Tokens of deleted service accounts are rejected", api("service-account-lookup", unless("false"))),
+    Check(
+        "1.2.21",
+        "Tokens of deleted service accounts are rejected",
+        api("service-account-lookup", differs_from("false")),
+    ),
     Check("1.2.22", "Service account tokens are verified with a dedicated key", api("service-account-key-file")),
     Check("1.2.23", "The API server has a client certificate for etcd", api("etcd-certfile")),
     Check("1.2.24", "The API server has a serving certificate", api("tls-cert-file")),
     Check("1.2.25", "The API server verifies clients' certificates", api("client-ca-file")),
     Check("1.2.26", "The API server verifies etcd's certificate", api("etcd-cafile")),
     Check("1.2.27", "Encryption at rest is configured", api("encryption-provider-config")),
-    Check("1.2.28", "Encryption at rest uses a strong provider", Other("the first provider encrypts", encrypts)),
+    Check(
+        "1.2.28",
+        "Encryption at rest uses a strong provider",
+        CustomRule("the first provider encrypts", encrypts_at_rest),
+    ),
     Check("1.2.29", "The API server accepts strong ciphers only", api("tls-cipher-suites", CIPHERS)),
     Check("1.2.30", "Tokens of pods expire on time", api("service-account-extend-token-expiration", OFF)),
     Check("1.3.1", "Terminated pods are garbage-collected", manager("terminated-pod-gc-threshold")),
@@ -273,37 +291,55 @@ CHECKS: Final = (
     Check("2.4", "etcd has a peer certificate", etcd("peer-transport-security/cert-file")),
     Check("2.5", "etcd verifies peers' certificates", etcd("peer-transport-security/client-cert-auth", YES)),
     Check("2.6", "etcd self-signs no peer certificate", etcd("peer-transport-security/auto-tls", NOT_YES)),
-    Check("2.7", "etcd has a dedicated CA", Other("etcd's client CA differs from the cluster CA", own_authority)),
     Check(
-        "3.1.1", "Users do not authenticate by client certificates", None,
+        "2.7",
+        "etcd has a dedicated CA",
+        CustomRule("etcd's client CA differs from the cluster CA", has_dedicated_etcd_ca),
+    ),
+    Check(
+        "3.1.1",
+        "Users do not authenticate by client certificates",
+        None,
         "Only `kube-ha kubeconfig` has one, for the administrator. Users use kube-ha:authentication.oidc.",
     ),
     Check("3.1.2", "Users do not authenticate by service accounts", None, "Your task. The stack issues none."),
     Check("3.1.3", "Users do not authenticate by bootstrap tokens", None, "Your task. Workers use one to join."),
     Check("3.2.1", "An audit policy is configured", api("audit-policy-file")),
-    Check("3.2.2", "The audit policy covers secrets and changes", Other("all logged, no Secret content", covers)),
-    *private("4.1.1", "4.1.2", "Kubelet's unit", "/etc/systemd/system/kubelet.service"),
+    Check(
+        "3.2.2",
+        "The audit policy covers secrets and changes",
+        CustomRule("all logged, no Secret content", has_complete_audit_policy),
+    ),
+    *file_checks("4.1.1", "4.1.2", "Kubelet's unit", "/etc/systemd/system/kubelet.service"),
     # kube-proxy reads its kubeconfig from a ConfigMap.
-    *private("4.1.3", "4.1.4", "kube-proxy's kubeconfig", "/etc/kubernetes/proxy.conf", optional=True),
-    *private("4.1.5", "4.1.6", "Kubelet's kubeconfig", "/etc/kubernetes/kubelet.conf"),
-    *private("4.1.7", "4.1.8", "The cluster's CA", f"{PKI}/ca.crt", most=0o644),
-    *private("4.1.9", "4.1.10", "Kubelet's configuration", "/var/lib/kubelet/config.yaml"),
+    *file_checks("4.1.3", "4.1.4", "kube-proxy's kubeconfig", "/etc/kubernetes/proxy.conf", optional=True),
+    *file_checks("4.1.5", "4.1.6", "Kubelet's kubeconfig", "/etc/kubernetes/kubelet.conf"),
+    *file_checks("4.1.7", "4.1.8", "The cluster's CA", f"{PKI}/ca.crt", max_mode=0o644),
+    *file_checks("4.1.9", "4.1.10", "Kubelet's configuration", "/var/lib/kubelet/config.yaml"),
     Check("4.2.1", "The kubelet's anonymous requests are off", kubelet("authentication.anonymous.enabled", NO)),
     Check("4.2.2", "The kubelet delegates authorization", kubelet("authorization.mode", equals("Webhook"))),
     Check("4.2.3", "The kubelet verifies clients' certificates", kubelet("authentication.x509.clientCAFile")),
     Check("4.2.4", "The kubelet's read-only port is off", kubelet("readOnlyPort", UNSET)),
-    Check("4.2.5", "Idle streaming connections time out", kubelet("streamingConnectionIdleTimeout", unless("0s"))),
+    Check(
+        "4.2.5", "Idle streaming connections time out", kubelet("streamingConnectionIdleTimeout", differs_from("0s"))
+    ),
     Check("4.2.6", "The kubelet manages its iptables chains", kubelet("makeIPTablesUtilChains", YES)),
-    Check("4.2.7", "The Node name is the machine's hostname", Value("kubelet", NODE_NAME, UNSET)),
+    Check("4.2.7", "The Node name is the machine's hostname", SettingRule("kubelet", NODE_NAME, UNSET)),
     Check("4.2.8", "The kubelet records events", kubelet("eventRecordQPS", at_least(1))),
     Check("4.2.9", "The kubelet's serving certificate is signed by the cluster CA", kubelet("serverTLSBootstrap", YES)),
     Check("4.2.10", "The kubelet's client certificate is rotated", kubelet("rotateCertificates", YES)),
-    Check("4.2.11", "The kubelet's serving certificate is rotated", kubelet(f"featureGates.{ROTATION}", unless(False))),
+    Check(
+        "4.2.11",
+        "The kubelet's serving certificate is rotated",
+        kubelet(f"featureGates.{ROTATION}", differs_from(False)),
+    ),
     Check("4.2.12", "The kubelet accepts strong ciphers only", kubelet("tlsCipherSuites", CIPHERS)),
     Check("4.2.13", "Processes per pod are limited", kubelet("podPidsLimit", at_least(1))),
     Check(
-        "4.2.14", "The default seccomp profile is on", kubelet("seccompDefault", YES),
+        "4.2.14",
+        "The default seccomp profile is on",
+        kubelet("seccompDefault", YES),
         "It could break running workloads. The Pod Security level `restricted` requires a profile for each pod.",
     ),
-    Check("4.3.1", "kube-proxy's metrics listen on loopback", Value("kube-proxy", METRICS, LOOPBACK)),
-)  # fmt: skip
+    Check("4.3.1", "kube-proxy's metrics listen on loopback", SettingRule("kube-proxy", METRICS, LOOPBACK)),
+)

@@ -10,12 +10,12 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import CLOUDS, Cloud
 
 if TYPE_CHECKING:
-    from kube_ha.cli.deletion import Resource
+    from kube_ha.cli.api_access import Forwarding
     from kube_ha.cli.engine import Engine
     from kube_ha.cli.finding import Finding
     from kube_ha.cli.kubectl import Kubectl
     from kube_ha.cli.object_store import Store
-    from kube_ha.cli.way_in import Forwarding
+    from kube_ha.cli.stack_state import Resource
     from kube_ha.settings.stack import Settings
 
 
@@ -73,5 +73,5 @@ class CloudCommands:
         return []
 
 
-def of(cloud: Cloud) -> CloudCommands:
+def for_cloud(cloud: Cloud) -> CloudCommands:
     return (CLOUDS[cloud].commands or CloudCommands)()

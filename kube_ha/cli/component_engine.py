@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.cli import component_state
-from kube_ha.cli.deletion import CONTROL_PLANES, Resource
 from kube_ha.cli.engine import Engine
+from kube_ha.cli.stack_state import CONTROL_PLANES, Resource
 from kube_ha.places import FILE
 from kube_ha.settings.config_text import config_text
 from kube_ha.settings.stack import NAMESPACE
@@ -35,11 +35,11 @@ class ComponentEngine(Engine):
     def __init__(self, stack: str, repository: Path, cluster: str = "") -> None:
         self.stack, self.repository, self.env = stack, repository, dict(os.environ)
         self._deployment = None
-        self._wanted = cluster
+        self._requested_cluster = cluster
 
     @cached_property
     def cluster(self) -> str:
-        return component_state.choose(super().resources(), self.stack, self._wanted)
+        return component_state.choose_cluster(super().resources(), self.stack, self._requested_cluster)
 
     @cached_property
     def pulumi(self) -> str:
@@ -49,7 +49,7 @@ class ComponentEngine(Engine):
         return component_state.resources_of(super().resources(), self.cluster)
 
     def outputs(self) -> dict[str, Any]:
-        resources = component_state.resources_of(self.decrypted(), self.cluster)
+        resources = component_state.resources_of(self.decrypted_resources(), self.cluster)
         return dict(next(resource.get("outputs") or {} for resource in resources if resource["type"] in CONTROL_PLANES))
 
     def config(self, namespace: str) -> dict[str, str]:
@@ -58,9 +58,9 @@ class ComponentEngine(Engine):
             return component_state.settings_of(super().resources(), self.cluster)
         provider = component_state.provider_of(super().resources(), self.cluster, namespace)
         if component_state.is_encrypted(provider):
-            provider = component_state.provider_of(self.decrypted(), self.cluster, namespace)
+            provider = component_state.provider_of(self.decrypted_resources(), self.cluster, namespace)
         return {key: config_text(value) for key, value in provider.items()}
 
-    def decrypted(self) -> list[Resource]:
+    def decrypted_resources(self) -> list[Resource]:
         exported = json.loads(self.read("stack", "export", "--show-secrets", "--stack", self.stack))
-        return list(component_state.revealed(exported["deployment"]["resources"]))
+        return list(component_state.reveal_secrets(exported["deployment"]["resources"]))

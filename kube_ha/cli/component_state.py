@@ -6,24 +6,24 @@ from typing import Any
 
 from pulumi.runtime.rpc import is_rpc_secret
 
-from kube_ha.cli.deletion import CONTROL_PLANES, STASH, Resource, name
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import CONTROL_PLANES, STASH, Resource, resource_name
 from kube_ha.settings.config_text import config_text
-from kube_ha.settings.memory import SETTINGS
+from kube_ha.settings.saved_settings import SETTINGS
 
 
-def choose(resources: Sequence[Resource], stack: str, wanted: str) -> str:
+def choose_cluster(resources: Sequence[Resource], stack: str, requested: str) -> str:
     """Return the name of the cluster that a command applies to. Raise `RefusedError` if it is unknown or ambiguous."""
-    names = sorted({name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
+    names = sorted({resource_name(resource) for resource in resources if resource["type"] in CONTROL_PLANES})
     if not names:
         raise RefusedError(f"stack {stack} has no kube-ha control plane. `pulumi stack ls` lists the project's stacks")
-    if wanted and wanted not in names:
-        raise RefusedError(f"--cluster {wanted}: not found in stack {stack}. Available clusters: {', '.join(names)}")
-    if not wanted and len(names) > 1:
+    if requested and requested not in names:
+        raise RefusedError(f"--cluster {requested}: not found in stack {stack}. Available clusters: {', '.join(names)}")
+    if not requested and len(names) > 1:
         raise RefusedError(
             f"stack {stack} has several clusters: {', '.join(names)}. Choose one, for example --cluster {names[0]}"
         )
-    return wanted or names[0]
+    return requested or names[0]
 
 
 def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
@@ -32,7 +32,7 @@ def resources_of(resources: Sequence[Resource], cluster: str) -> list[Resource]:
     """
     selected: dict[str, Resource] = {}
     for resource in resources:
-        is_root = resource["type"] in (*CONTROL_PLANES, STASH) and name(resource) == cluster
+        is_root = resource["type"] in (*CONTROL_PLANES, STASH) and resource_name(resource) == cluster
         if is_root or resource.get("parent") in selected:
             selected[resource["urn"]] = resource
     return list(selected.values())
@@ -57,10 +57,10 @@ def is_encrypted(value: Any) -> bool:
     return '"ciphertext"' in json.dumps(value)
 
 
-def revealed(value: Any) -> Any:
+def reveal_secrets(value: Any) -> Any:
     """Return a value from `pulumi stack export --show-secrets` with its secrets as plain values."""
     if is_rpc_secret(value):
-        return revealed(json.loads(value["plaintext"]))
+        return reveal_secrets(json.loads(value["plaintext"]))
     if isinstance(value, dict):
-        return {key: revealed(item) for key, item in value.items()}
-    return [revealed(item) for item in value] if isinstance(value, list) else value
+        return {key: reveal_secrets(item) for key, item in value.items()}
+    return [reveal_secrets(item) for item in value] if isinstance(value, list) else value

@@ -10,25 +10,25 @@ from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError, load
 
 
-def of(engine: Engine, namespace: str) -> dict[str, str]:
+def read_namespace(engine: Engine, namespace: str) -> dict[str, str]:
     """Return a namespace's values by unprefixed key. Non-string values are JSON, and secrets are decrypted."""
     if isinstance(engine, ComponentEngine):
         return engine.config(namespace)
     config = state_secrets.read(engine.repository / "stacks" / f"Pulumi.{engine.stack}.yaml").get("config") or {}
     qualified = {key if ":" in key else f"{NAMESPACE}:{key}": value for key, value in config.items()}
     return {
-        key.removeprefix(f"{namespace}:"): text(engine, key, value)
+        key.removeprefix(f"{namespace}:"): encode_value(engine, key, value)
         for key, value in qualified.items()
         if key.startswith(f"{namespace}:")
     }
 
 
-def provider(engine: Engine, cloud: Cloud) -> dict[str, str]:
+def provider_config(engine: Engine, cloud: Cloud) -> dict[str, str]:
     """Return the configuration of the cloud's provider, which selects the account and the credentials."""
-    return of(engine, CLOUDS[cloud].provider)
+    return read_namespace(engine, CLOUDS[cloud].provider)
 
 
-def text(engine: Engine, key: str, value: Any) -> str:
+def encode_value(engine: Engine, key: str, value: Any) -> str:
     """Return a value as a string. Ask Pulumi to decrypt it if it contains a secret."""
     if isinstance(value, str):
         return value
@@ -36,9 +36,9 @@ def text(engine: Engine, key: str, value: Any) -> str:
     return engine.read("config", "get", key, "--stack", engine.stack).strip() if '"secure":' in encoded else encoded
 
 
-def settings(engine: Engine) -> Settings:
+def load_settings(engine: Engine) -> Settings:
     """Return the stack's validated settings. Raise `EngineError` if they are invalid."""
     try:
-        return load({f"{NAMESPACE}:{key}": value for key, value in of(engine, NAMESPACE).items()})
+        return load({f"{NAMESPACE}:{key}": value for key, value in read_namespace(engine, NAMESPACE).items()})
     except SettingsError as error:
         raise EngineError(f"stack {engine.stack}:\n{error}") from None

@@ -5,7 +5,7 @@ import sys
 from kube_ha.cli.refused import RefusedError
 
 
-def confirm(stack: str, what: str, without_terminal: str = "To confirm without a prompt, add --yes") -> None:
+def confirm(stack: str, action: str, without_terminal: str = "To confirm without a prompt, add --yes") -> None:
     """Ask the user to type the cluster's name.
 
     Args:
@@ -18,7 +18,7 @@ def confirm(stack: str, what: str, without_terminal: str = "To confirm without a
     if not sys.stdin.isatty():
         raise RefusedError(f"nothing was changed: confirmation requires a terminal. {without_terminal}")
     try:
-        answer = input(f"Type the cluster's name, {stack}, to {what}: ")
+        answer = input(f"Type the cluster's name, {stack}, to {action}: ")
     except EOFError:
         answer = ""
     if answer != stack:

@@ -5,14 +5,14 @@ remains.
 import subprocess
 import sys
 
-from kube_ha.cli import cloud_commands, configuration, deletion, interrupted, leftovers, provider_guards
+from kube_ha.cli import cloud_commands, configuration, interrupted, leftovers, provider_guards, stack_state
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubeconfig import kubeconfig_path
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.client import root
-from kube_ha.toolchain.progress import console, say
+from kube_ha.toolchain.progress import console, print_info
 
 
 def down(engine: Engine) -> int:
@@ -22,34 +22,34 @@ def down(engine: Engine) -> int:
         RefusedError: The stack belongs to another clone, or the user did not confirm the deletion of a cloud stack.
     """
     resources = engine.resources()
-    local = deletion.is_local(resources)
+    local = stack_state.is_local(resources)
     if local:
         try:
-            ownership.refuse(root(), engine.stack, engine.env["PULUMI_BACKEND_URL"], known=bool(resources))
-        except ownership.StrangerError as error:
+            ownership.check_ownership(root(), engine.stack, engine.env["PULUMI_BACKEND_URL"], known=bool(resources))
+        except ownership.OwnershipError as error:
             raise RefusedError(str(error)) from None
     interrupted.release_lock(engine)
-    interrupted.forget_creates(engine)
+    interrupted.clear_pending_creates(engine)
     remaining: list[str] = []
     if not resources:
-        say(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")
+        print_info(f"stack {engine.stack} has no resources in {engine.env['PULUMI_BACKEND_URL']}")
     else:
-        announce(engine.stack, resources)
+        print_deletion_plan(engine.stack, resources)
         if not local:
             confirm(
                 engine.stack,
                 "delete the cluster and its data",
                 f"Run `kube-ha down --stack {engine.stack}` in a terminal",
             )
-            remaining = unlock(engine, resources)
-            provider_guards.lift(engine, resources)
+            remaining = disable_cloud_protections(engine, resources)
+            provider_guards.disable(engine, resources)
         engine.read("state", "unprotect", "--all", "--yes", "--stack", engine.stack)
         try:
             engine.run("destroy", "--yes", "--skip-preview", "--stack", engine.stack)
-            remaining += [*leftovers.sweep(engine), *leftovers.volumes(engine)]
+            remaining += [*leftovers.sweep(engine), *leftovers.pod_volumes(engine)]
         finally:
             # Print these after a failure too. Resources that have already left the state are listed nowhere else.
-            tell(remaining)
+            print_remaining(remaining)
     kubeconfig_path(engine.stack).unlink(missing_ok=True)
     if local:
         # Delete resources that an interrupted run created but never recorded in the state.
@@ -58,25 +58,25 @@ def down(engine: Engine) -> int:
     return 0
 
 
-def unlock(engine: Engine, resources: list[deletion.Resource]) -> list[str]:
+def disable_cloud_protections(engine: Engine, resources: list[stack_state.Resource]) -> list[str]:
     """Turn off the cloud's deletion protections. Return a line for each resource that will be kept."""
-    return cloud_commands.of(configuration.settings(engine).cloud).unlock(engine, resources)
+    return cloud_commands.for_cloud(configuration.load_settings(engine).cloud).unlock(engine, resources)
 
 
-def tell(stays: list[str]) -> None:
-    if stays:
+def print_remaining(remaining: list[str]) -> None:
+    if remaining:
         console.print("these resources still exist. To delete them, use the commands shown:")
-    for line in stays:
-        say(f"  {line}")
+    for line in remaining:
+        print_info(f"  {line}")
 
 
-def announce(stack: str, resources: list[deletion.Resource]) -> None:
-    deleted, kept = deletion.data(resources), deletion.data(resources, kept=True)
+def print_deletion_plan(stack: str, resources: list[stack_state.Resource]) -> None:
+    deleted, kept = stack_state.describe_data(resources), stack_state.describe_data(resources, kept=True)
     suffix = " and permanently deletes this data:" if deleted else ". No data is lost"
-    say(f"stack {stack}: this deletes the cluster{suffix}")
+    print_info(f"stack {stack}: this deletes the cluster{suffix}")
     for line in deleted:
-        say(f"  {line}")
+        print_info(f"  {line}")
     if kept:
         console.print("these resources are kept:")
     for line in kept:
-        say(f"  {line}")
+        print_info(f"  {line}")

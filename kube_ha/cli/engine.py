@@ -10,7 +10,7 @@ from typing import Any, Final
 from kube_ha.cli import login
 from kube_ha.toolchain.cache import binary
 
-READING: Final = ("config get", "preview", "stack export", "stack output")
+READ_ONLY_COMMANDS: Final = ("config get", "preview", "stack export", "stack output")
 """Pulumi commands that do not modify the state."""
 
 
@@ -76,18 +76,18 @@ class Engine:
         Raises:
             EngineError: The command failed. The message includes its output.
         """
-        result = self.told(*arguments, typed=typed)
+        result = self.capture(*arguments, stdin=typed)
         if result.returncode != 0:
             raise EngineError(f"pulumi {' '.join(arguments)}: {(result.stderr or result.stdout).strip()}")
         return result.stdout
 
-    def told(self, *arguments: str, typed: str | None = None) -> subprocess.CompletedProcess[str]:
+    def capture(self, *arguments: str, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
         """Run a command and capture its output, without raising an error on failure."""
-        if not " ".join(arguments).startswith(READING):
+        if not " ".join(arguments).startswith(READ_ONLY_COMMANDS):
             self._deployment = None
         command = [self.pulumi, *arguments, "--non-interactive"]
         return subprocess.run(
-            command, cwd=self.repository, env=self.env, capture_output=True, text=True, check=False, input=typed
+            command, cwd=self.repository, env=self.env, capture_output=True, text=True, check=False, input=stdin
         )
 
     def outputs(self) -> dict[str, Any]:
@@ -99,13 +99,13 @@ class Engine:
 
     def resources(self) -> list[dict[str, Any]]:
         """Return the resources in the state, with secrets still encrypted. Empty if the stack was never deployed."""
-        return self._deployed("resources")
+        return self._state_section("resources")
 
     def pending(self) -> list[dict[str, Any]]:
         """Return the pending operations of an interrupted run. Each has a `type` and a `resource`."""
-        return self._deployed("pending_operations")
+        return self._state_section("pending_operations")
 
-    def _deployed(self, what: str) -> list[dict[str, Any]]:
+    def _state_section(self, section: str) -> list[dict[str, Any]]:
         if self._deployment is None:
             try:
                 exported = json.loads(self.read("stack", "export", "--stack", self.stack))
@@ -114,5 +114,5 @@ class Engine:
                     return []
                 raise
             self._deployment = exported.get("deployment") or {}
-        entries: list[dict[str, Any]] = self._deployment.get(what) or []
+        entries: list[dict[str, Any]] = self._deployment.get(section) or []
         return entries

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from kube_ha.node.etcd.protobuf import fields
-from kube_ha.node.kubernetes.stored import PROTOBUF, nested
+from kube_ha.node.kubernetes.stored import PROTOBUF, bytes_field
 
 HEADER: Final = struct.Struct("<QHHI")
 """Page header: page ID, flags, element count and number of overflow pages."""
@@ -25,7 +25,7 @@ MAGIC: Final = 0xED0CDAED
 IS_BRANCH, IS_LEAF, IS_BUCKET = 0x01, 0x02, 0x01
 
 SMALLEST_PAGE: Final = 1024
-DEEPEST: Final = 20
+MAX_DEPTH: Final = 20
 """Maximum tree depth. The largest etcd database needs only a few levels."""
 
 TOMBSTONE_BYTES: Final = 18
@@ -71,7 +71,7 @@ KINDS: Final[Mapping[bytes, str]] = {
 """Kinds that depend on the original cluster's environment and may cause problems in another cluster."""
 
 
-def summary(file: Path) -> Summary:
+def summarize(file: Path) -> Summary:
     """Summarize a snapshot in one pass. Raise `DatabaseError` if the file is damaged."""
     secret, seen, names = None, set(), dict[str, list[str]]()
     address = ""
@@ -94,7 +94,7 @@ def cluster_ip(service: bytes) -> str:
     part = service.removeprefix(PROTOBUF)
     try:
         for number in (RAW, SPEC, CLUSTER_IP):
-            part = nested(part, number)
+            part = bytes_field(part, number)
         return str(ip_address(part.decode()))
     except ValueError:
         return ""
@@ -131,7 +131,7 @@ class _Tree:
             raise DatabaseError(
                 f"the file is truncated: it has {len(content)} bytes, expected {pages * self._page_bytes}"
             )
-        self._left = pages
+        self._pages_left = pages
         """Number of pages that may still be read. Stops the endless loop that a cycle in a damaged tree would cause."""
 
     def bucket(self, name: bytes) -> Iterator[tuple[int, bytes, bytes]]:
@@ -144,9 +144,9 @@ class _Tree:
                 return
         raise DatabaseError(f"bucket {name.decode()} is missing, so this is not an etcd database")
 
-    def _meta(self, place: int) -> tuple[int, int, int, int] | None:
+    def _meta(self, offset: int) -> tuple[int, int, int, int] | None:
         """Return the transaction ID, page size, root page and page count from a meta page, or None if it is invalid."""
-        at = place + HEADER.size
+        at = offset + HEADER.size
         if at + META.size > len(self._content):
             return None
         magic, _, page_bytes, _, root, _, _, pages, transaction, checksum = META.unpack_from(self._content, at)
@@ -156,8 +156,8 @@ class _Tree:
 
     def _entries(self, buffer: Buffer, at: int, depth: int = 0) -> Iterator[tuple[int, bytes, bytes]]:
         _, kind, count, _ = HEADER.unpack_from(buffer, at)
-        self._left -= 1
-        if kind not in (IS_BRANCH, IS_LEAF) or depth > DEEPEST or self._left < -1:
+        self._pages_left -= 1
+        if kind not in (IS_BRANCH, IS_LEAF) or depth > MAX_DEPTH or self._pages_left < -1:
             raise DatabaseError(f"the page at byte {at} is damaged")
         for element in range(at + HEADER.size + 16 * (count - 1), at, -16):
             if kind == IS_BRANCH:

@@ -2,15 +2,15 @@
 
 from pathlib import Path
 
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.snapshots import existing, readable
-from kube_ha.node.agent.backup.snapshot_file import DamagedError, verified
+from kube_ha.cli.snapshots import find_snapshot, format_bytes
+from kube_ha.node.agent.backup.snapshot_file import DamagedError, verify_checksum
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.progress import print_info
 
 
-def fetch(memory: Memory, name: str | None, file: Path) -> int:
+def fetch(storage: ClusterStorage, name: str | None, file: Path) -> int:
     """Download the named snapshot, or the newest if `name` is None, to a new file.
 
     Raises:
@@ -18,16 +18,16 @@ def fetch(memory: Memory, name: str | None, file: Path) -> int:
     """
     if file.exists():
         raise RefusedError(f"{file}: already exists; choose another file name")
-    snapshot_store = SnapshotStore(memory.store, memory.uid)
-    snapshot = existing(snapshot_store, name) if name is not None else snapshot_store.catalogue().newest
+    snapshot_store = SnapshotStore(storage.store, storage.uid)
+    snapshot = find_snapshot(snapshot_store, name) if name is not None else snapshot_store.catalogue().newest
     if snapshot is None:
         raise RefusedError("there are no snapshots yet. Take one with `kube-ha snapshot`")
     partial_file = file.with_name(f".{file.name}.new")
     try:
         # Restrict access, because the file exposes every object in the cluster that is not encrypted.
         partial_file.touch(mode=0o600)
-        memory.store.download(object_key := snapshot_store.keys.database(snapshot.name), str(partial_file))
-        if (digest := verified(partial_file)) != snapshot_store.metadata(snapshot.name).sha256:
+        storage.store.download(object_key := snapshot_store.keys.database(snapshot.name), str(partial_file))
+        if (digest := verify_checksum(partial_file)) != snapshot_store.metadata(snapshot.name).sha256:
             raise RefusedError(
                 f"{object_key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
                 " snapshot with --snapshot"
@@ -37,5 +37,5 @@ def fetch(memory: Memory, name: str | None, file: Path) -> int:
         raise RefusedError(f"{snapshot.name}: {error}") from None
     finally:
         partial_file.unlink(missing_ok=True)
-    say(f"saved {snapshot.name} to {file} ({readable(file.stat().st_size)}, checksum verified)")
+    print_info(f"saved {snapshot.name} to {file} ({format_bytes(file.stat().st_size)}, checksum verified)")
     return 0

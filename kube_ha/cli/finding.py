@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from kube_ha.control_plane.bill import Bill
 
-Refusal = TypeVar("Refusal", bound=Exception)
+ErrorT = TypeVar("ErrorT", bound=Exception)
 
 
 class Kind(StrEnum):
@@ -30,20 +30,20 @@ class Finding:
         return f"{self.kind}{self.text}"
 
 
-def all_of(
-    looks: Mapping[str, Iterable[Finding]], refused: type[Refusal], why: Callable[[Refusal], str]
+def run_checks(
+    checks: Mapping[str, Iterable[Finding]], error_type: type[ErrorT], describe_error: Callable[[ErrorT], str]
 ) -> Iterator[Finding]:
     """Yield the findings of each check. If the cloud rejects a check, yield a note with the reason instead."""
-    for label, findings in looks.items():
+    for label, findings in checks.items():
         try:
             yield from findings
-        except refused as error:
-            yield note(f"{label}: not checked ({why(error)})")
+        except error_type as error:
+            yield note(f"{label}: not checked ({describe_error(error)})")
 
 
-def room(now: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
+def capacity_findings(initial: Iterable[Finding], grown: Iterable[Finding]) -> Iterator[Finding]:
     """Yield the quota findings for the initial size. A shortage only at the maximum size is a note, not a problem."""
-    findings = list(now)
+    findings = list(initial)
     yield from findings
     if not any(finding.kind is Kind.PROBLEM for finding in findings):
         shortages = (finding.text for finding in grown if finding.kind is Kind.PROBLEM)
@@ -62,7 +62,7 @@ def problem(text: str) -> Finding:
     return Finding(Kind.PROBLEM, text)
 
 
-def costs(bill: Bill, grown: Bill) -> Iterator[Finding]:
+def cost_findings(bill: Bill, grown: Bill) -> Iterator[Finding]:
     """Yield the stack's monthly cost, starting with the total.
 
     Args:
@@ -72,5 +72,9 @@ def costs(bill: Bill, grown: Bill) -> Iterator[Finding]:
     if grown.dollars > bill.dollars:
         yield fact(f"up to US$ {grown.dollars:,.0f} with all worker groups at their maximum size")
     for item in bill.items:
-        yield fact(f"{item.dollars:9,.2f}  {item.what}" if item.dollars else f"{'?':>9}  {item.what} (price unknown)")
+        yield fact(
+            f"{item.dollars:9,.2f}  {item.description}"
+            if item.dollars
+            else f"{'?':>9}  {item.description} (price unknown)"
+        )
     yield fact(f"{'+':>9}  traffic, logs, metrics and snapshots, billed by usage")

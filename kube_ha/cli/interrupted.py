@@ -5,7 +5,7 @@ import os
 import socket
 from pathlib import Path
 
-from kube_ha.cli import deletion
+from kube_ha.cli import stack_state
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider import processes
@@ -20,12 +20,12 @@ def release_lock(engine: Engine) -> None:
     """
     locks = read_locks(Path(engine.env["PULUMI_BACKEND_URL"].removeprefix("file://")), engine.stack)
     for lock in locks:
-        if lock.get("hostname") == socket.gethostname() and "pid" in lock and not left_over(lock):
+        if lock.get("hostname") == socket.gethostname() and "pid" in lock and not is_stale(lock):
             raise RefusedError(
                 f"stack {engine.stack} is locked by process {lock['pid']}. Wait for that process to finish."
                 f" Only if it is not a Pulumi process, run `pulumi cancel {engine.stack}`"
             )
-    if locks and all(left_over(lock) for lock in locks):
+    if locks and all(is_stale(lock) for lock in locks):
         console.print(f"releasing the lock of an interrupted run on stack {engine.stack}")
         engine.read("cancel", "--yes", engine.stack)
 
@@ -35,7 +35,7 @@ def read_locks(backend: Path, stack: str) -> list[dict[str, object]]:
     return [json.loads(path.read_text()) for path in sorted(backend.glob(f".pulumi/locks/**/{stack}/*.json"))]
 
 
-def left_over(lock: dict[str, object]) -> bool:
+def is_stale(lock: dict[str, object]) -> bool:
     """Return whether the lock belongs to a process on this host that has exited."""
     pid = lock.get("pid")
     if lock.get("hostname") != socket.gethostname() or not isinstance(pid, int):
@@ -51,13 +51,13 @@ def left_over(lock: dict[str, object]) -> bool:
     return fields is not None and fields[0] in "ZX"
 
 
-def forget_creates(engine: Engine) -> None:
+def clear_pending_creates(engine: Engine) -> None:
     """Clear the pending create operations if all of them are for local resources.
 
     The local cloud deletes unconfirmed resources automatically. In a real cloud only the account's owner can tell
     whether a resource was created, so Pulumi's warning remains.
     """
     pending = [operation["resource"] for operation in engine.pending() if operation["type"] == "creating"]
-    if pending and deletion.is_local(pending):
+    if pending and stack_state.is_local(pending):
         console.print(f"clearing pending operations of an interrupted run on stack {engine.stack}")
         engine.read("refresh", "--clear-pending-creates", "--yes", "--skip-preview", "--stack", engine.stack)

@@ -5,29 +5,29 @@ CAs.
 from datetime import UTC, datetime
 from typing import Final
 
-from kube_ha.cli import rewriting, tokens
-from kube_ha.cli.authorities import KEYS
+from kube_ha.cli import reencryption, tokens
+from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.key_generations import SERVICE_KEYS
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore_source import listed
+from kube_ha.cli.restore_source import format_names
 from kube_ha.cli.rotation import Rotation
-from kube_ha.cli.way_in import administrator
 from kube_ha.node.agent.base.common_objects import read_order
 from kube_ha.node.etcd.record import Encrypted, Keys
 from kube_ha.node.kubernetes import encryption
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
-from kube_ha.toolchain.progress import say, step
+from kube_ha.toolchain.progress import print_info, step
 
-WITHOUT: Final = "If a key has leaked, add --now to continue anyway. Old tokens are then rejected"
+NOW_HINT: Final = "If a key has leaked, add --now to continue anyway. Old tokens are then rejected"
 
 
-class ServiceKeys(Rotation):
+class ServiceKeyRotation(Rotation):
     """Rotates both keys together, because anyone who can read one key on a node or in the state can also read the
     other.
     """
 
-    rotated = KEYS
+    key_set = SERVICE_KEYS
     trust = (
         "API servers also accept tokens and read Secrets of key generation {newest}. Generation {signing} still"
         " signs and encrypts."
@@ -43,40 +43,41 @@ class ServiceKeys(Rotation):
         self.at_once = at_once
         """Whether to continue even though old tokens that are still in use will be rejected."""
 
-    def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
+    def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Re-encrypt every Secret with the current key, including Secrets that a restore brought back."""
-        if now.signing == FIRST:
+        if current.signing == FIRST:
             return
-        restored = read_order(known.store, known.uid)
-        with administrator(engine) as kubectl, step("re-encrypting all Secrets"):
-            rewriting.encrypt_anew(kubectl)
-        marker = Encrypted(key=encryption.name(now.signing), generation=restored.generation if restored else 0)
-        known.store.put(Keys(known.uid).encrypted, marker.encode())
+        restored = read_order(storage.store, storage.uid)
+        with admin_kubectl(engine) as kubectl, step("re-encrypting all Secrets"):
+            reencryption.reencrypt_secrets(kubectl)
+        marker = Encrypted(key=encryption.name(current.signing), generation=restored.generation if restored else 0)
+        storage.store.put(Keys(storage.uid).encrypted, marker.encode())
 
-    def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
+    def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
         """Check that no old token is still in use, and that cached copies of the published keys have expired."""
-        if len(now.trusted) == 1:
+        if len(current.trusted) == 1:
             return
-        is_retiring = now.signing == now.trusted[-1]
-        with administrator(engine) as kubectl:
+        is_retiring = current.signing == current.trusted[-1]
+        with admin_kubectl(engine) as kubectl:
             since = tokens.signed_since(kubectl)
-            old_secrets = tokens.in_secrets(kubectl) if is_retiring else []
-            pods = tokens.in_pods(kubectl, since) if is_retiring else []
+            old_secrets = tokens.secrets_with_old_tokens(kubectl) if is_retiring else []
+            pods = tokens.pods_with_old_tokens(kubectl, since) if is_retiring else []
         if pods:
-            say(f"pods that started before the signing key changed ({len(pods)}): {listed(pods)}")
+            print_info(f"pods that started before the signing key changed ({len(pods)}): {format_names(pods)}")
         if old_secrets:
-            self.refuse(
-                f"these Secrets hold a token of key generation {now.trusted[0]}: {listed(old_secrets)}. Delete and"
+            self.refuse_unless_forced(
+                f"these Secrets hold a token of key generation {current.trusted[0]}: {format_names(old_secrets)}."
+                " Delete and"
                 " recreate each Secret, then give the new token to its clients"
             )
-        if datetime.now(UTC) < (end := since + tokens.LIFE):
-            self.refuse(
+        if datetime.now(UTC) < (end := since + tokens.TOKEN_LIFETIME):
+            self.refuse_unless_forced(
                 "tokens and cached public keys from before the last step are valid until"
                 f" {end.astimezone():%H:%M:%S}. Run this command again after that time"
             )
 
-    def refuse(self, why: str) -> None:
+    def refuse_unless_forced(self, reason: str) -> None:
         """Raise `RefusedError`, or only print a warning if `--now` was given."""
         if not self.at_once:
-            raise RefusedError(f"{why}. {WITHOUT}")
-        say(f"continuing because of --now: {why}")
+            raise RefusedError(f"{reason}. {NOW_HINT}")
+        print_info(f"continuing because of --now: {reason}")

@@ -15,15 +15,15 @@ from kube_ha import cluster_tls
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.toolchain import environment
 
-PATIENCE_SECONDS: Final = 3.0
+TIMEOUT_SECONDS: Final = 3.0
 
 
-def show(engine: Engine) -> int:
-    sys.stdout.write(of(engine))
+def print_kubeconfig(engine: Engine) -> int:
+    sys.stdout.write(admin_kubeconfig(engine))
     return 0
 
 
-def of(engine: Engine) -> str:
+def admin_kubeconfig(engine: Engine) -> str:
     """Return the administrator's kubeconfig, which grants full access. Raise `EngineError` if the stack is not
     deployed.
     """
@@ -34,40 +34,42 @@ def of(engine: Engine) -> str:
 
 
 def endpoint(kubeconfig: str) -> tuple[str, int]:
-    server = urlsplit(cluster(yaml.safe_load(kubeconfig))["server"])
+    server = urlsplit(cluster_entry(yaml.safe_load(kubeconfig))["server"])
     return str(server.hostname), server.port or 443
 
 
-def authorities(kubeconfig: str) -> bytes:
+def ca_certificates(kubeconfig: str) -> bytes:
     """Return the trusted CA certificates. Empty if the kubeconfig uses the system's trust store."""
-    return base64.b64decode(cluster(yaml.safe_load(kubeconfig)).get("certificate-authority-data") or "")
+    return base64.b64decode(cluster_entry(yaml.safe_load(kubeconfig)).get("certificate-authority-data") or "")
 
 
-def through(kubeconfig: str, port: int) -> str:
+def via_local_port(kubeconfig: str, port: int) -> str:
     """Return a kubeconfig that connects through a forwarded local port and still verifies the original server name."""
     document = yaml.safe_load(kubeconfig)
-    entry = cluster(document)
+    entry = cluster_entry(document)
     entry["tls-server-name"] = entry.get("tls-server-name") or endpoint(kubeconfig)[0]
     entry["server"] = f"https://127.0.0.1:{port}"
     return yaml.safe_dump(document, sort_keys=False)
 
 
-def answers(kubeconfig: str) -> bool:
+def is_api_reachable(kubeconfig: str) -> bool:
     """Return whether a TLS handshake with the API server succeeds. Another server at its address does not count."""
-    entry = cluster(yaml.safe_load(kubeconfig))
+    entry = cluster_entry(yaml.safe_load(kubeconfig))
     host, port = endpoint(kubeconfig)
-    ca_bundle = authorities(kubeconfig).decode() or None
+    ca_bundle = ca_certificates(kubeconfig).decode() or None
     try:
         with (
-            socket.create_connection((host, port), PATIENCE_SECONDS) as tcp_socket,
-            cluster_tls.trusting(ca_bundle).wrap_socket(tcp_socket, server_hostname=entry.get("tls-server-name", host)),
+            socket.create_connection((host, port), TIMEOUT_SECONDS) as tcp_socket,
+            cluster_tls.client_context(ca_bundle).wrap_socket(
+                tcp_socket, server_hostname=entry.get("tls-server-name", host)
+            ),
         ):
             return True
     except OSError:
         return False
 
 
-def missing(kubeconfig: str) -> str:
+def missing_plugin_hint(kubeconfig: str) -> str:
     """Return installation advice if kubectl's credential plugin is missing, otherwise ""."""
     command = yaml.safe_load(kubeconfig)["users"][0]["user"].get("exec")
     if command is None or shutil.which(command["command"]):
@@ -75,7 +77,7 @@ def missing(kubeconfig: str) -> str:
     return str(command.get("installHint") or f"{command['command']} is not installed")
 
 
-def cluster(document: Any) -> dict[str, Any]:
+def cluster_entry(document: Any) -> dict[str, Any]:
     entry: dict[str, Any] = document["clusters"][0]["cluster"]
     return entry
 

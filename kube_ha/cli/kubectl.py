@@ -12,7 +12,7 @@ from kube_ha.cli.refused import RefusedError
 from kube_ha.toolchain import store, versions
 from kube_ha.toolchain.cache import MissingToolError, binary
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.progress import print_info
 from kube_ha.toolchain.substitutes import Substitutes
 
 
@@ -23,10 +23,10 @@ class Kubectl:
     kubeconfig: str
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
-        return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, typed=typed)
+        return run("kubectl", f"--kubeconfig={self.kubeconfig}", "--request-timeout=10s", *arguments, stdin=typed)
 
-    def get(self, *what: str) -> dict[str, Any]:
-        result: dict[str, Any] = json.loads(self.run("get", *what, "--output=json"))
+    def get(self, *arguments: str) -> dict[str, Any]:
+        result: dict[str, Any] = json.loads(self.run("get", *arguments, "--output=json"))
         return result
 
     def create(self, manifest: dict[str, Any]) -> None:
@@ -34,7 +34,7 @@ class Kubectl:
 
 
 @contextmanager
-def with_text(kubeconfig: str) -> Iterator[Kubectl]:
+def kubectl_for(kubeconfig: str) -> Iterator[Kubectl]:
     # A temporary file is readable only by its owner.
     with tempfile.NamedTemporaryFile("w", prefix="kubeconfig-") as file:
         file.write(kubeconfig)
@@ -42,17 +42,17 @@ def with_text(kubeconfig: str) -> Iterator[Kubectl]:
         yield Kubectl(file.name)
 
 
-def run(name: str, *arguments: str, typed: str | None = None) -> str:
+def run(name: str, *arguments: str, stdin: str | None = None) -> str:
     """Run a tool such as kubectl or kubeadm and return its output. Raise `RefusedError` with its stderr on failure."""
     command = [str(binary(name)), *arguments]
-    process = subprocess.run(command, capture_output=True, text=True, check=False, input=typed)
+    process = subprocess.run(command, capture_output=True, text=True, check=False, input=stdin)
     if process.returncode != 0:
         raise RefusedError(f"{name}: {process.stderr.strip()}")
     return process.stdout
 
 
-def install_kubectl(*, substitutes: bool = False, waiting: Callable[[str], None] = say) -> None:
-    """Install kubectl if it is missing. Raise `WayError` if the download fails."""
+def install_kubectl(*, substitutes: bool = False, waiting: Callable[[str], None] = print_info) -> None:
+    """Install kubectl if it is missing. Raise `InstallMethodError` if the download fails."""
     with suppress(MissingToolError):
         if binary("kubectl"):
             return

@@ -10,13 +10,15 @@ def sweep(engine: Engine) -> list[str]:
 
     Return a line for each remaining resource, with the command that deletes it.
     """
-    settings = configuration.settings(engine)
-    return cloud_commands.of(settings.cloud).sweep(engine) if settings.control_plane is Management.MANAGED else []
+    settings = configuration.load_settings(engine)
+    return (
+        cloud_commands.for_cloud(settings.cloud).sweep(engine) if settings.control_plane is Management.MANAGED else []
+    )
 
 
-def volumes(engine: Engine) -> list[str]:
+def pod_volumes(engine: Engine) -> list[str]:
     """Return a line, with the delete command, for each pod volume of a destroyed self-managed cluster."""
-    settings = configuration.settings(engine)
+    settings = configuration.load_settings(engine)
     if settings.control_plane is Management.MANAGED or engine.resources():
         return []
-    return cloud_commands.of(settings.cloud).pod_volumes(engine)
+    return cloud_commands.for_cloud(settings.cloud).pod_volumes(engine)

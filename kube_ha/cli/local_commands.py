@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 
 from kube_ha.cli.cloud_commands import CloudCommands
-from kube_ha.cli.deletion import outputs_of
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.object_store import LocalStore, Store
+from kube_ha.cli.stack_state import outputs_of
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.local.provider import ownership
 from kube_ha.local.provider.bucket_client import BucketClient
@@ -20,8 +20,8 @@ class LocalCommands(CloudCommands):
             return None
         client = Client()
         try:
-            ownership.refuse(client.root, engine.stack, ownership.own(engine.env))
-        except ownership.StrangerError as error:
+            ownership.check_ownership(client.root, engine.stack, ownership.current_backend(engine.env))
+        except ownership.OwnershipError as error:
             raise EngineError(str(error)) from None
         return LocalStore(BucketClient(client, engine.stack, bucket["name"]))
 

@@ -3,24 +3,24 @@
 import time
 from typing import Final
 
-from kube_ha.cli.deletion import name
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import resource_name
 from kube_ha.local.provider import progress, state
 from kube_ha.local.provider.client import Client, root
-from kube_ha.local.provider.processors import extended
+from kube_ha.local.provider.processors import scale_timeout
 from kube_ha.local.provider.specs import Kind, Readiness, parse
 from kube_ha.node.etcd.membership import NO_QUORUM
-from kube_ha.toolchain.progress import far, step
+from kube_ha.toolchain.progress import step, update_progress
 
 GROUP: Final = "local:index:MachineGroup"
 READINESS: Final = "local:index:Readiness"
 POLL_SECONDS: Final = 0.5
-LOST_SECONDS: Final = 90.0
+NO_QUORUM_SECONDS: Final = 90.0
 """Time without etcd quorum after which lost disks are a more likely cause than members that are still booting."""
 
 
-def refuse_lost(engine: Engine) -> None:
+def require_machines_exist(engine: Engine) -> None:
     """Check that the machine groups in the state exist on this host. They are missing on another host or after a
     cleanup.
 
@@ -30,7 +30,7 @@ def refuse_lost(engine: Engine) -> None:
     groups = {resource["id"]: resource for resource in engine.resources() if resource["type"] == GROUP}
     missing_ids = groups.keys() - state.load(root() / "state.json").resources.keys() if groups else ()
     if missing_ids:
-        names = ", ".join(sorted(name(groups[group_id]) for group_id in missing_ids))
+        names = ", ".join(sorted(resource_name(groups[group_id]) for group_id in missing_ids))
         raise RefusedError(
             f"stack {engine.stack} is deployed according to its state, but these machine groups and their"
             f" data no longer exist on this host: {names}. Run `kube-ha down --stack {engine.stack}`, then"
@@ -50,33 +50,33 @@ def await_ready(engine: Engine, client: Client | None = None) -> None:
     readiness = parse(Kind.READINESS, {key: value for key, value in waits[0].items() if not key.startswith("__")})
     assert isinstance(readiness, Readiness)  # noqa: S101 - for the type checker
     client = client or Client()
-    if not (missing := lacking(client, readiness)):
+    if not (missing := unready_machines(client, readiness)):
         return
     started = no_quorum_since = time.monotonic()
     with step("waiting for the machines to become ready"):
-        while missing := lacking(client, readiness):
+        while missing := unready_machines(client, readiness):
             summary = progress.summary("ready", len(readiness.machines), missing)
-            if time.monotonic() > started + extended(readiness.timeout_seconds):
+            if time.monotonic() > started + scale_timeout(readiness.timeout_seconds):
                 raise EngineError(
                     f"timed out waiting for stack {engine.stack}: {summary}. For details, run `kube-ha status"
                     f" --stack {engine.stack}`"
                 )
             if not any(NO_QUORUM in reason for reason in missing.values()):
                 no_quorum_since = time.monotonic()
-            elif time.monotonic() - no_quorum_since > LOST_SECONDS:
+            elif time.monotonic() - no_quorum_since > NO_QUORUM_SECONDS:
                 raise EngineError(
                     f"stack {engine.stack}: {summary}. If most etcd members have lost their disks, restore a"
                     f" snapshot with `kube-ha restore --stack {engine.stack}`"
                 )
-            far(summary)
+            update_progress(summary)
             time.sleep(POLL_SECONDS)
 
 
-def lacking(client: Client, wanted: Readiness) -> dict[str, str]:
+def unready_machines(client: Client, readiness: Readiness) -> dict[str, str]:
     """Return the reason why each unready machine is not ready, by machine name."""
-    views = {view.machine: view for view in client.machines(network=wanted.network)}
+    views = {view.machine: view for view in client.machines(network=readiness.network)}
     reasons = {
-        name: progress.lacking(views[name], wanted.templates) if name in views else "machine not found"
-        for name in wanted.machines
+        name: progress.not_ready_reason(views[name], readiness.templates) if name in views else "machine not found"
+        for name in readiness.machines
     }
     return {name: reason for name, reason in sorted(reasons.items()) if reason}

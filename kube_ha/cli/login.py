@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain import desk, environment
+from kube_ha.toolchain import environment, workstation
 
 BACKEND: Final = "PULUMI_BACKEND_URL"
 CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
@@ -17,11 +17,11 @@ CREDENTIALS: Final = "PULUMI_CREDENTIALS_PATH"
 
 
 def environ_of(stack: str, repository: Path = environment.REPOSITORY) -> dict[str, str]:
-    backend = {} if desk.is_local(stack) else variables(stack, repository, os.environ)
-    return {**os.environ, **environment.variables(mocks=desk.allows_substitutes(stack)), **backend}
+    backend = {} if workstation.is_local(stack) else backend_variables(stack, repository, os.environ)
+    return {**os.environ, **environment.variables(mocks=workstation.allows_substitutes(stack)), **backend}
 
 
-def variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
+def backend_variables(stack: str, repository: Path, environ: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that select the user's backend. Empty without a login, or if the project's own state has the
     stack.
     """

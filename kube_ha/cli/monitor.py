@@ -21,11 +21,11 @@ from typing import Final
 import yaml
 
 from kube_ha.cli import configuration, kubeconfig
+from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import Kubectl
-from kube_ha.cli.monitoring import documents
+from kube_ha.cli.monitoring import dump_documents
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.way_in import administrator
 from kube_ha.components.local.self_managed import addresses
 from kube_ha.components.registry import Cloud
 from kube_ha.monitoring import alerts, grafana, objects, scraping
@@ -38,11 +38,11 @@ from kube_ha.node.kubernetes.monitoring import NAMESPACE
 from kube_ha.settings.stack import Settings
 from kube_ha.toolchain import environment
 from kube_ha.toolchain.cache import binary
-from kube_ha.toolchain.progress import console, say
+from kube_ha.toolchain.progress import console, print_info
 
 PORT: Final = alerts.MONITOR_PORT
 ALERTS_PORT: Final = 8880
-KEPT: Final = "7d"
+RETENTION: Final = "7d"
 MEMORY: Final = "200MB"
 TOKEN_SECONDS: Final = 30.0
 START_SECONDS: Final = 30.0
@@ -54,7 +54,7 @@ def monitor(engine: Engine) -> int:
     Raises:
         RefusedError: The stack is not local, a port is in use, or a server fails.
     """
-    settings = configuration.settings(engine)
+    settings = configuration.load_settings(engine)
     if settings.cloud is not Cloud.LOCAL:
         raise RefusedError(
             f"stack {engine.stack} is not a local stack. To write the configuration for your own Prometheus,"
@@ -65,16 +65,16 @@ def monitor(engine: Engine) -> int:
         return 1
     folder = environment.state() / f"monitor-{engine.stack}"
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with administrator(engine) as kubectl:
-        identity = identify(kubectl, kubeconfig.of(engine), folder)
-    write(settings, identity, folder)
+    with admin_kubectl(engine) as kubectl:
+        identity = create_reader_identity(kubectl, kubeconfig.admin_kubeconfig(engine), folder)
+    write_configuration(settings, identity, folder)
     # Handle SIGTERM like Ctrl-C, so that the child processes are stopped too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with running(folder, engine.stack) as programs:
-        say(
+    with run_servers(folder, engine.stack) as programs:
+        print_info(
             f"dashboards: http://127.0.0.1:{PORT}/vmui/#/dashboards\nalerts:    "
             f" http://127.0.0.1:{PORT}/vmui/#/rules\nPrometheus API for your own Grafana:"
-            f" http://127.0.0.1:{PORT}\nMetrics are kept for {KEPT} in {folder}. Press Ctrl-C to stop."
+            f" http://127.0.0.1:{PORT}\nMetrics are kept for {RETENTION} in {folder}. Press Ctrl-C to stop."
         )
         try:
             while all(program.poll() is None for program in programs):
@@ -85,7 +85,7 @@ def monitor(engine: Engine) -> int:
     raise RefusedError(f"a monitoring server exited unexpectedly. See the logs in {folder}")
 
 
-def identify(kubectl: Kubectl, administrators: str, folder: Path) -> Identity:
+def create_reader_identity(kubectl: Kubectl, admin_config: str, folder: Path) -> Identity:
     """Create the service account that reads metrics, and write its credentials to private files."""
     manifests = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects.identity()})
     kubectl.run("apply", "--server-side", "--force-conflicts", "--filename=-", typed=manifests)
@@ -98,7 +98,7 @@ def identify(kubectl: Kubectl, administrators: str, folder: Path) -> Identity:
             )
         time.sleep(0.5)
     token, ca_certificate = (base64.b64decode(data[key]).decode() for key in ("token", "ca.crt"))
-    config = yaml.safe_load(administrators)
+    config = yaml.safe_load(admin_config)
     config["users"][0]["user"] = {"token": token}
     files = {"kubeconfig": yaml.safe_dump(config), "token": token, "ca.crt": ca_certificate}
     for name, content in files.items():
@@ -106,7 +106,7 @@ def identify(kubectl: Kubectl, administrators: str, folder: Path) -> Identity:
     return Identity(*(str(folder / name) for name in files))
 
 
-def write(settings: Settings, identity: Identity, folder: Path) -> None:
+def write_configuration(settings: Settings, identity: Identity, folder: Path) -> None:
     topology = settings.topology
     kind = settings.load_balancer.kind
     port = haproxy.METRICS_PORT if kind is Proxy.HAPROXY else AGENT_PORT
@@ -124,15 +124,15 @@ def write(settings: Settings, identity: Identity, folder: Path) -> None:
             ],
         }
     )
-    (folder / "prometheus.yaml").write_text(documents([scrape_config]))
-    (folder / "rules.yaml").write_text(documents([alerts.rules(topology)]))
+    (folder / "prometheus.yaml").write_text(dump_documents([scrape_config]))
+    (folder / "rules.yaml").write_text(dump_documents([alerts.rules(topology)]))
     pages = folder / "dashboards"
     pages.mkdir(exist_ok=True)
     for number, page in enumerate(dashboards(topology, balancers=kind if balancers else None)):
         (pages / f"{number}-{page.name}.json").write_text(json.dumps(grafana.vmui(page)))
 
 
-def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
+def server_arguments(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
     """Return the arguments of both servers, which listen on loopback only.
 
     By default both ignore the last 30 s of data, in case samples arrive late. Local samples are never late, so the
@@ -143,7 +143,7 @@ def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
         "victoria-metrics": (
             f"-httpListenAddr={database}",
             f"-storageDataPath={folder / 'data'}",
-            f"-retentionPeriod={KEPT}",
+            f"-retentionPeriod={RETENTION}",
             f"-memory.allowedBytes={MEMORY}",
             f"-promscrape.config={folder / 'prometheus.yaml'}",
             f"-vmui.customDashboardsPath={folder / 'dashboards'}",
@@ -165,7 +165,7 @@ def commands(folder: Path, stack: str) -> Mapping[str, Sequence[str]]:
 
 
 @contextmanager
-def running(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[bytes]"]]:
+def run_servers(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[bytes]"]]:
     """Run both servers for the duration of the block. Raise `RefusedError` if a port is in use or a server does not
     start.
     """
@@ -175,16 +175,16 @@ def running(folder: Path, stack: str) -> Iterator[Sequence["subprocess.Popen[byt
                 raise RefusedError(f"port {port} is already in use. Check whether another `kube-ha monitor` is running")
     programs = []
     with ExitStack() as exits:
-        for (name, arguments), port in zip(commands(folder, stack).items(), (PORT, ALERTS_PORT), strict=True):
+        for (name, arguments), port in zip(server_arguments(folder, stack).items(), (PORT, ALERTS_PORT), strict=True):
             log = folder / f"{name}.log"
-            server = exits.enter_context(process([str(binary(name)), *arguments], log))
-            await_answer(server, port, name, log)
+            server = exits.enter_context(run_process([str(binary(name)), *arguments], log))
+            wait_until_healthy(server, port, name, log)
             programs.append(server)
         yield programs
 
 
 @contextmanager
-def process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen[bytes]"]:
+def run_process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen[bytes]"]:
     """Run a process for the duration of the block. Stop it with SIGTERM so that it can flush its data."""
     with log.open("wb") as log_file, subprocess.Popen(command, stdout=log_file, stderr=log_file) as server:
         try:
@@ -193,16 +193,16 @@ def process(command: Sequence[str], log: Path) -> Iterator["subprocess.Popen[byt
             server.terminate()
 
 
-def await_answer(started: "subprocess.Popen[bytes]", port: int, name: str, log: Path) -> None:
+def wait_until_healthy(server: "subprocess.Popen[bytes]", port: int, name: str, log: Path) -> None:
     deadline = time.monotonic() + START_SECONDS
-    while not answers(port):
-        if started.poll() is not None or time.monotonic() > deadline:
+    while not is_healthy(port):
+        if server.poll() is not None or time.monotonic() > deadline:
             last = log.read_text(errors="replace").splitlines()[-3:]
             raise RefusedError(f"{name} failed to start. Last lines of {log}:\n" + "\n".join(last))
         time.sleep(0.1)
 
 
-def answers(port: int) -> bool:
+def is_healthy(port: int) -> bool:
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/health", timeout=1) as response:
             return bool(response.status == 200)

@@ -11,8 +11,8 @@ from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.registry import Cloud
 from kube_ha.monitoring import alerts, cloud_monitoring, grafana, objectives, objects, scraping
-from kube_ha.monitoring.dashboards import dashboards, of_cloud
-from kube_ha.toolchain.progress import say
+from kube_ha.monitoring.dashboards import dashboards, managed_dashboard
+from kube_ha.toolchain.progress import print_info
 
 
 def write(engine: Engine, folder: Path) -> int:
@@ -22,14 +22,14 @@ def write(engine: Engine, folder: Path) -> int:
         EngineError: The stack's settings are invalid.
         RefusedError: The folder is not writable.
     """
-    settings = configuration.settings(engine)
+    settings = configuration.load_settings(engine)
     topology = settings.topology
     pages = dashboards(topology)
-    boards = {f"grafana/{page.name}.json": grafana.dashboard(page) for page in pages} | in_its_cloud(settings.cloud)
+    boards = {f"grafana/{page.name}.json": grafana.dashboard(page) for page in pages} | cloud_dashboards(settings.cloud)
     files = {
-        "operator.yaml": documents(objects.of_operator(topology, pages)),
-        "prometheus.yaml": documents([{**scraping.configuration(topology), "rule_files": ["rules.yaml"]}]),
-        "rules.yaml": documents([alerts.rules(topology)]),
+        "operator.yaml": dump_documents(objects.operator_objects(topology, pages)),
+        "prometheus.yaml": dump_documents([{**scraping.configuration(topology), "rule_files": ["rules.yaml"]}]),
+        "rules.yaml": dump_documents([alerts.rules(topology)]),
         **{name: json.dumps(board, indent=1) + "\n" for name, board in boards.items()},
     }
     try:
@@ -38,31 +38,31 @@ def write(engine: Engine, folder: Path) -> int:
             (folder / name).write_text(content)
     except OSError as error:
         raise RefusedError(f"--folder {folder}: {error.strerror}") from None
-    say(
+    print_info(
         f"wrote {', '.join(files)} to {folder}\nWith kube-prometheus-stack, run: kubectl apply --server-side"
         f" --filename {folder}/operator.yaml\nFor other setups, see docs/monitoring.md"
     )
     return 0
 
 
-def in_its_cloud(cloud: Cloud) -> dict[str, dict[str, Any]]:
+def cloud_dashboards(cloud: Cloud) -> dict[str, dict[str, Any]]:
     """Return the dashboard for the cloud's managed Prometheus, by file name. On AWS the stack creates one in
     CloudWatch.
     """
     if cloud is Cloud.AZURE:
-        return {"azure-monitor.json": grafana.dashboard(of_cloud(objectives.AKS_JOB))}
+        return {"azure-monitor.json": grafana.dashboard(managed_dashboard(objectives.AKS_JOB))}
     if cloud is Cloud.GCP:
-        page = of_cloud(cloud_monitoring.CHOSEN, objectives.GKE_LATENCY)
+        page = managed_dashboard(cloud_monitoring.SELECTED_CLUSTER, objectives.GKE_LATENCY)
         return {"cloud-monitoring.json": cloud_monitoring.dashboard(page)}
     return {}
 
 
-class Plain(yaml.SafeDumper):
+class NoAliasDumper(yaml.SafeDumper):
     """YAML dumper that repeats values instead of using anchors and aliases."""
 
     def ignore_aliases(self, data: object) -> bool:
         return True
 
 
-def documents(of: list[dict[str, object]]) -> str:
-    return yaml.dump_all(of, Dumper=Plain, sort_keys=False, width=120)
+def dump_documents(items: list[dict[str, object]]) -> str:
+    return yaml.dump_all(items, Dumper=NoAliasDumper, sort_keys=False, width=120)

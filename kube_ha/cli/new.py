@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.places import FILE, PACKAGE, installed, shipped
-from kube_ha.toolchain.progress import complain, console, say
+from kube_ha.places import FILE, PACKAGE, is_installed, shipped_path
+from kube_ha.toolchain.progress import console, print_error, print_info
 
 PROGRAM: Final = '''\
 """The program of every stack; what a stack is follows from its file in stacks/."""
@@ -49,17 +49,17 @@ SALT: Final = "encryptionsalt:"
 
 def main(arguments: Sequence[str], folder: Path) -> int:
     """Write the project files that do not exist yet. Return the exit status."""
-    stacks, pack = shipped("stacks"), PACKAGE / "policy"
+    stacks, pack = shipped_path("stacks"), PACKAGE / "policy"
     available = sorted(path.name.split(".")[1] for path in stacks.glob("Pulumi.*.yaml"))
     if len(arguments) != 1 or arguments[0] not in available:
-        complain(f"kube-ha new {' '.join(arguments)}: expected one of {', '.join(available)}")
+        print_error(f"kube-ha new {' '.join(arguments)}: expected one of {', '.join(available)}")
         return 2
     (stack,) = arguments
     file = f"Pulumi.{stack}.yaml"
     lines = [line for line in (stacks / file).read_text().splitlines() if not line.startswith(SALT)]
-    python = environment(folder)
+    python = python_environment(folder)
     contents = {
-        FILE: yaml.safe_dump(project(python), sort_keys=False),
+        FILE: yaml.safe_dump(project_file(python), sort_keys=False),
         "__main__.py": PROGRAM,
         "requirements.txt": f"{requirement(stack)}\n",
         ".gitignore": IGNORED,
@@ -74,7 +74,7 @@ def main(arguments: Sequence[str], folder: Path) -> int:
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content)
             console.print(f"created {name}")
-    say(f"Next: review stacks/{file}, then run `kube-ha check --stack {stack}` and `kube-ha up --stack {stack}`")
+    print_info(f"Next: review stacks/{file}, then run `kube-ha check --stack {stack}` and `kube-ha up --stack {stack}`")
     return 0
 
 
@@ -84,13 +84,13 @@ def workflow(stack: str, config: Mapping[str, Any]) -> str:
     return text.replace("@STACK@", stack).replace("@REGION@", config.get("kube-ha:region", ""))
 
 
-def environment(folder: Path) -> Path:
+def python_environment(folder: Path) -> Path:
     """Return the path of the current Python environment, relative to `folder` if it is inside that folder."""
     prefix = Path(sys.prefix)
     return prefix.relative_to(folder) if prefix.is_relative_to(folder) else prefix
 
 
-def project(python: Path) -> dict[str, Any]:
+def project_file(python: Path) -> dict[str, Any]:
     return {
         "name": "kube-ha",
         "description": "Kubernetes control planes that stay available",
@@ -104,7 +104,7 @@ def requirement(stack: str) -> str:
     version.
     """
     package = distribution("kube-ha")
-    extra = yaml.safe_load((shipped("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
+    extra = yaml.safe_load((shipped_path("stacks") / f"Pulumi.{stack}.yaml").read_text())["config"]["kube-ha:cloud"]
     name = "kube-ha" if extra == "local" else f"kube-ha[{extra}]"
     origin = json.loads(package.read_text("direct_url.json") or "{}")
     if not origin:
@@ -114,6 +114,6 @@ def requirement(stack: str) -> str:
 
 
 if __name__ == "__main__":
-    if not installed():
+    if not is_installed():
         sys.exit("kube-ha new is not needed in a clone, which already has all stacks. Run `kube-ha --help`")
     sys.exit(main(sys.argv[1:], Path.cwd()))

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from kube_ha.cli import cloud_commands
-from kube_ha.cli.deletion import declared
 from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.stack_state import control_plane_inputs
 from kube_ha.components.registry import Cloud, Management
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import CloudRefusalError, UnreachableError
@@ -17,7 +17,7 @@ from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictErro
 
 _ERRORS: Final[dict[int, type[CloudError]]] = {403: AccessDeniedError, 404: NotFoundError, 412: ConflictError}
 
-OF_THE_CLOUD: Final = {
+MANAGED_ALTERNATIVES: Final = {
     Cloud.AWS: ("AWS Backup (aws backup start-restore-job)", "the audit log in CloudWatch Logs"),
     Cloud.AZURE: ("Azure Backup (az dataprotection backup-instance restore)", "the audit log in Log Analytics"),
     Cloud.GCP: ("Backup for GKE (gcloud beta container backup-restore restores create)", "Cloud Audit Logs"),
@@ -95,14 +95,14 @@ class LocalStore:
 
 
 @dataclass(frozen=True)
-class Memory:
+class ClusterStorage:
     """A cluster's ID and its object store, which outlives the machines."""
 
     uid: str
     store: Store
 
 
-def memory(engine: Engine) -> Memory:
+def open_storage(engine: Engine) -> ClusterStorage:
     """Return the storage of a deployed, self-managed stack.
 
     Raises:
@@ -110,8 +110,8 @@ def memory(engine: Engine) -> Memory:
     """
     resources = engine.resources()
     uids = [resource["outputs"]["uid"] for resource in resources if resource["type"] == "kube-ha:index:Pki"]
-    if (declaration := declared(resources)) and declaration.get("controlPlane") == Management.MANAGED:
-        backups, log = OF_THE_CLOUD[declaration["cloud"]]
+    if (declaration := control_plane_inputs(resources)) and declaration.get("controlPlane") == Management.MANAGED:
+        backups, log = MANAGED_ALTERNATIVES[declaration["cloud"]]
         raise EngineError(
             f"stack {engine.stack} has a managed control plane, so kube-ha cannot access its etcd. If the"
             f" scenario includes backups (`pulumi stack output backups --stack {engine.stack}`), restore"
@@ -119,8 +119,8 @@ def memory(engine: Engine) -> Memory:
         )
     if not uids:
         raise EngineError(f"stack {engine.stack} is not deployed. Run `kube-ha up --stack {engine.stack}` first")
-    if declaration and (store := cloud_commands.of(declaration["cloud"]).store(engine)):
-        return Memory(uids[0], store)
+    if declaration and (store := cloud_commands.for_cloud(declaration["cloud"]).store(engine)):
+        return ClusterStorage(uids[0], store)
     raise EngineError(
         f"cannot access the snapshots of stack {engine.stack}: its state has no bucket that kube-ha supports"
     )

@@ -14,51 +14,51 @@ from cryptography import x509
 from cryptography.hazmat.primitives.hashes import SHA256
 
 from kube_ha.cli import kubeconfig
+from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.tokens import Object, created
-from kube_ha.cli.way_in import administrator
+from kube_ha.cli.tokens import Object, created_at
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.toolchain.progress import step
 
 CONFIG_MAP: Final = "kube-root-ca.crt"
 """The ConfigMap that the leading controller manager publishes in every namespace."""
 PUBLISHER: Final = "kube-controller-manager"
-SECONDS: Final = 300.0
+TIMEOUT_SECONDS: Final = 300.0
 """Maximum wait for the CA bundle to be published. After a controller manager's machine is replaced, its lease takes up
 to 15 s to expire.
 """
 POLL_SECONDS: Final = 2.0
 
 
-def settle(engine: Engine) -> None:
+def wait_for_ca_bundle(engine: Engine) -> None:
     """Wait until every namespace has the stack's current CA bundle. Raise `EngineError` on timeout."""
     # The administrator's kubeconfig has the same CAs as the stack.
-    trusted = fingerprints(kubeconfig.authorities(kubeconfig.of(engine)))
-    with administrator(engine) as kubectl, step("waiting for the CA bundle to reach all namespaces"):
+    trusted = fingerprints(kubeconfig.ca_certificates(kubeconfig.admin_kubeconfig(engine)))
+    with admin_kubectl(engine) as kubectl, step("waiting for the CA bundle to reach all namespaces"):
         await_published(kubectl, trusted)
 
 
-def workers_of_before(engine: Engine) -> list[str]:
+def workers_with_old_bundle(engine: Engine) -> list[str]:
     """Return the workers that joined before the current CA bundle was published. Their kubelets still use the old
     bundle.
     """
-    with administrator(engine) as kubectl:
-        published = min(map(published_at, listed(kubectl)))
+    with admin_kubectl(engine) as kubectl:
+        published = min(map(published_at, list_ca_config_maps(kubectl)))
         workers = kubectl.get("nodes", f"--selector=!{CONTROL_PLANE}")["items"]
-    return sorted(node["metadata"]["name"] for node in workers if created(node) <= published)
+    return sorted(node["metadata"]["name"] for node in workers if created_at(node) <= published)
 
 
-def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
-    deadline = time.monotonic() + SECONDS
+def await_published(kubectl: Kubectl, expected: frozenset[bytes]) -> None:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while True:
         try:
             bundles = {
                 config_map["metadata"]["namespace"]: config_map["data"]["ca.crt"].encode()
-                for config_map in listed(kubectl)
+                for config_map in list_ca_config_maps(kubectl)
             }
-            outdated = sorted(namespace for namespace, bundle in bundles.items() if fingerprints(bundle) != wanted)
+            outdated = sorted(namespace for namespace, bundle in bundles.items() if fingerprints(bundle) != expected)
         except RefusedError as error:
             # The API server's node may be in the middle of a replacement.
             bundles, outdated = {}, [str(error)]
@@ -66,14 +66,14 @@ def await_published(kubectl: Kubectl, wanted: frozenset[bytes]) -> None:
             return
         if time.monotonic() > deadline:
             raise EngineError(
-                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {SECONDS:.0f} s:"
+                f"ConfigMap {CONFIG_MAP} still differs from the stack's CA bundle after {TIMEOUT_SECONDS:.0f} s:"
                 f" {', '.join(outdated)}. The leading controller manager writes this ConfigMap. Check that"
                 " there is a leader: `kubectl get lease -n kube-system kube-controller-manager`"
             )
         time.sleep(POLL_SECONDS)
 
 
-def listed(kubectl: Kubectl) -> list[Object]:
+def list_ca_config_maps(kubectl: Kubectl) -> list[Object]:
     selector = f"--field-selector=metadata.name={CONFIG_MAP}"
     items: list[Object] = kubectl.get("configmaps", "--all-namespaces", selector, "--show-managed-fields")["items"]
     return items

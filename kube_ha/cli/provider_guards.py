@@ -4,26 +4,26 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from kube_ha.cli.deletion import Resource
 from kube_ha.cli.engine import Engine
+from kube_ha.cli.stack_state import Resource
 from kube_ha.policy.clusters import GKE
 
 GUARDS: Final[Mapping[str, str]] = {GKE: "deletionProtection"}
 """The output property that the provider checks before a delete, by resource type."""
 
 
-def lift(engine: Engine, resources: Sequence[Resource]) -> None:
+def disable(engine: Engine, resources: Sequence[Resource]) -> None:
     """Turn the protections off by editing the state. The next update turns them on again."""
-    if not any(guard(resource) for resource in resources):
+    if not any(active_guard(resource) for resource in resources):
         return
     exported = json.loads(engine.read("stack", "export", "--stack", engine.stack))
     for resource in exported["deployment"]["resources"]:
-        if name := guard(resource):
+        if name := active_guard(resource):
             resource["inputs"][name] = resource["outputs"][name] = False
     engine.read("stack", "import", "--stack", engine.stack, typed=json.dumps(exported))
 
 
-def guard(resource: Resource) -> str | None:
+def active_guard(resource: Resource) -> str | None:
     """Return the name of the property that currently protects a resource, or None."""
     name = GUARDS.get(resource["type"])
     return name if name and resource["outputs"].get(name) else None

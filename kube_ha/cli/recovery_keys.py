@@ -5,21 +5,21 @@ import json
 import secrets
 from pathlib import Path
 
-from kube_ha.cli.authorities import KEYS
-from kube_ha.cli.authorities import write as write_settings
 from kube_ha.cli.engine import Engine
+from kube_ha.cli.key_generations import SERVICE_KEYS
+from kube_ha.cli.key_generations import write_generations as write_settings
 from kube_ha.cli.kubeconfig import write_private
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import recovery
 from kube_ha.node.etcd.snapshots import SnapshotKeys
 from kube_ha.node.kubernetes.encryption import KEY_BYTES
 from kube_ha.settings import text_files
 from kube_ha.settings.authorities import FIRST, AuthoritySettings
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.progress import print_info
 
 
-def write(memory: Memory, file: Path) -> int:
+def export_keys(storage: ClusterStorage, file: Path) -> int:
     """Write the newest recovery keys as JSON to a private file.
 
     Raises:
@@ -27,24 +27,24 @@ def write(memory: Memory, file: Path) -> int:
     """
     if file.exists():
         raise RefusedError(f"{file}: already exists; choose another file name")
-    latest = newest(memory)
+    latest = read_newest(storage)
     if latest is None:
         raise RefusedError(
             "no recovery keys are stored yet. A control plane node stores them once the cluster is running"
         )
     key, text = latest
     write_private(file, text)
-    say(f"decrypted {key} to {file}. Keep this file safe: it gives full control of the cluster")
+    print_info(f"decrypted {key} to {file}. Keep this file safe: it gives full control of the cluster")
     return 0
 
 
-def newest(memory: Memory) -> tuple[str, str] | None:
+def read_newest(storage: ClusterStorage) -> tuple[str, str] | None:
     """Return the object key and decrypted content of the newest recovery keys, or None. May raise `CloudError`."""
-    stored = memory.store.list(SnapshotKeys(memory.uid).recovery)
+    stored = storage.store.list(SnapshotKeys(storage.uid).recovery)
     if not stored:
         return None
     key = max(stored, key=lambda entry: entry.modified).key
-    return key, memory.store.unwrap(memory.store.get(key)[0]).decode()
+    return key, storage.store.unwrap(storage.store.get(key)[0]).decode()
 
 
 def adopt(engine: Engine, file: Path) -> int:
@@ -59,7 +59,7 @@ def adopt(engine: Engine, file: Path) -> int:
             " is not deployed yet"
         )
     try:
-        text = of_kubeadm(file) if file.is_dir() else text_files.read(file)
+        text = from_kubeadm_pki(file) if file.is_dir() else text_files.read(file)
         keys = recovery.parse(text)
     except OSError as error:
         raise RefusedError(
@@ -71,15 +71,15 @@ def adopt(engine: Engine, file: Path) -> int:
     key = f"{recovery.NAMESPACE}:{recovery.NAME}"
     engine.read("config", "set", "--secret", key, "--stack", engine.stack, typed=text)
     if (generation := recovery.generation(keys)) != FIRST:
-        write_settings(engine, KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
-    say(
+        write_settings(engine, SERVICE_KEYS, AuthoritySettings(signing=generation, trusted=(generation,)))
+    print_info(
         f"stored the keys from {file} in stack {engine.stack} as the secret {key}. Next: `kube-ha up --stack"
         f" {engine.stack}`"
     )
     return 0
 
 
-def of_kubeadm(pki: Path) -> str:
+def from_kubeadm_pki(pki: Path) -> str:
     """Build recovery keys from a copy of a kubeadm cluster's `/etc/kubernetes/pki`.
 
     The encryption key is newly generated, because kubeadm does not encrypt Secrets by default. Errors are those of

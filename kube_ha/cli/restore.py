@@ -14,28 +14,28 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.cli import restore_plan as plan
+from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.confirmation import confirm
-from kube_ha.cli.deletion import remembered
 from kube_ha.cli.engine import Engine
-from kube_ha.cli.object_store import Memory, memory
+from kube_ha.cli.object_store import ClusterStorage, open_storage
+from kube_ha.cli.point_in_time import replay_changes
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore_second import advanced
-from kube_ha.cli.restore_source import Source, brought, stored
-from kube_ha.cli.way_in import administrator
+from kube_ha.cli.restore_source import Source, source_from_file, source_from_store
+from kube_ha.cli.stack_state import saved_settings
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress, RestoreKeys, masters
-from kube_ha.toolchain.progress import complain, console, say
+from kube_ha.toolchain.progress import console, print_error, print_info
 
 POLL_SECONDS: Final = 0.5
-WAITING_SECONDS: Final = 20.0
+QUIET_SECONDS: Final = 20.0
 """Time without a new event after which the current stage is printed."""
 READY_SECONDS: Final = 180.0
 
 
 @dataclass(frozen=True)
-class Wanted:
+class RestoreOptions:
     snapshot: str | None = None
     at: str | None = None
     dry_run: bool = False
@@ -50,7 +50,7 @@ class Wanted:
         return self.snapshot is None and self.at is None and self.source is None
 
 
-def restore(engine: Engine, wanted: Wanted) -> int:
+def restore(engine: Engine, options: RestoreOptions) -> int:
     """Select and check the source, show the data loss, ask for confirmation, then start and follow the restore.
 
     Raises:
@@ -59,34 +59,37 @@ def restore(engine: Engine, wanted: Wanted) -> int:
     """
     # A point-in-time restore builds its snapshot in this directory. The file can be large.
     with tempfile.TemporaryDirectory(prefix="kube-ha-restore-") as folder:
-        return carry_out(engine, wanted, Path(folder))
+        return run_restore(engine, options, Path(folder))
 
 
-def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
-    started, storage = time.monotonic(), memory(engine)
-    source = chosen(engine, storage, wanted, folder)
-    record = record_of(storage)
-    previous_order, etag = order_of(storage)
-    if not wanted.supersede:
-        plan.refuse_while_another_runs(progress_of(storage, previous_order) if previous_order else None, time.time())
-    machines = presences(storage)
-    say(
+def run_restore(engine: Engine, options: RestoreOptions, folder: Path) -> int:
+    started, storage = time.monotonic(), open_storage(engine)
+    source = select_source(engine, storage, options, folder)
+    record = read_record(storage)
+    previous_order, etag = read_last_order(storage)
+    if not options.supersede:
+        plan.require_no_active_restore(read_progress(storage, previous_order) if previous_order else None, time.time())
+    machines = read_machine_records(storage)
+    print_info(
         f"stack {engine.stack}: this restore replaces all data in etcd. Each member keeps a copy of its current"
         " data on disk"
     )
-    for line in (*source.told, f"lost      {source.lost(newest_revision(machines), previous_order)}"):
-        say(f"  {line}")
-    if wanted.dry_run:
+    for line in (
+        *source.details,
+        f"lost      {source.describe_expected_loss(newest_revision(machines), previous_order)}",
+    ):
+        print_info(f"  {line}")
+    if options.dry_run:
         console.print("dry run: nothing was changed")
         return 0
-    if not wanted.yes:
+    if not options.yes:
         confirm(engine.cluster, "restore it")
         started = time.monotonic()
-    if wanted.is_newest:
+    if options.is_newest:
         # Include the writes made while the confirmation prompt was open.
-        source = advanced(storage, source, None, folder)
-    source.bring(storage)
-    bump = plan.bump(source.revision, previous_order)
+        source = replay_changes(storage, source, None, folder)
+    source.upload(storage)
+    bump = plan.revision_bump(source.revision, previous_order)
     order = RestoreOrder(
         generation=(generation := plan.next_generation(record, previous_order, time.time())),
         token=f"{storage.uid}-{generation}-{secrets.token_hex(8)}",
@@ -105,51 +108,60 @@ def carry_out(engine: Engine, wanted: Wanted, folder: Path) -> int:
             "another restore was started at the same time, so this one was not. Check `kube-ha status --stack"
             f" {engine.stack}` before you try again"
         ) from None
-    say(f"restore started (generation {generation}). It continues on the machines even if you close this terminal.")
-    return watch(engine, storage, order, source, previous_order, begun=started)
+    print_info(
+        f"restore started (generation {generation}). It continues on the machines even if you close this terminal."
+    )
+    return watch(engine, storage, order, source, previous_order, started=started)
 
 
-def chosen(engine: Engine, known: Memory, wanted: Wanted, folder: Path) -> Source:
+def select_source(engine: Engine, storage: ClusterStorage, options: RestoreOptions, folder: Path) -> Source:
     """Return the source that the options select. Raise `RefusedError` if it cannot be restored."""
-    if wanted.source is None:
-        source = stored(known, wanted.snapshot, wanted.at)
-        if wanted.snapshot is not None:
+    if options.source is None:
+        source = source_from_store(storage, options.snapshot, options.at)
+        if options.snapshot is not None:
             return source
-        return advanced(known, source, plan.instant(wanted.at) if wanted.at else None, folder)
-    if wanted.snapshot is not None or wanted.at is not None:
+        return replay_changes(storage, source, plan.parse_timestamp(options.at) if options.at else None, folder)
+    if options.snapshot is not None or options.at is not None:
         raise RefusedError(
             "--from cannot be combined with --snapshot or --at. Use --from for a file, or the other options for"
             " the stack's own snapshots"
         )
-    return brought(known, wanted.source, remembered(engine.resources()).get("network.serviceCidr"))
+    return source_from_file(storage, options.source, saved_settings(engine.resources()).get("network.serviceCidr"))
 
 
 def watch(
-    engine: Engine, known: Memory, order: RestoreOrder, source: Source, before: RestoreOrder | None, *, begun: float
+    engine: Engine,
+    storage: ClusterStorage,
+    order: RestoreOrder,
+    source: Source,
+    previous_order: RestoreOrder | None,
+    *,
+    started: float,
 ) -> int:
     """Print the machines' progress until the API server is ready. Return the exit status."""
     printed: set[str] = set()
     last_output = time.monotonic()
     try:
-        while not (progress := progress_of(known, order)).finished:
+        while not (progress := read_progress(storage, order)).finished:
             for line in [line for line in events(progress) if line not in printed]:
                 printed.add(line)
-                last_output = tell(begun, line)
+                last_output = print_event(started, line)
             if progress.is_impossible:
-                complain(f"{progress.stage()}. Nothing was stopped and no data was lost", "not restored:")
+                print_error(f"{progress.stage()}. Nothing was stopped and no data was lost", "not restored:")
                 return 1
-            if time.monotonic() - last_output > WAITING_SECONDS:
-                last_output = tell(begun, progress.stage())
+            if time.monotonic() - last_output > QUIET_SECONDS:
+                last_output = print_event(started, progress.stage())
             time.sleep(POLL_SECONDS)
         for line in [line for line in events(progress) if line not in printed]:
-            tell(begun, line)
-        tell(begun, f"the restored etcd cluster (generation {order.generation}) is serving")
+            print_event(started, line)
+        print_event(started, f"the restored etcd cluster (generation {order.generation}) is serving")
         if progress.ended_at is not None:
-            tell(
-                begun,
-                f"discarded {source.lost_in_the_end(progress.ended_at, before)}. The members keep the old data on disk",
+            print_event(
+                started,
+                f"discarded {source.describe_actual_loss(progress.ended_at, previous_order)}. The members keep"
+                " the old data on disk",
             )
-        return await_ready(engine, begun)
+        return await_ready(engine, started)
     except KeyboardInterrupt:
         console.print(
             f"\nthe restore continues on the machines. To follow it, run `kube-ha status --stack {engine.stack}`"
@@ -170,21 +182,21 @@ def events(progress: Progress) -> list[str]:
     ]
 
 
-def tell(begun: float, line: str) -> float:
+def print_event(started: float, line: str) -> float:
     """Print a line with the elapsed seconds. Return the current monotonic time."""
-    say(f"  {time.monotonic() - begun:5.1f} s  {line}")
+    print_info(f"  {time.monotonic() - started:5.1f} s  {line}")
     return time.monotonic()
 
 
-def await_ready(engine: Engine, begun: float) -> int:
+def await_ready(engine: Engine, started: float) -> int:
     deadline = time.monotonic() + READY_SECONDS
     while time.monotonic() < deadline:
         # Opening API access also fails while no API server is running, so retry that too.
-        with suppress(RefusedError), administrator(engine) as kubectl:
+        with suppress(RefusedError), admin_kubectl(engine) as kubectl:
             while time.monotonic() < deadline:
                 with suppress(RefusedError):
                     kubectl.run("get", "--raw", "/readyz")
-                    tell(begun, "the API is ready")
+                    print_event(started, "the API is ready")
                     return 0
                 time.sleep(POLL_SECONDS)
         time.sleep(POLL_SECONDS)
@@ -195,34 +207,34 @@ def await_ready(engine: Engine, begun: float) -> int:
     return 1
 
 
-def record_of(known: Memory) -> Record:
+def read_record(storage: ClusterStorage) -> Record:
     try:
-        return Record.model_validate_json(known.store.get(Keys(known.uid).record)[0])
+        return Record.model_validate_json(storage.store.get(Keys(storage.uid).record)[0])
     except NotFoundError:
         raise RefusedError(
-            f"cannot restore: cluster {known.uid} has no record in the object store, so none of its etcd"
+            f"cannot restore: cluster {storage.uid} has no record in the object store, so none of its etcd"
             " members has ever started. Check the machines with `kube-ha status`"
         ) from None
 
 
-def order_of(known: Memory) -> tuple[RestoreOrder | None, str | None]:
+def read_last_order(storage: ClusterStorage) -> tuple[RestoreOrder | None, str | None]:
     """Return the last restore order and its ETag, or (None, None) if there is none."""
     try:
-        content, etag = known.store.get(Keys(known.uid).restore)
+        content, etag = storage.store.get(Keys(storage.uid).restore)
     except NotFoundError:
         return None, None
     return RestoreOrder.model_validate_json(content), etag
 
 
-def progress_of(known: Memory, order: RestoreOrder) -> Progress:
-    prefix = RestoreKeys(known.uid, order.generation).prefix
-    objects = {entry.key: known.store.get(entry.key)[0] for entry in known.store.list(prefix)}
-    return Progress.read(order, known.uid, objects)
+def read_progress(storage: ClusterStorage, order: RestoreOrder) -> Progress:
+    prefix = RestoreKeys(storage.uid, order.generation).prefix
+    objects = {entry.key: storage.store.get(entry.key)[0] for entry in storage.store.list(prefix)}
+    return Progress.read(order, storage.uid, objects)
 
 
-def presences(known: Memory) -> list[dict[str, Any]]:
-    prefix = Keys(known.uid).presence("").removesuffix(".json")
-    return [json.loads(known.store.get(entry.key)[0]) for entry in known.store.list(prefix)]
+def read_machine_records(storage: ClusterStorage) -> list[dict[str, Any]]:
+    prefix = Keys(storage.uid).presence("").removesuffix(".json")
+    return [json.loads(storage.store.get(entry.key)[0]) for entry in storage.store.list(prefix)]
 
 
 def newest_revision(machines: list[dict[str, Any]]) -> int | None:

@@ -11,7 +11,7 @@ from kube_ha.node.etcd.record import REVISIONS, Record, RestoreOrder
 from kube_ha.node.etcd.restore import Progress
 from kube_ha.node.etcd.snapshots import Metadata, Snapshot
 
-CLOCK_SECONDS: Final = 60.0
+MAX_CLOCK_SKEW_SECONDS: Final = 60.0
 """Tolerated clock skew. A snapshot that is further in the future than this indicates a wrong clock."""
 
 
@@ -30,7 +30,7 @@ class Loss:
         return f"{self.revisions} revisions: everything {span}" if self.revisions else "nothing"
 
 
-def chosen(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now: float) -> Snapshot:
+def select_snapshot(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now: float) -> Snapshot:
     """Return the snapshot named `name`, else the newest one taken by time `at`, else the newest.
 
     Raises:
@@ -48,7 +48,7 @@ def chosen(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now:
         raise RefusedError(f"--snapshot {name}: not found. The newest snapshots are {newest}")
     if at is None:
         return snapshots[-1]
-    moment = instant(at)
+    moment = parse_timestamp(at)
     if moment > now:
         raise RefusedError(f"--at {at}: this time is {moment - now:.0f} s in the future. Choose a time in the past")
     earlier = [snapshot for snapshot in snapshots if snapshot.time <= moment]
@@ -59,7 +59,7 @@ def chosen(snapshots: Sequence[Snapshot], name: str | None, at: str | None, now:
     return earlier[-1]
 
 
-def instant(text: str) -> float:
+def parse_timestamp(text: str) -> float:
     """Parse an ISO 8601 time with a time zone into a Unix time. Raise `RefusedError` if it is invalid."""
     try:
         moment = datetime.fromisoformat(text)
@@ -70,7 +70,9 @@ def instant(text: str) -> float:
     return moment.timestamp()
 
 
-def check(snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[str], etcd: str, now: float) -> None:
+def validate_snapshot(
+    snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[str], etcd: str, now: float
+) -> None:
     """Check that a snapshot matches its metadata and that this stack can restore it.
 
     Args:
@@ -89,8 +91,8 @@ def check(snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[s
             f"snapshot {snapshot.name} is damaged: expected {metadata.bytes} bytes, but the stored object has"
             f" {size}. Choose another snapshot with --snapshot"
         )
-    refuse_newer(snapshot.name, metadata.etcd, etcd)
-    if snapshot.time > now + CLOCK_SECONDS:
+    require_compatible_etcd(snapshot.name, metadata.etcd, etcd)
+    if snapshot.time > now + MAX_CLOCK_SKEW_SECONDS:
         taken = datetime.fromtimestamp(snapshot.time, UTC)
         raise RefusedError(
             f"snapshot {snapshot.name} was taken at {taken:%F %T}Z, which is {snapshot.time - now:.0f} s"
@@ -99,7 +101,7 @@ def check(snapshot: Snapshot, metadata: Metadata, *, size: int, uids: Sequence[s
         )
 
 
-def refuse_newer(name: str, written_by: str, etcd: str) -> None:
+def require_compatible_etcd(name: str, written_by: str, etcd: str) -> None:
     if minor(written_by) > minor(etcd):
         raise RefusedError(
             f"snapshot {name} was written by etcd {written_by}, but this stack runs etcd {etcd}. Restore it"
@@ -107,7 +109,9 @@ def refuse_newer(name: str, written_by: str, etcd: str) -> None:
         )
 
 
-def loss(revision: int, taken: float, newest: int | None, now: float, before: RestoreOrder | None = None) -> Loss:
+def loss(
+    revision: int, taken: float, newest: int | None, now: float, previous_order: RestoreOrder | None = None
+) -> Loss:
     """Return the writes that a restore would lose now.
 
     Args:
@@ -117,19 +121,19 @@ def loss(revision: int, taken: float, newest: int | None, now: float, before: Re
         now: Current Unix time.
         previous_order: The last restore order, if any.
     """
-    return Loss(None if newest is None else lost_revisions(revision, newest, before), max(now - taken, 0.0))
+    return Loss(None if newest is None else lost_revisions(revision, newest, previous_order), max(now - taken, 0.0))
 
 
-def lost_revisions(revision: int, newest: int, before: RestoreOrder | None) -> int:
+def lost_revisions(revision: int, newest: int, previous_order: RestoreOrder | None) -> int:
     """Count the revisions written after a snapshot, excluding those that restores skipped (see `revision_bump`)."""
-    if before is None or newest < before.begins_at or revision >= before.begins_at:
+    if previous_order is None or newest < previous_order.begins_at or revision >= previous_order.begins_at:
         return max(newest - revision, 0)
     # The snapshot is older than the last restore, so count the writes on both sides of that restore's bump.
-    began_with = before.begins_at - before.bump
-    return newest - before.begins_at + max(began_with - revision, 0) % REVISIONS
+    began_with = previous_order.begins_at - previous_order.bump
+    return newest - previous_order.begins_at + max(began_with - revision, 0) % REVISIONS
 
 
-def refuse_while_another_runs(progress: Progress | None, now: float) -> None:
+def require_no_active_restore(progress: Progress | None, now: float) -> None:
     # An order that no majority can perform is inactive as soon as a member reports that. It has stopped nothing.
     if progress is None or progress.finished or progress.is_impossible or progress.order.withdrawn:
         return
@@ -141,7 +145,7 @@ def refuse_while_another_runs(progress: Progress | None, now: float) -> None:
     )
 
 
-def bump(revision: int, order: RestoreOrder | None) -> int:
+def revision_bump(revision: int, order: RestoreOrder | None) -> int:
     """Return the number to add to a snapshot's revision so that no revision is used twice.
 
     Otherwise a client that resumes a watch would miss events at revisions that it has already seen. Two restores of the

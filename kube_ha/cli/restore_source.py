@@ -9,10 +9,10 @@ from typing import Final
 
 from kube_ha.cli import recovery_keys
 from kube_ha.cli import restore_plan as plan
-from kube_ha.cli.etcd_file import DatabaseError, Summary, summary
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.etcd_file import DatabaseError, Summary, summarize
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.snapshots import readable, span, verdict
+from kube_ha.cli.snapshots import describe_test_result, format_bytes, format_duration
 from kube_ha.control_plane import recovery
 from kube_ha.node.agent.backup.snapshot_file import DamagedError, TookTooLongError, inspect, is_bare
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
@@ -22,13 +22,13 @@ from kube_ha.node.etcd.record import REVISIONS, RestoreOrder
 from kube_ha.node.etcd.snapshots import Reason, SnapshotKeys
 from kube_ha.node.kubernetes import encryption, failover, secretbox
 from kube_ha.releases import ETCD
-from kube_ha.settings.etcd_version import FORMER
+from kube_ha.settings.etcd_version import LEGACY_VERSION
 from kube_ha.toolchain.cache import binary
 
 ENCRYPTED: Final = b"k8s:enc:"
 """Prefix of a value that the API server encrypted. The provider and key name follow, as in `secretbox:v1:key1:`."""
 
-SHOWN: Final = 8
+MAX_NAMES: Final = 8
 """Maximum number of names in a printed list."""
 
 
@@ -40,7 +40,7 @@ class Source:
     """Key in the object store. A local file is uploaded to this key."""
     sha256: str
     revision: int
-    told: tuple[str, ...]
+    details: tuple[str, ...]
     """Lines that describe the snapshot to the user."""
     time: float | None
     """Unix time of the snapshot, or None for a user's file, which belongs to another history."""
@@ -48,7 +48,7 @@ class Source:
     survivor: str | None = None
     """Name of the member whose disk the snapshot came from, if it was taken after quorum was lost."""
 
-    def lost(self, newest: int | None, before: RestoreOrder | None) -> str:
+    def describe_expected_loss(self, newest: int | None, previous_order: RestoreOrder | None) -> str:
         """Describe the data that a restore would lose now.
 
         Args:
@@ -59,47 +59,52 @@ class Source:
             return "all data that is in the cluster now"
         if self.survivor is not None and newest is None:
             return f"nothing that {self.survivor} had stored: no member has accepted a write since then"
-        return str(plan.loss(self.revision, self.time, newest, time.time(), before))
+        return str(plan.loss(self.revision, self.time, newest, time.time(), previous_order))
 
-    def lost_in_the_end(self, ended_at: int, before: RestoreOrder | None) -> str:
+    def describe_actual_loss(self, ended_at: int, previous_order: RestoreOrder | None) -> str:
         """Describe the data that the restore discarded. `ended_at` is the last revision of the old history."""
         if self.time is None:
             return f"the stack's previous history of {ended_at % REVISIONS} revisions"
-        return f"{plan.lost_revisions(self.revision, ended_at, before)} revisions"
+        return f"{plan.lost_revisions(self.revision, ended_at, previous_order)} revisions"
 
-    def bring(self, known: Memory) -> None:
+    def upload(self, storage: ClusterStorage) -> None:
         """Upload the snapshot to the object store if it is a local file."""
         if self.file is not None:
-            known.store.upload(self.key, str(self.file))
+            storage.store.upload(self.key, str(self.file))
 
 
-def stored(known: Memory, name: str | None, at: str | None) -> Source:
+def source_from_store(storage: ClusterStorage, name: str | None, at: str | None) -> Source:
     """Select a stored snapshot and validate it without downloading it.
 
     Raises:
         RefusedError: No snapshot matches, or the snapshot cannot be restored.
     """
-    store, now = SnapshotStore(known.store, known.uid), time.time()
+    store, now = SnapshotStore(storage.store, storage.uid), time.time()
     catalogue = store.catalogue()
-    snapshot = plan.chosen(catalogue.snapshots, name, at, now)
+    snapshot = plan.select_snapshot(catalogue.snapshots, name, at, now)
     try:
         metadata = store.metadata(snapshot.name)
     except BrokenSnapshotError as error:
         raise RefusedError(str(error)) from None
-    plan.check(
-        snapshot, metadata, size=catalogue.sizes[snapshot.name], uids=(known.uid,), etcd=ETCD[etcd_of(known)], now=now
+    plan.validate_snapshot(
+        snapshot,
+        metadata,
+        size=catalogue.sizes[snapshot.name],
+        uids=(storage.uid,),
+        etcd=ETCD[etcd_minor_version(storage)],
+        now=now,
     )
     details = (
-        f"snapshot  {snapshot.name}, {span(now - metadata.time)} old",
-        f"contains  revision {metadata.revision}, {metadata.keys} keys, {readable(metadata.bytes)}",
-        f"tested    {verdict(store.proof(snapshot.name), now)}",
+        f"snapshot  {snapshot.name}, {format_duration(now - metadata.time)} old",
+        f"contains  revision {metadata.revision}, {metadata.keys} keys, {format_bytes(metadata.bytes)}",
+        f"tested    {describe_test_result(store.proof(snapshot.name), now)}",
     )
     survivor = metadata.member if metadata.reason is Reason.SURVIVOR else None
     key = store.keys.database(snapshot.name)
     return Source(key, metadata.sha256, metadata.revision, details, metadata.time, survivor=survivor)
 
 
-def brought(known: Memory, file: Path, services: str | None = None) -> Source:
+def source_from_file(storage: ClusterStorage, file: Path, service_cidr: str | None = None) -> Source:
     """Validate a file from `kube-ha fetch-snapshot` or `etcdctl snapshot save`, or a member's `member/snap/db`.
 
     Args:
@@ -111,50 +116,50 @@ def brought(known: Memory, file: Path, services: str | None = None) -> Source:
     """
     try:
         info = inspect(binary("etcdutl"), file, bare=True)
-        contents = summary(file)
+        contents = summarize(file)
     except (OSError, DamagedError, DatabaseError, TookTooLongError) as error:
         raise RefusedError(f"--from {file}: {error}") from None
-    plan.refuse_newer(str(file), info.etcd, ETCD[etcd_of(known)])
-    if services and contents.api_address and contents.api_address != failover.address(services):
+    plan.require_compatible_etcd(str(file), info.etcd, ETCD[etcd_minor_version(storage)])
+    if service_cidr and contents.api_address and contents.api_address != failover.address(service_cidr):
         # Pods would use API and DNS addresses that do not match the certificates and the kubelets' configuration.
         raise RefusedError(
             f"--from {file}: the Service `kubernetes` in this snapshot has the address {contents.api_address},"
-            f" which does not match this stack's kube-ha:network.serviceCidr ({services}). Services keep"
+            f" which does not match this stack's kube-ha:network.serviceCidr ({service_cidr}). Services keep"
             " their addresses, so restore into a stack with the original cluster's Service CIDR"
         )
     details = (
         f"file      {file}, {'a member database with valid pages' if is_bare(file) else 'checksum verified'}",
-        f"contains  revision {info.revision}, {info.keys} keys, {readable(info.bytes)}",
-        f"keys      {fit(known, contents, file)}",
-        *(f"includes  {kind}: {listed(names)}" for kind, names in contents.names.items()),
+        f"contains  revision {info.revision}, {info.keys} keys, {format_bytes(info.bytes)}",
+        f"keys      {check_encryption_key(storage, contents, file)}",
+        *(f"includes  {kind}: {format_names(names)}" for kind, names in contents.names.items()),
     )
-    return Source(SnapshotKeys(known.uid).brought(info.sha256), info.sha256, info.revision, details, None, file)
+    return Source(SnapshotKeys(storage.uid).brought(info.sha256), info.sha256, info.revision, details, None, file)
 
 
-def etcd_of(known: Memory) -> str:
-    desired = size.read(known.store)
-    return (desired and desired.etcd) or FORMER
+def etcd_minor_version(storage: ClusterStorage) -> str:
+    desired = size.read(storage.store)
+    return (desired and desired.etcd) or LEGACY_VERSION
 
 
-def fit(known: Memory, held: Summary, file: Path) -> str:
+def check_encryption_key(storage: ClusterStorage, contents: Summary, file: Path) -> str:
     """Check that the stack can decrypt the snapshot's Secrets, and describe the result.
 
     Raises:
         RefusedError: The stack does not have the key. No API server would become ready after the restore.
     """
-    if held.secret is None or not held.secret.startswith(ENCRYPTED):
+    if contents.secret is None or not contents.secret.startswith(ENCRYPTED):
         return "not needed: " + (
-            "the snapshot has no Secrets" if held.secret is None else "the snapshot's Secrets are not encrypted"
+            "the snapshot has no Secrets" if contents.secret is None else "the snapshot's Secrets are not encrypted"
         )
     try:
-        stored_keys = recovery_keys.newest(known)
+        stored_keys = recovery_keys.read_newest(storage)
     except CloudError as error:
         return f"not checked: cannot read the stack's recovery keys: {error}"
     if stored_keys is None:
         return "not checked: no control plane node has stored the stack's recovery keys yet"
-    provider, _, name, ciphertext = held.secret.removeprefix(ENCRYPTED).split(b":", 3)
-    key = encryption.named(json.loads(stored_keys[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
-    if provider == b"secretbox" and key is not None and secretbox.opens(base64.b64decode(key), ciphertext):
+    provider, _, name, ciphertext = contents.secret.removeprefix(ENCRYPTED).split(b":", 3)
+    key = encryption.keys_by_name(json.loads(stored_keys[1])[recovery.ENCRYPTION]).get(name.decode(errors="replace"))
+    if provider == b"secretbox" and key is not None and secretbox.verify_key(base64.b64decode(key), ciphertext):
         return "the stack's key decrypts the snapshot's Secrets"
     raise RefusedError(
         f"--from {file}: the Secrets in this snapshot are encrypted with a key that this stack does not have,"
@@ -163,6 +168,6 @@ def fit(known: Memory, held: Summary, file: Path) -> str:
     )
 
 
-def listed(names: list[str]) -> str:
-    rest = len(names) - SHOWN
-    return ", ".join(names[:SHOWN]) + (f" and {rest} more" if rest > 0 else "")
+def format_names(names: list[str]) -> str:
+    rest = len(names) - MAX_NAMES
+    return ", ".join(names[:MAX_NAMES]) + (f" and {rest} more" if rest > 0 else "")

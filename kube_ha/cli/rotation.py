@@ -8,17 +8,23 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kube_ha.cli import configuration, pod_trust
-from kube_ha.cli.authorities import AUTHORITIES, Rotated, deployed, said, write
 from kube_ha.cli.confirmation import confirm
 from kube_ha.cli.engine import Engine, EngineError
-from kube_ha.cli.object_store import Memory, memory
+from kube_ha.cli.key_generations import (
+    CERTIFICATE_AUTHORITIES,
+    KeySet,
+    deployed_declaration,
+    describe_generations,
+    write_generations,
+)
+from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.restore import presences
+from kube_ha.cli.restore import read_machine_records
 from kube_ha.cli.up import up
 from kube_ha.settings.authorities import AuthoritySettings
-from kube_ha.toolchain.progress import console, say
+from kube_ha.toolchain.progress import console, print_info
 
-ROLL_SECONDS: Final = 3600.0
+ROLLOUT_SECONDS: Final = 3600.0
 """Maximum time for a step to reach all machines. In a cloud, each replacement takes one to five minutes."""
 POLL_SECONDS: Final = 5.0
 
@@ -26,29 +32,29 @@ POLL_SECONDS: Final = 5.0
 class Rotation(ABC):
     """One kind of key rotation: the descriptions of its three steps, their preconditions and their follow-up work."""
 
-    rotated: ClassVar[Rotated]
+    key_set: ClassVar[KeySet]
     trust: ClassVar[str]
     sign: ClassVar[str]
     retire: ClassVar[str]
 
     @abstractmethod
-    def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
+    def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
         """Complete a step after all machines are replaced. Must be safe to repeat. Raise `EngineError` on failure."""
 
     @abstractmethod
-    def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
+    def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
         """Report anything that is not ready for the next step. Raise `RefusedError` if the step would be unsafe."""
 
-    def explain(self, now: AuthoritySettings) -> str:
+    def explain(self, current: AuthoritySettings) -> str:
         """Describe the next step's effect and what the user must do first."""
-        text = self.retire if len(now.trusted) == 2 else self.trust
-        if now.signing != now.following.signing:
+        text = self.retire if len(current.trusted) == 2 else self.trust
+        if current.signing != current.next_step.signing:
             text = self.sign
-        return text.format(signing=now.signing, oldest=now.trusted[0], newest=now.following.trusted[-1])
+        return text.format(signing=current.signing, oldest=current.trusted[0], newest=current.next_step.trusted[-1])
 
 
-class Authorities(Rotation):
-    rotated = AUTHORITIES
+class CaRotation(Rotation):
+    key_set = CERTIFICATE_AUTHORITIES
     trust = "every machine also trusts CA generation {newest}. Generation {signing} still signs certificates."
     sign = (
         "CA generation {newest} signs certificates. Both generations are trusted.\nBefore you confirm, give all"
@@ -61,12 +67,12 @@ class Authorities(Rotation):
         " generation {newest} started signing. Certificates of generation {oldest} will be rejected."
     )
 
-    def settle(self, engine: Engine, known: Memory, now: AuthoritySettings) -> None:
-        pod_trust.settle(engine)
+    def finish_step(self, engine: Engine, storage: ClusterStorage, current: AuthoritySettings) -> None:
+        pod_trust.wait_for_ca_bundle(engine)
 
-    def prepare(self, engine: Engine, now: AuthoritySettings) -> None:
-        if now.signing != now.following.signing and (workers := pod_trust.workers_of_before(engine)):
-            say(f"workers to replace first ({len(workers)}): {', '.join(workers)}")
+    def check_next_step(self, engine: Engine, current: AuthoritySettings) -> None:
+        if current.signing != current.next_step.signing and (workers := pod_trust.workers_with_old_bundle(engine)):
+            print_info(f"workers to replace first ({len(workers)}): {', '.join(workers)}")
 
 
 def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
@@ -76,56 +82,63 @@ def rotate(engine: Engine, rotation: Rotation, *, yes: bool) -> int:
         RefusedError: The previous step is incomplete, or the user did not confirm.
         EngineError: A machine replacement or the follow-up work timed out.
     """
-    storage, key_set = memory(engine), rotation.rotated
-    declaration = deployed(engine)
+    storage, key_set = open_storage(engine), rotation.key_set
+    declaration = deployed_declaration(engine)
     if declaration is None:
         raise RefusedError(f"nothing to rotate: stack {engine.stack} is not deployed, or its control plane is managed")
-    current, desired = key_set.of(declaration), key_set.wanted(configuration.settings(engine))
+    current, desired = key_set.from_record(declaration), key_set.from_settings(configuration.load_settings(engine))
     if current != desired:
         raise RefusedError(
-            f"stack {engine.stack} is configured with ({said(desired)}) but deployed with ({said(current)}). Run"
+            f"stack {engine.stack} is configured with ({describe_generations(desired)}) but deployed with"
+            f" ({describe_generations(current)}). Run"
             f" `kube-ha up --stack {engine.stack}` first"
         )
-    if pending := behind(declaration, presences(storage), key_set, current):
+    if pending := pending_machines(declaration, read_machine_records(storage), key_set, current):
         raise RefusedError(
-            f"the previous step ({said(current)}) has not reached {', '.join(pending)} yet. Wait for the replacement to"
+            f"the previous step ({describe_generations(current)}) has not reached {', '.join(pending)} yet. Wait"
+            " for the replacement to"
             " finish, then run this command again"
         )
     # The previous run may have been interrupted after the last replacement, before its follow-up work.
-    rotation.settle(engine, storage, current)
-    following = current.following
-    say(f"Next step: {rotation.explain(current)}")
-    rotation.prepare(engine, current)
+    rotation.finish_step(engine, storage, current)
+    following = current.next_step
+    print_info(f"Next step: {rotation.explain(current)}")
+    rotation.check_next_step(engine, current)
     if not yes:
         confirm(engine.stack, "perform this step")
-    write(engine, key_set, following)
+    write_generations(engine, key_set, following)
     if (status := up(engine)) != 0:
         return status
-    await_all(engine, storage, key_set, following)
-    rotation.settle(engine, storage, following)
-    console.print(f"all machines now use {said(following)}. Commit the changed file stacks/Pulumi.{engine.stack}.yaml")
+    wait_for_rollout(engine, storage, key_set, following)
+    rotation.finish_step(engine, storage, following)
+    console.print(
+        f"all machines now use {describe_generations(following)}. Commit the changed file"
+        f" stacks/Pulumi.{engine.stack}.yaml"
+    )
     return 0
 
 
-def behind(
-    declared: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], rotated: Rotated, wanted: AuthoritySettings
+def pending_machines(
+    declaration: Mapping[str, Any], machines: Iterable[Mapping[str, Any]], key_set: KeySet, desired: AuthoritySettings
 ) -> Sequence[str]:
     """Return the machines that have not reported starting with these generations."""
-    names = {machine["name"] for role in rotated.held_by for machine in declared[role]}
-    return sorted(names - {record["machine"] for record in machines if rotated.of(record) == wanted})
+    names = {machine["name"] for role in key_set.machine_roles for machine in declaration[role]}
+    return sorted(names - {record["machine"] for record in machines if key_set.from_record(record) == desired})
 
 
-def await_all(engine: Engine, known: Memory, rotated: Rotated, wanted: AuthoritySettings) -> None:
+def wait_for_rollout(engine: Engine, storage: ClusterStorage, key_set: KeySet, desired: AuthoritySettings) -> None:
     """Wait until every machine runs with these generations. `up` itself waits only for local stacks.
 
     Raises:
         EngineError: The wait timed out. One unhealthy machine stops the rollout.
     """
-    declaration, deadline, last_printed = deployed(engine), time.monotonic() + ROLL_SECONDS, ""
-    while declaration and (pending := ", ".join(behind(declaration, presences(known), rotated, wanted))):
+    declaration, deadline, last_printed = deployed_declaration(engine), time.monotonic() + ROLLOUT_SECONDS, ""
+    while declaration and (
+        pending := ", ".join(pending_machines(declaration, read_machine_records(storage), key_set, desired))
+    ):
         if time.monotonic() > deadline:
             raise EngineError(
-                f"still not replaced after {ROLL_SECONDS / 60:.0f} minutes: {pending}. An unhealthy machine stops"
+                f"still not replaced after {ROLLOUT_SECONDS / 60:.0f} minutes: {pending}. An unhealthy machine stops"
                 f" the rollout. Check `kube-ha status --stack {engine.stack}`"
             )
         if pending != last_printed:

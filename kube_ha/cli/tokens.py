@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from kube_ha.cli.kubectl import Kubectl
 
-LIFE: Final = timedelta(seconds=3607)
+TOKEN_LIFETIME: Final = timedelta(seconds=3607)
 """Lifetime of a pod's token. This also covers the 3600 s for which published keys may be cached."""
 
 SECRET_TYPE: Final = "kubernetes.io/service-account-token"  # noqa: S105
@@ -32,25 +32,27 @@ Object = Mapping[str, Any]
 def signed_since(kubectl: Kubectl) -> datetime:
     """Return the time since which all API servers use the current keys. An API server reads its keys at startup."""
     pods = kubectl.get("pods", f"--namespace={SYSTEM}", "--selector=component=kube-apiserver")["items"]
-    return max(max(created(pod), started(pod)) for pod in pods)
+    return max(max(created_at(pod), started_at(pod)) for pod in pods)
 
 
-def in_secrets(kubectl: Kubectl) -> list[str]:
-    current_key = key_of(kubectl.run("create", "token", "default", f"--namespace={SYSTEM}"))
+def secrets_with_old_tokens(kubectl: Kubectl) -> list[str]:
+    current_key = signing_key_id(kubectl.run("create", "token", "default", f"--namespace={SYSTEM}"))
     secrets = kubectl.get("secrets", "--all-namespaces", f"--field-selector=type={SECRET_TYPE}")["items"]
-    tokens = {named(secret): base64.b64decode(secret.get("data", {}).get("token", "")).decode() for secret in secrets}
-    return sorted(name for name, token in tokens.items() if token and key_of(token) != current_key)
+    tokens = {
+        qualified_name(secret): base64.b64decode(secret.get("data", {}).get("token", "")).decode() for secret in secrets
+    }
+    return sorted(name for name, token in tokens.items() if token and signing_key_id(token) != current_key)
 
 
-def in_pods(kubectl: Kubectl, since: datetime) -> list[str]:
+def pods_with_old_tokens(kubectl: Kubectl, since: datetime) -> list[str]:
     """Return the pods that may have read a token before `since`. Pods in kube-system reload their tokens."""
     selector = f"--field-selector=metadata.namespace!={SYSTEM},status.phase=Running"
     pods = kubectl.get("pods", "--all-namespaces", selector)["items"]
-    old = [pod for pod in pods if created(pod) < since and started(pod) < since + LIFE]
-    return sorted(named(pod) for pod in old if has_token(pod))
+    old = [pod for pod in pods if created_at(pod) < since and started_at(pod) < since + TOKEN_LIFETIME]
+    return sorted(qualified_name(pod) for pod in old if has_token(pod))
 
 
-def key_of(token: str) -> str | None:
+def signing_key_id(token: str) -> str | None:
     """Return the ID of a token's signing key, or None for a token from before Kubernetes 1.18."""
     header = token.partition(".")[0]
     key_id: str | None = json.loads(base64.urlsafe_b64decode(header + "=" * (-len(header) % 4))).get("kid")
@@ -64,16 +66,16 @@ def has_token(pod: Object) -> bool:
     )
 
 
-def started(pod: Object) -> datetime:
+def started_at(pod: Object) -> datetime:
     """Return the start time of the pod's longest-running container."""
     states = [container["state"] for container in pod["status"].get("containerStatuses", [])]
     running = [datetime.fromisoformat(state["running"]["startedAt"]) for state in states if "running" in state]
-    return min(running, default=created(pod))
+    return min(running, default=created_at(pod))
 
 
-def created(found: Object) -> datetime:
-    return datetime.fromisoformat(found["metadata"]["creationTimestamp"])
+def created_at(resource: Object) -> datetime:
+    return datetime.fromisoformat(resource["metadata"]["creationTimestamp"])
 
 
-def named(found: Object) -> str:
-    return f"{found['metadata']['namespace']}/{found['metadata']['name']}"
+def qualified_name(resource: Object) -> str:
+    return f"{resource['metadata']['namespace']}/{resource['metadata']['name']}"

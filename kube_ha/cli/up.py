@@ -6,26 +6,26 @@ from pathlib import Path
 
 from kube_ha.cli import (
     add_ons,
-    authorities,
     balancer,
     check,
-    deletion,
-    given_up,
     interrupted,
+    key_generations,
     leftovers,
     local_machines,
+    removed_resources,
+    stack_state,
 )
+from kube_ha.cli.api_access import describe_nodes, explain_remote_kubectl, open_kubeconfig
 from kube_ha.cli.azure import node_identities
 from kube_ha.cli.engine import Engine, EngineError
 from kube_ha.cli.kubeconfig import endpoint, kubeconfig_path, write_private
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.upgrade_state import refuse_too_early
-from kube_ha.cli.way_in import invoke, opened, seen
+from kube_ha.cli.upgrade_state import require_first_step_done
 from kube_ha.settings import state_secrets
 from kube_ha.settings.stack import SettingsError
 from kube_ha.toolchain.cache import binary
-from kube_ha.toolchain.progress import console, say, step
+from kube_ha.toolchain.progress import console, print_info, step
 
 LOCAL_NEXT = """\
 Try next:
@@ -48,72 +48,74 @@ CONNECT = "  kube-ha connect{stack}     in another terminal: opens a tunnel to t
 
 
 def up(engine: Engine) -> int:
-    refuse_known_passphrase(engine)
-    check.refuse(engine)
+    require_private_passphrase(engine)
+    check.require_usable_account(engine)
     interrupted.release_lock(engine)
     engine.select()
-    local_machines.refuse_lost(engine)
-    interrupted.forget_creates(engine)
-    authorities.check(engine)
-    refuse_too_early(engine)
-    balancer.remind(engine)
+    local_machines.require_machines_exist(engine)
+    interrupted.clear_pending_creates(engine)
+    key_generations.validate_rotation_step(engine)
+    require_first_step_done(engine)
+    balancer.print_setup_reminder(engine)
     previous_resources = engine.resources()
-    with given_up.volumes_released(engine):
-        judge(engine)
-        given_up.unlock_balancers(engine)
+    with removed_resources.unprotect_removed_volumes(engine):
+        check_policies(engine)
+        removed_resources.unlock_balancers(engine)
         leftovers.sweep(engine)
         engine.run("up", "--yes", "--skip-preview", "--stack", engine.stack)
     local_machines.await_ready(engine)
     outputs = engine.outputs()
     path = kubeconfig_path(engine.stack)
     write_private(path, str(outputs["kubeconfig"]))
-    say(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
-    node_identities.guard(engine, previous_resources)
-    if invoked(engine, path):
+    print_info(f"\nendpoint    {outputs['endpoint']}\nkubeconfig  {path}\n")
+    node_identities.block_metadata_access(engine, previous_resources)
+    if uses_remote_kubectl(engine, path):
         return 0
-    direct, status = look(engine, path)
+    direct, status = show_nodes(engine, path)
     resources = engine.resources()
-    own_plugin = (deletion.declared(resources) or {}).get("networkPlugin") == "none"
-    steps = next_steps(engine.stack, path, local=deletion.is_local(resources), direct=direct, own_plugin=own_plugin)
-    say("\n" + steps)
+    own_plugin = (stack_state.control_plane_inputs(resources) or {}).get("networkPlugin") == "none"
+    steps = next_steps(engine.stack, path, local=stack_state.is_local(resources), direct=direct, own_plugin=own_plugin)
+    print_info("\n" + steps)
     return status
 
 
-def judge(engine: Engine) -> None:
+def check_policies(engine: Engine) -> None:
     """Preview the stack with the policy pack. During an update, stack policies would run only after the changes.
 
     Raises:
         EngineError: A mandatory policy is violated, or the program fails. The details are printed first.
     """
     with step("policies"):
-        result = engine.told("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
+        result = engine.capture("preview", "--policy-pack", "policy", "--suppress-outputs", "--stack", engine.stack)
     if result.returncode != 0:
-        say(result.stdout + result.stderr)
+        print_info(result.stdout + result.stderr)
         raise EngineError(f"stack {engine.stack} was not changed: fix the errors or policy violations above")
 
 
-def invoked(engine: Engine, path: Path) -> bool:
+def uses_remote_kubectl(engine: Engine, path: Path) -> bool:
     """Explain how to run kubectl through the cloud if that is the only API access. Return whether it is."""
     try:
-        return invoke(engine, path.read_text())
+        return explain_remote_kubectl(engine, path.read_text())
     except RefusedError as error:
-        say(f"the stack is deployed, but its private API is not reachable: {error}")
+        print_info(f"the stack is deployed, but its private API is not reachable: {error}")
         return True
 
 
-def look(engine: Engine, path: Path) -> tuple[bool, int]:
+def show_nodes(engine: Engine, path: Path) -> tuple[bool, int]:
     """Print the Nodes and create the default StorageClass. Return whether API access is direct, and the exit status."""
     text = path.read_text()
     try:
-        with opened(engine) as working_config:
+        with open_kubeconfig(engine) as working_config:
             write_private(path, working_config)
             if endpoint(working_config)[0].endswith(DNS_ENDPOINT):
                 console.print("access      through GKE's DNS endpoint, controlled by IAM\n")
             nodes = subprocess.run([binary("kubectl"), "--kubeconfig", path, "get", "nodes"], check=False)
-            return working_config == text, nodes.returncode or add_ons.complete(engine, Kubectl(str(path)))
+            return working_config == text, nodes.returncode or add_ons.create_default_storage_class(
+                engine, Kubectl(str(path))
+            )
     except RefusedError as error:
         # The update itself succeeded, so this is not a failure.
-        say(f"{seen(engine)}this workstation cannot reach the API yet: {error}")
+        print_info(f"{describe_nodes(engine)}this workstation cannot reach the API yet: {error}")
         return False, 0
 
 
@@ -133,14 +135,14 @@ def preview(engine: Engine) -> int:
         RefusedError: The stack would use a publicly known passphrase.
         EngineError: A mandatory policy is violated, or the program fails.
     """
-    refuse_known_passphrase(engine)
+    require_private_passphrase(engine)
     engine.select()
-    with given_up.volumes_released(engine):
+    with removed_resources.unprotect_removed_volumes(engine):
         engine.run("preview", "--diff", "--policy-pack", "policy", "--stack", engine.stack)
     return 0
 
 
-def refuse_known_passphrase(engine: Engine) -> None:
+def require_private_passphrase(engine: Engine) -> None:
     """Raise `RefusedError` if the stack's secrets would be encrypted with a publicly known passphrase.
 
     The program checks this too, but too late: selecting a stack already creates it with the current passphrase.

@@ -8,10 +8,10 @@ from contextlib import suppress
 from typing import Any, Final
 
 from kube_ha.cli import restore, restore_plan
-from kube_ha.cli.authorities import AUTHORITIES, KEYS, said
 from kube_ha.cli.finding import Finding, note, problem
+from kube_ha.cli.key_generations import CERTIFICATE_AUTHORITIES, SERVICE_KEYS, describe_generations
 from kube_ha.cli.kubectl import Kubectl
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.kubernetes import nodes
@@ -19,40 +19,43 @@ from kube_ha.node.etcd.record import Keys, Lock
 from kube_ha.node.health import AGENT_PORT
 from kube_ha.settings.kubernetes_version import SKEW, minor
 
-ASKED: Final = 4
+REQUESTS_PER_SERVER: Final = 4
 """Metrics requests per API server. Each request reaches only one server, chosen by the load balancer."""
 
-BEGAN: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
+START_TIME: Final = re.compile(r"^process_start_time_seconds (\S+)$", re.MULTILINE)
 REQUESTED: Final = re.compile(r"^apiserver_requested_deprecated_apis\{(.+)\} 1$", re.MULTILINE)
 LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
 
 Object = dict[str, Any]
 
 
-def of_changes(known: Memory, declared: Mapping[str, Any]) -> Iterator[Finding]:
+def check_running_operations(storage: ClusterStorage, declaration: Mapping[str, Any]) -> Iterator[Finding]:
     """Report a restore, a key rotation or a locked operation that is already in progress."""
-    order, _ = restore.order_of(known)
+    order, _ = restore.read_last_order(storage)
     try:
-        restore_plan.refuse_while_another_runs(restore.progress_of(known, order) if order else None, time.time())
+        restore_plan.require_no_active_restore(restore.read_progress(storage, order) if order else None, time.time())
     except RefusedError as error:
         yield problem(str(error))
-    for key_set in (AUTHORITIES, KEYS):
-        if len((current := key_set.of(declared)).trusted) > 1:
+    for key_set in (CERTIFICATE_AUTHORITIES, SERVICE_KEYS):
+        if len((current := key_set.from_record(declaration)).trusted) > 1:
             yield problem(
-                f"a rotation of {key_set.key} is in progress ({said(current)}). Finish it first with"
+                f"a rotation of {key_set.config_key} is in progress ({describe_generations(current)}). Finish it"
+                " first with"
                 f" `{key_set.command}`"
             )
     with suppress(NotFoundError):
-        lock = Lock.model_validate_json(known.store.get(Keys(known.uid).lock)[0])
+        lock = Lock.model_validate_json(storage.store.get(Keys(storage.uid).lock)[0])
         if lock.holder:
             yield problem(
                 f"{lock.holder} holds the cluster lock ({lock.purpose}). Try again when that operation has finished"
             )
 
 
-def of_agents(kubectl: Kubectl, control_plane: Collection[str], wanted: int) -> Iterator[Finding]:
-    if len(control_plane) < wanted:
-        yield problem(f"only {len(control_plane)} of {wanted} control plane nodes are registered. Wait for the others")
+def check_agents(kubectl: Kubectl, control_plane: Collection[str], expected_count: int) -> Iterator[Finding]:
+    if len(control_plane) < expected_count:
+        yield problem(
+            f"only {len(control_plane)} of {expected_count} control plane nodes are registered. Wait for the others"
+        )
     for name in control_plane:
         try:
             # kubectl would pass a timeout on as a query parameter, which the agent does not accept.
@@ -70,7 +73,7 @@ def of_agents(kubectl: Kubectl, control_plane: Collection[str], wanted: int) -> 
             )
 
 
-def of_others(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
+def check_ungrouped_workers(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
     """Report workers outside the stack's groups whose kubelet is newer than the target version."""
     for name, version in workers.items():
         if minor(version) > minor(target):
@@ -80,18 +83,18 @@ def of_others(workers: Mapping[str, str], target: str) -> Iterator[Finding]:
             )
 
 
-def of_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> Iterator[Finding]:
+def check_cluster(kubectl: Kubectl, target: str, servers: int, *, drains: bool) -> Iterator[Finding]:
     """Run the checks that apply to every cluster. `drains` is whether the upgrade drains workers."""
-    yield from of_nodes(kubectl.get("nodes")["items"], target)
-    yield from of_clients(kubectl, target, servers)
+    yield from check_nodes(kubectl.get("nodes")["items"], target)
+    yield from check_removed_apis(kubectl, target, servers)
     webhooks = kubectl.get("validatingwebhookconfigurations,mutatingwebhookconfigurations")["items"]
-    yield from of_webhooks(webhooks, kubectl.get("endpointslices", "--all-namespaces")["items"] if webhooks else [])
+    yield from check_webhooks(webhooks, kubectl.get("endpointslices", "--all-namespaces")["items"] if webhooks else [])
     if drains:
-        yield from of_budgets(kubectl.get("poddisruptionbudgets", "--all-namespaces")["items"])
+        yield from check_disruption_budgets(kubectl.get("poddisruptionbudgets", "--all-namespaces")["items"])
 
 
-def of_nodes(found: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
-    for node in found:
+def check_nodes(cluster_nodes: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
+    for node in cluster_nodes:
         name, version = nodes.name(node), nodes.version(node)
         if not nodes.ready(node):
             yield problem(
@@ -105,12 +108,12 @@ def of_nodes(found: Iterable[nodes.Node], target: str) -> Iterator[Finding]:
             )
 
 
-def of_clients(kubectl: Kubectl, target: str, servers: int) -> Iterator[Finding]:
+def check_removed_apis(kubectl: Kubectl, target: str, servers: int) -> Iterator[Finding]:
     """Report APIs that the target version removes and that clients have used since the API servers started."""
     pages: dict[str, str] = {}
-    for _ in range(ASKED * servers):
+    for _ in range(REQUESTS_PER_SERVER * servers):
         page = kubectl.run("get", "--raw=/metrics")
-        pages[next(iter(BEGAN.findall(page)), "")] = page
+        pages[next(iter(START_TIME.findall(page)), "")] = page
         if len(pages) >= servers:
             break
     else:
@@ -132,7 +135,7 @@ def removed_apis(pages: Iterable[str], target: str) -> set[tuple[str, str]]:
     }
 
 
-def of_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -> Iterator[Finding]:
+def check_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -> Iterator[Finding]:
     """Report fail-closed admission webhooks whose Service has no ready endpoint."""
     serving = {
         (
@@ -158,7 +161,7 @@ def of_webhooks(configurations: Iterable[Object], slices: Iterable[Object]) -> I
                 )
 
 
-def of_budgets(budgets: Iterable[Object]) -> Iterator[Finding]:
+def check_disruption_budgets(budgets: Iterable[Object]) -> Iterator[Finding]:
     """Report PodDisruptionBudgets that would block the draining of workers."""
     for budget in budgets:
         status = budget.get("status", {})

@@ -6,13 +6,13 @@ from typing import Any, Final
 
 import yaml
 
-from kube_ha.cli import deletion, kubeconfig
+from kube_ha.cli import kubeconfig, stack_state
+from kube_ha.cli.api_access import admin_kubectl
 from kube_ha.cli.aws import workers
-from kube_ha.cli.deletion import Resource
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.kubectl import run
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.way_in import administrator
+from kube_ha.cli.stack_state import Resource
 from kube_ha.components.registry import Management
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.agent.machine import host
@@ -21,7 +21,7 @@ from kube_ha.node.boot.machine import Artifact
 from kube_ha.node.kubernetes import bootstrap_token, draining
 from kube_ha.node.kubernetes.certificates import public_key_hash
 from kube_ha.node.kubernetes.kubelet import REGION_LABEL, ZONE_LABEL, Host
-from kube_ha.toolchain.image.catalogue import FOR_WORKERS
+from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 
 SECRET: Final = ("aws:secretsmanager/secret:Secret", f"-{bootstrap_token.SECRET}")
 PROFILE: Final = ("aws:iam/instanceProfile:InstanceProfile", "-worker")
@@ -30,7 +30,7 @@ BUCKET: Final = ("aws:s3/bucket:Bucket", "")
 OBJECT: Final = "aws:s3/bucketObjectv2:BucketObjectv2"
 
 
-def show(engine: Engine, zone: str) -> int:
+def print_user_data(engine: Engine, zone: str) -> int:
     sys.stdout.write(user_data(engine, zone))
     return 0
 
@@ -45,48 +45,48 @@ def user_data(engine: Engine, zone: str, kind: Host | None = None) -> str:
         EngineError: The stack is not deployed.
         RefusedError: The zone is unknown, the API is unreachable, or the cluster is managed.
     """
-    admin_config = kubeconfig.of(engine)
+    admin_config = kubeconfig.admin_kubeconfig(engine)
     resources = engine.resources()
-    declaration = deletion.declared(resources) or {}
+    declaration = stack_state.control_plane_inputs(resources) or {}
     if declaration.get("controlPlane") == Management.MANAGED:
         raise RefusedError(
             f"stack {engine.stack} is managed, so the cloud creates its workers. Configure them with kube-ha:nodes"
         )
-    with administrator(engine) as kubectl:
+    with admin_kubectl(engine) as kubectl:
         labels = labels_of(zone, kubectl.get("nodes", f"--selector={CONTROL_PLANE}"))
         config_map = kubectl.get("configmap", "kubeadm-config", "--namespace=kube-system")
-        local = deletion.is_local(resources)
-        token = token_for(zone, kubectl.kubeconfig) if local else ""
+        local = stack_state.is_local(resources)
+        token = create_token(zone, kubectl.kubeconfig) if local else ""
     cluster = yaml.safe_load(config_map["data"]["ClusterConfiguration"])
     text = worker.render(
         worker.Worker(
             endpoint=cluster["controlPlaneEndpoint"],
             token=token,
             cloud=declaration["cloud"],
-            secret="" if local else made(resources, SECRET, "name"),
-            authority_hash=public_key_hash(kubeconfig.authorities(admin_config)),
-            bucket="" if local else made(resources, BUCKET, "bucket"),
-            files=() if local else uploaded_for_workers(resources),
+            secret="" if local else resource_output(resources, SECRET, "name"),
+            authority_hash=public_key_hash(kubeconfig.ca_certificates(admin_config)),
+            bucket="" if local else resource_output(resources, BUCKET, "bucket"),
+            files=() if local else worker_artifacts(resources),
             pod_cidr=cluster["networking"]["podSubnet"] if declaration.get("networkPlugin") != "none" else None,
             service_cidr=cluster["networking"]["serviceSubnet"],
             drain_program=draining.program() if local else "",
             labels=labels,
-            host=kind or machine(local=local),
+            host=kind or default_host(local=local),
         )
     )
     if local:
         return text
-    profile = made(resources, PROFILE, "name")
-    launch_command = workers.command(engine.cluster, declaration["region"], zone, profile, resources)
+    profile = resource_output(resources, PROFILE, "name")
+    launch_command = workers.launch_command(engine.cluster, declaration["region"], zone, profile, resources)
     return text.replace("\n", f"\n# instance profile: {profile}\n# {launch_command}\n", 1)
 
 
-def token_for(zone: str, kubeconfig: str) -> str:
+def create_token(zone: str, kubeconfig: str) -> str:
     """Create a bootstrap token with kubeadm's default lifetime of one day."""
     return run("kubeadm", "token", "create", f"--description=a worker in {zone}", f"--kubeconfig={kubeconfig}").strip()
 
 
-def uploaded_for_workers(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
+def worker_artifacts(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
     """Return the artifacts in the stack's bucket that a worker's image lacks. Each key contains the file's sha256.
 
     Raises:
@@ -94,21 +94,27 @@ def uploaded_for_workers(resources: Sequence[Resource]) -> tuple[Artifact, ...]:
     """
     keys = [str(resource["outputs"]["key"]) for resource in resources if resource["type"] == OBJECT]
     key_parts = [key.split("/") for key in keys if key.startswith("artifacts/")]
-    names = [name for _, _, name in key_parts if name in FOR_WORKERS]
+    names = [name for _, _, name in key_parts if name in WORKER_ARTIFACT_PATHS]
     if len(names) > len(set(names)):
         raise RefusedError(
             "a Kubernetes upgrade has not reached the workers yet, and a kubelet must not be newer than the"
             " API server. Finish the upgrade first: `kube-ha upgrade` shows how"
         )
     return tuple(
-        Artifact(name=name, key=f"artifacts/{sha256}/{name}", sha256=sha256, path=FOR_WORKERS[name], executable=True)
+        Artifact(
+            name=name,
+            key=f"artifacts/{sha256}/{name}",
+            sha256=sha256,
+            path=WORKER_ARTIFACT_PATHS[name],
+            executable=True,
+        )
         for _, sha256, name in sorted(key_parts, key=lambda parts: parts[2])
-        if name in FOR_WORKERS
+        if name in WORKER_ARTIFACT_PATHS
     )
 
 
-def made(resources: Sequence[Resource], what: tuple[str, str], output: str) -> str:
-    kind, suffix = what
+def resource_output(resources: Sequence[Resource], selector: tuple[str, str], output: str) -> str:
+    kind, suffix = selector
     outputs = [
         resource["outputs"] for resource in resources if resource["type"] == kind and resource["urn"].endswith(suffix)
     ]
@@ -117,18 +123,19 @@ def made(resources: Sequence[Resource], what: tuple[str, str], output: str) -> s
     return str(outputs[0][output])
 
 
-def labels_of(zone: str, masters: dict[str, Any]) -> dict[str, str]:
+def labels_of(zone: str, control_plane_nodes: dict[str, Any]) -> dict[str, str]:
     """Return the region and zone labels for a Node in `zone`. Raise `RefusedError` if no control plane node is in that
     zone.
     """
     regions = {
-        node["metadata"]["labels"][ZONE_LABEL]: node["metadata"]["labels"][REGION_LABEL] for node in masters["items"]
+        node["metadata"]["labels"][ZONE_LABEL]: node["metadata"]["labels"][REGION_LABEL]
+        for node in control_plane_nodes["items"]
     }
     if zone not in regions:
         raise RefusedError(f"{zone!r} is not a zone of this stack. Expected one of {', '.join(sorted(regions))}")
     return {REGION_LABEL: regions[zone], ZONE_LABEL: zone}
 
 
-def machine(*, local: bool) -> Host:
+def default_host(*, local: bool) -> Host:
     """Return the usual kind of host. A local worker is a container on this host."""
     return host.container() if local else Host(container=False, cgroup_v1=False, swap=False)

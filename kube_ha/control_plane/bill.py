@@ -9,12 +9,12 @@ from typing import Self
 class Item:
     """A resource that is billed by the hour, whether or not it is used."""
 
-    what: str
+    description: str
     dollars: float | None
     """US dollars per month, or None if the price is unknown."""
 
     @classmethod
-    def of_machines(cls, kind: str, count: int, dollars: float | None, *, spot: bool) -> Self:
+    def for_machines(cls, kind: str, count: int, dollars: float | None, *, spot: bool) -> Self:
         """Return an item for machines of one type. Spot machines use the on-demand price as an upper limit."""
         return cls(f"{kind}: {count}{' (spot machines, so the price is an upper limit)' if spot else ''}", dollars)
 

@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 from kube_ha.components.registry import Cloud, Management
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import SnapshotPlan
 from kube_ha.control_plane.topology import Master, Member, Topology
 from kube_ha.node.health import AGENT_PORT, LOAD_BALANCER, READINESS_PATH, grace_period_seconds, shutdown_delay_seconds
@@ -26,8 +26,8 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
         "scenario": str(topology.scenario),
         "region": settings.region,
         "zones": list(topology.zones),
-        "masters": placed(topology.masters),
-        "members": placed(topology.members),
+        "masters": machine_placements(topology.masters),
+        "members": machine_placements(topology.members),
         "survives": list(topology.survives),
     }
     specific = managed(settings) if settings.control_plane is Management.MANAGED else self_managed(settings, topology)
@@ -39,12 +39,12 @@ def declaration(settings: Settings, topology: Topology, workers_version: str = "
 
 
 def managed(settings: Settings) -> dict[str, Any]:
-    plane = PLANES[settings.cloud][settings.scenario]
+    plane = MANAGED_PLANS[settings.cloud][settings.scenario]
     return {
         "kubernetesVersion": settings.managed_version or "the cloud's default",
         "tier": plane.tier,
         "agreement": plane.agreement.figure,
-        "endpoint": reach(settings),
+        "endpoint": api_access(settings),
         "nodes": {"type": settings.nodes.type or "the scenario's", "perZone": settings.nodes.per_zone},
     }
 
@@ -61,14 +61,14 @@ def self_managed(settings: Settings, topology: Topology) -> dict[str, Any]:
             "heartbeatMs": settings.etcd.heartbeat_ms,
             "electionMs": settings.etcd.election_ms,
         },
-        "loadBalancer": load_balancer(settings) if topology.load_balancer else of_the_team(settings),
+        "loadBalancer": load_balancer(settings) if topology.load_balancer else external_load_balancer(settings),
         "shutdownDelaySeconds": shutdown_delay_seconds(settings.cloud),
         "gracePeriodSeconds": grace_period_seconds(settings.cloud),
         "snapshots": snapshots(topology.snapshots),
     }
 
 
-def placed(machines: Sequence[Master | Member]) -> list[dict[str, str]]:
+def machine_placements(machines: Sequence[Master | Member]) -> list[dict[str, str]]:
     return [{"name": machine.name, "zone": machine.zone} for machine in machines]
 
 
@@ -76,7 +76,7 @@ def load_balancer(settings: Settings) -> dict[str, Any]:
     check = LOAD_BALANCER[settings.cloud]
     checked_by_agents = settings.load_balancer.probe is not None and settings.cloud is not Cloud.LOCAL
     return {
-        **reach(settings),
+        **api_access(settings),
         "healthCheck": {
             **({"protocol": "HTTP", "port": AGENT_PORT} if checked_by_agents else {"protocol": "HTTPS"}),
             "path": READINESS_PATH,
@@ -86,12 +86,12 @@ def load_balancer(settings: Settings) -> dict[str, Any]:
     }
 
 
-def of_the_team(settings: Settings) -> dict[str, Any] | None:
+def external_load_balancer(settings: Settings) -> dict[str, Any] | None:
     endpoint = settings.load_balancer.endpoint
     return None if endpoint is None else {"endpoint": endpoint}
 
 
-def reach(settings: Settings) -> dict[str, Any]:
+def api_access(settings: Settings) -> dict[str, Any]:
     cidrs = [str(cidr) for cidr in settings.load_balancer.cidrs]
     return {"public": settings.load_balancer.public, "cidrs": cidrs}
 

@@ -30,9 +30,9 @@ def discovery(url: str) -> str:
     return json.dumps(document)
 
 
-def keys(published: str) -> str:
+def keys(public_keys: str) -> str:
     """Return the JSON Web Key Set for concatenated PEM public keys."""
-    pems = [f"{text}{END}".strip() for text in published.split(END) if text.strip()]
+    pems = [f"{text}{END}".strip() for text in public_keys.split(END) if text.strip()]
     return json.dumps({"keys": [web_key(pem.encode()) for pem in pems]})
 
 
@@ -46,20 +46,26 @@ def web_key(pem: bytes) -> dict[str, str]:
     numbers: dict[str, Any]
     if isinstance(key, EllipticCurvePublicKey) and key.curve.name == "secp256r1":
         point, size = key.public_numbers(), key.key_size // 8
-        numbers = {"kty": "EC", "alg": "ES256", "crv": "P-256", "x": number(point.x, size), "y": number(point.y, size)}
+        numbers = {
+            "kty": "EC",
+            "alg": "ES256",
+            "crv": "P-256",
+            "x": encode_integer(point.x, size),
+            "y": encode_integer(point.y, size),
+        }
     elif isinstance(key, RSAPublicKey):
         pair = key.public_numbers()
-        numbers = {"kty": "RSA", "alg": "RS256", "n": number(pair.n), "e": number(pair.e)}
+        numbers = {"kty": "RSA", "alg": "RS256", "n": encode_integer(pair.n), "e": encode_integer(pair.e)}
     else:
         raise ValueError("unsupported service account key: expected a P-256 or RSA key")
     digest = hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
-    return {"use": "sig", "kid": encoded(digest), **numbers}
+    return {"use": "sig", "kid": base64url(digest), **numbers}
 
 
-def number(value: int, size: int = 0) -> str:
+def encode_integer(value: int, size: int = 0) -> str:
     """Encode an integer as RFC 7518 specifies. Curve coordinates are padded to `size` bytes."""
-    return encoded(value.to_bytes(size or (value.bit_length() + 7) // 8))
+    return base64url(value.to_bytes(size or (value.bit_length() + 7) // 8))
 
 
-def encoded(content: bytes) -> str:
+def base64url(content: bytes) -> str:
     return urlsafe_b64encode(content).rstrip(b"=").decode()

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 
-def render(name: str, server: str, authority: str | None, user: Mapping[str, Any]) -> str:
+def render(name: str, server: str, ca_data: str | None, user: Mapping[str, Any]) -> str:
     """Return the kubeconfig as JSON, which is also valid YAML.
 
     Args:
@@ -14,7 +14,7 @@ def render(name: str, server: str, authority: str | None, user: Mapping[str, Any
         ca_data: Base64 CA certificates that verify the API server, or None to use the system's CAs.
         user: Credentials, or the command that gets them.
     """
-    ca_fields = {"certificate-authority-data": authority} if authority else {}
+    ca_fields = {"certificate-authority-data": ca_data} if ca_data else {}
     document = {
         "apiVersion": "v1",
         "kind": "Config",

@@ -31,10 +31,10 @@ class Group:
 def groups(topology: Topology) -> Sequence[Group]:
     """Return one group per machine that runs etcd. With external etcd, all control plane nodes share one more group."""
     if not topology.external_etcd:
-        return [alone(Role.MASTER, master) for master in topology.masters]
+        return [single_machine_group(Role.MASTER, master) for master in topology.masters]
     masters = Group(name="masters", role=Role.MASTER, machines=topology.masters, durable=False)
-    return [*(alone(Role.MEMBER, member) for member in topology.members), masters]
+    return [*(single_machine_group(Role.MEMBER, member) for member in topology.members), masters]
 
 
-def alone(role: Role, machine: Master | Member) -> Group:
+def single_machine_group(role: Role, machine: Master | Member) -> Group:
     return Group(name=machine.name, role=role, machines=[machine], durable=True)

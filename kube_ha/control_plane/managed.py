@@ -1,7 +1,7 @@
 """The tier and SLA of each cloud's managed control plane, by scenario.
 
 docs/levers.md is generated from this module and from each cloud's availability settings
-(`components/<cloud>/managed/levers.py`).
+(`components/<cloud>/managed/availability_settings.py`).
 """
 
 import re
@@ -29,17 +29,17 @@ class Agreement:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Lever:
+class AvailabilitySetting:
     """Description of a cloud's availability setting, which each scenario enables or disables."""
 
-    worth: str
+    benefit: str
     """The failure or loss that the setting prevents."""
     cost: str
     """The cloud's billing unit. No price is given, because prices change and differ by region."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Plane:
+class ManagedPlan:
     """Properties of a managed control plane in one scenario."""
 
     tier: str
@@ -66,22 +66,22 @@ GKE_REGIONAL: Final = Agreement(figure="99.95 %", source="https://cloud.google.c
 
 ONE_ZONE: Final = ("any one zone",)
 
-PLANES: Final[Mapping[Cloud, Mapping[Scenario, Plane]]] = {
+MANAGED_PLANS: Final[Mapping[Cloud, Mapping[Scenario, ManagedPlan]]] = {
     Cloud.AWS: {
         # EKS has no single-zone control plane. It requires subnets in at least two zones.
-        Scenario.DEVELOPMENT: Plane(tier="standard", agreement=EKS_STANDARD, zones=2, survives=ONE_ZONE),
-        Scenario.PRODUCTION: Plane(tier="standard", agreement=EKS_STANDARD, zones=3, survives=ONE_ZONE),
-        Scenario.CRITICAL: Plane(tier="tier-xl", agreement=EKS_PROVISIONED, zones=3, survives=ONE_ZONE),
+        Scenario.DEVELOPMENT: ManagedPlan(tier="standard", agreement=EKS_STANDARD, zones=2, survives=ONE_ZONE),
+        Scenario.PRODUCTION: ManagedPlan(tier="standard", agreement=EKS_STANDARD, zones=3, survives=ONE_ZONE),
+        Scenario.CRITICAL: ManagedPlan(tier="tier-xl", agreement=EKS_PROVISIONED, zones=3, survives=ONE_ZONE),
     },
     Cloud.AZURE: {
-        Scenario.DEVELOPMENT: Plane(tier="Free", agreement=AKS_FREE, zones=1, survives=()),
-        Scenario.PRODUCTION: Plane(tier="Standard", agreement=AKS_STANDARD, zones=3, survives=ONE_ZONE),
-        Scenario.CRITICAL: Plane(tier="Standard", agreement=AKS_STANDARD, zones=3, survives=ONE_ZONE),
+        Scenario.DEVELOPMENT: ManagedPlan(tier="Free", agreement=AKS_FREE, zones=1, survives=()),
+        Scenario.PRODUCTION: ManagedPlan(tier="Standard", agreement=AKS_STANDARD, zones=3, survives=ONE_ZONE),
+        Scenario.CRITICAL: ManagedPlan(tier="Standard", agreement=AKS_STANDARD, zones=3, survives=ONE_ZONE),
     },
     Cloud.GCP: {
-        Scenario.DEVELOPMENT: Plane(tier="zonal", agreement=GKE_ZONAL, zones=1, survives=()),
-        Scenario.PRODUCTION: Plane(tier="regional", agreement=GKE_REGIONAL, zones=3, survives=ONE_ZONE),
-        Scenario.CRITICAL: Plane(tier="regional", agreement=GKE_REGIONAL, zones=3, survives=ONE_ZONE),
+        Scenario.DEVELOPMENT: ManagedPlan(tier="zonal", agreement=GKE_ZONAL, zones=1, survives=()),
+        Scenario.PRODUCTION: ManagedPlan(tier="regional", agreement=GKE_REGIONAL, zones=3, survives=ONE_ZONE),
+        Scenario.CRITICAL: ManagedPlan(tier="regional", agreement=GKE_REGIONAL, zones=3, survives=ONE_ZONE),
     },
 }
 

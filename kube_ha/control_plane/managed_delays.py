@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 import pulumi
 
 
-async def old_enough(since: datetime, seconds: int, what: str) -> None:
+async def wait_for_propagation(since: datetime, seconds: int, condition: str) -> None:
     """Wait until `seconds` have passed after `since`. In practice, only the update that created the resource waits."""
     remaining = seconds - (datetime.now(UTC) - since).total_seconds()
     if remaining > 0:
-        pulumi.log.info(f"waiting {remaining:.0f} s until {what}", ephemeral=True)
+        pulumi.log.info(f"waiting {remaining:.0f} s until {condition}", ephemeral=True)
         await asyncio.sleep(remaining)

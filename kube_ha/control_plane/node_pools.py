@@ -10,9 +10,9 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import TAINT
 
-LONGEST: Final = 12
+MAX_NAME_LENGTH: Final = 12
 """Maximum length of a node pool name. AKS has the lowest limit."""
-MARK: Final = 4
+HASH_LENGTH: Final = 4
 """Length of the hash suffix that distinguishes a pool from the pool that it replaces."""
 
 
@@ -34,7 +34,7 @@ class Taint:
         return f"{self.key}={self.value}:{self.effect}" if self.value else f"{self.key}:{self.effect}"
 
     @property
-    def shouted(self) -> str:
+    def upper_case_effect(self) -> str:
         """The effect in the format of EKS and GKE, such as `NO_SCHEDULE`."""
         return "".join(f"_{letter}" if letter.isupper() else letter for letter in self.effect)[1:].upper()
 
@@ -49,9 +49,9 @@ class NodePool:
     types: Sequence[str]
     """Machine types in order of preference. Empty if the group sets none and the choice depends on the region."""
     zones: Sequence[str]
-    fewest: int
-    most: int
-    scaled: bool
+    min_size: int
+    max_size: int
+    autoscaled: bool
     """Whether an autoscaler chooses the size between the minimum and the maximum."""
     spot: bool
     labels: Mapping[str, str]
@@ -60,7 +60,7 @@ class NodePool:
     @property
     def expected(self) -> int:
         """Number of nodes that a healthy pool must have. It is 0 for spot machines, which the cloud may reclaim."""
-        return 0 if self.spot else self.fewest
+        return 0 if self.spot else self.min_size
 
     @property
     def name(self) -> str:
@@ -68,7 +68,7 @@ class NodePool:
         replacement pool is created before the old pool is deleted.
         """
         properties = json.dumps([self.group, list(self.types), sorted(self.zones), self.spot])
-        return self.group[: LONGEST - MARK] + sha256(properties.encode()).hexdigest()[:MARK]
+        return self.group[: MAX_NAME_LENGTH - HASH_LENGTH] + sha256(properties.encode()).hexdigest()[:HASH_LENGTH]
 
 
 def node_pools(settings: Settings, *default: str) -> Iterator[NodePool]:
@@ -81,9 +81,9 @@ def node_pools(settings: Settings, *default: str) -> Iterator[NodePool]:
             setting=f"workers[{index}]",
             types=group.types or default,
             zones=zones,
-            fewest=min_size,
-            most=max_size,
-            scaled=group.min is not None,
+            min_size=min_size,
+            max_size=max_size,
+            autoscaled=group.min is not None,
             spot=group.spot,
             labels={GROUP_LABEL: group.name, **group.labels},
             taints=[Taint.read(taint) for taint in group.taints],

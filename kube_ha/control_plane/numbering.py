@@ -7,7 +7,9 @@ from ipaddress import IPv4Network
 from kube_ha.control_plane.topology import Master, Member
 
 
-def in_order(machines: Iterable[Master | Member], ranges: Mapping[str, IPv4Network], first: int = 0) -> dict[str, str]:
+def assign_addresses(
+    machines: Iterable[Master | Member], ranges: Mapping[str, IPv4Network], first: int = 0
+) -> dict[str, str]:
     """Return a map from machine name to address. In each zone, addresses start at index `first` of the zone's range."""
     assigned: Counter[str] = Counter()
     addresses = {}

@@ -15,15 +15,15 @@ PATH: Final = "/opt/kube-ha/probe"
 LIMIT_KIB: Final = 64
 
 
-def artifacts(named: str | None) -> Sequence[Artifact]:
+def artifacts(script_path: str | None) -> Sequence[Artifact]:
     """Return the script as an artifact for control plane nodes, or nothing if no script is set.
 
     Raises:
         SettingsError: The script does not exist or cannot run on a machine.
     """
-    if named is None:
+    if script_path is None:
         return ()
-    content = read(Path(named).expanduser())
+    content = read(Path(script_path).expanduser())
     digest = hashlib.sha256(content).hexdigest()
     copy = cache.root() / "agent" / f"probe-{digest[:16]}"
     copy.parent.mkdir(parents=True, exist_ok=True)
@@ -45,21 +45,21 @@ def read(file: Path) -> bytes:
     """Return the script with Unix line endings and no byte order mark. Raise `SettingsError` if it is invalid."""
     try:
         if file.stat().st_size > LIMIT_KIB * 1024:
-            raise refused(file, f"the file is larger than {LIMIT_KIB} KiB")
+            raise probe_error(file, f"the file is larger than {LIMIT_KIB} KiB")
         text = file.read_bytes().decode("utf-8-sig").replace("\r\n", "\n")
     except OSError as error:
-        raise refused(file, f"{error.strerror}; relative paths start at {Path.cwd()}") from None
+        raise probe_error(file, f"{error.strerror}; relative paths start at {Path.cwd()}") from None
     except UnicodeDecodeError:
-        raise refused(file, "the file is not UTF-8 text") from None
+        raise probe_error(file, "the file is not UTF-8 text") from None
     if "\n" not in text:
         text = text.replace("\r", "\n")
     for number, line in enumerate(text.split("\n"), start=1):
         if "\N{NO-BREAK SPACE}" in line and not line.lstrip().startswith("# "):
-            raise refused(file, f"line {number} has a no-break space; replace it with a normal space")
+            raise probe_error(file, f"line {number} has a no-break space; replace it with a normal space")
     if not text.startswith("#!"):
-        raise refused(file, "the script must start with an interpreter line, such as #!/bin/sh")
+        raise probe_error(file, "the script must start with an interpreter line, such as #!/bin/sh")
     return text.encode()
 
 
-def refused(file: Path, why: str) -> SettingsError:
-    return SettingsError(f"kube-ha:loadBalancer.probe: got {str(file)!r}; {why}.")
+def probe_error(file: Path, reason: str) -> SettingsError:
+    return SettingsError(f"kube-ha:loadBalancer.probe: got {str(file)!r}; {reason}.")

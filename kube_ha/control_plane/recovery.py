@@ -49,8 +49,8 @@ def parse(text: str | None) -> Mapping[str, Mapping[str, str]]:
             f"recovery keys: {', '.join(missing)} missing. Export the keys again with `kube-ha recovery-keys`"
         )
     keys = {name: {field: str(document[name][field]) for field in fields} for name, fields in FIELDS.items()}
-    keys[ENCRYPTION] |= encryption.earlier(document[ENCRYPTION])
-    if keys[ENCRYPTION]["key"] not in encryption.named(keys[ENCRYPTION]).values():
+    keys[ENCRYPTION] |= encryption.numbered_keys(document[ENCRYPTION])
+    if keys[ENCRYPTION]["key"] not in encryption.keys_by_name(keys[ENCRYPTION]).values():
         raise RecoveryKeysError(f"recovery keys: {ENCRYPTION}.key does not match any of the listed key generations")
     return keys
 

@@ -42,7 +42,7 @@ ADD_ONS: Final[Mapping[Cloud, tuple[AddOn, ...]]] = {
 offline.
 
 CoreDNS on EKS is spread by its add-on configuration (`components/aws/managed/add_ons.py`). kube-dns on GKE is omitted,
-because multi-zone clusters use Cloud DNS (`components/gcp/managed/levers.py`).
+because multi-zone clusters use Cloud DNS (`components/gcp/managed/availability_settings.py`).
 """
 
 
@@ -76,7 +76,7 @@ def manifests(cloud: Cloud, zones: int) -> list[Object]:
     for add_on in ADD_ONS[cloud]:
         objects.append(deployment(add_on))
         if add_on.budget:
-            objects.append(budget(add_on))
+            objects.append(disruption_budget(add_on))
     return objects
 
 
@@ -94,7 +94,7 @@ def deployment(add_on: AddOn) -> Object:
     }
 
 
-def budget(add_on: AddOn) -> Object:
+def disruption_budget(add_on: AddOn) -> Object:
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",

@@ -11,7 +11,7 @@ from kube_ha.node.kubernetes import ebs
 from kube_ha.node.kubernetes.storage_class import default
 
 NAME: Final = ebs.STORAGE_CLASS
-GOOGLES: Final = ("standard", "standard-rwo")
+GKE_BUILT_IN: Final = ("standard", "standard-rwo")
 """StorageClasses that GKE creates. One of them is marked as the default."""
 
 

@@ -6,10 +6,10 @@ from typing import Final
 from kube_ha.components.platform_spec import Tagging
 from kube_ha.components.registry import CLOUDS, Cloud
 
-OURS: Final = "kube-ha"
+RESERVED_PREFIX: Final = "kube-ha"
 """Prefix of kube-ha's own tag keys. Machines and policies use these tags to find a cluster's resources."""
 
-MOST: Final = 40
+MAX_TAGS: Final = 40
 """Maximum number of user tags. AWS and Azure allow 50 and Google Cloud 64, and kube-ha adds up to 10."""
 
 
@@ -18,11 +18,11 @@ TAGGING: Final[Mapping[Cloud, Tagging]] = {cloud: spec.tagging for cloud, spec i
 
 def check(cloud: Cloud, tags: Mapping[str, str]) -> None:
     """Raise ValueError if the cloud would reject the tags, or if a key has the reserved prefix."""
-    if len(tags) > MOST:
-        raise ValueError(f"tags: got {len(tags)}; accepted: up to {MOST}")
+    if len(tags) > MAX_TAGS:
+        raise ValueError(f"tags: got {len(tags)}; accepted: up to {MAX_TAGS}")
     rules = TAGGING[cloud]
     for key, value in tags.items():
-        if key.startswith(OURS):
-            raise ValueError(f"tags: got {key}: {value}; keys that start with {OURS} are reserved")
+        if key.startswith(RESERVED_PREFIX):
+            raise ValueError(f"tags: got {key}: {value}; keys that start with {RESERVED_PREFIX} are reserved")
         if not (rules.key.fullmatch(key) and rules.value.fullmatch(value)):
             raise ValueError(f"tags: got {key}: {value}; {rules.accepted}")

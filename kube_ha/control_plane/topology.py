@@ -136,11 +136,11 @@ def plan(
         load_balancer=shape.load_balancer,
         snapshots=shape.snapshots,
     )
-    check_promises(topology)
+    check_invariants(topology)
     return topology
 
 
-def managed(scenario: Scenario, zones: Sequence[str], least: int, survives: tuple[str, ...]) -> Topology:
+def managed(scenario: Scenario, zones: Sequence[str], min_zones: int, survives: tuple[str, ...]) -> Topology:
     """Return the topology of a managed control plane, which has no machines in the stack.
 
     Args:
@@ -151,7 +151,7 @@ def managed(scenario: Scenario, zones: Sequence[str], least: int, survives: tupl
     Raises:
         TopologyError: There are too few zones, or a zone is listed twice.
     """
-    check_zones(scenario, zones, least)
+    check_zones(scenario, zones, min_zones)
     return Topology(
         scenario=scenario,
         zones=tuple(zones),
@@ -216,7 +216,7 @@ def check_masters(scenario: Scenario, count: int, zones: Sequence[str]) -> None:
         )
 
 
-def check_promises(topology: Topology) -> None:
+def check_invariants(topology: Topology) -> None:
     """Check the availability invariants, as a safeguard in case the checks of the counts miss a case."""
     per_zone = Counter(member.zone for member in topology.members)
     if len(topology.zones) >= 3:

@@ -11,12 +11,12 @@ from kube_ha.settings.stack import Settings
 from kube_ha.settings.workers import WorkerGroup
 
 
-def described(
+def worker_config(
     settings: Settings,
     group: WorkerGroup,
     *,
     endpoint: str,
-    authority: bytes,
+    ca_certificate: bytes,
     host: Host,
     secret: str,
     bucket: str = "",
@@ -41,7 +41,7 @@ def described(
         secret=secret,
         bucket=bucket,
         files=tuple(files),
-        authority_hash=public_key_hash(authority),
+        authority_hash=public_key_hash(ca_certificate),
         pod_cidr=None if settings.network_plugin is NetworkPlugin.NONE else str(settings.network.pod_cidr),
         service_cidr=str(settings.network.service_cidr),
         drain_program=drain_program,

@@ -12,15 +12,15 @@ from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict
 
-from kube_ha.drills import usual
+from kube_ha.drills import kubeadm_reference
 from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers import haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd import etcd
 
-FOLDER: Final = usual.CHECK_FILE.rsplit("/", 1)[0]
+FOLDER: Final = kubeadm_reference.CHECK_FILE.rsplit("/", 1)[0]
 """Directory for changed files. Like the overrides, it is not persistent, so a replaced machine is unaltered."""
-OVERRIDES: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
+DROP_IN_PATTERN: Final = "/run/systemd/system/*.d/kube-ha-drill.conf"
 """Glob pattern of the systemd drop-ins that drills create. They last until the machine stops."""
 
 
@@ -48,7 +48,7 @@ class Alteration(BaseModel):
     """Whether API servers connect to all etcd members directly instead of using the local etcd proxy."""
 
 
-USUAL: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
+KUBEADM_REFERENCE: Final = Alteration(balancer=Balancer.USUAL, every_member=True)
 """The reference setup: load balancers as in the kubeadm documentation, and all members in --etcd-servers."""
 
 
@@ -57,7 +57,7 @@ class Override:
     """A replacement configuration file for a systemd unit."""
 
     unit: str
-    ours: str
+    original_path: str
     """Path of the unit's normal configuration file."""
     content: str
     """Content of the replacement file."""
@@ -68,7 +68,7 @@ class Override:
 
     @property
     def drop_in(self) -> str:
-        return OVERRIDES.replace("*", self.unit)
+        return DROP_IN_PATTERN.replace("*", self.unit)
 
 
 def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], str]) -> Iterator[Override]:
@@ -79,14 +79,14 @@ def overrides(alteration: Alteration, machine: Machine, read: Callable[[str], st
     if machine.role is not Role.BALANCER or alteration.balancer is Balancer.OURS:
         return
     if alteration.balancer is Balancer.USUAL:
-        yield Override(haproxy.UNIT, haproxy.CONFIGURATION, usual.haproxy(machine))
-        yield Override(keepalived.UNIT, keepalived.CONFIGURATION, usual.keepalived(machine))
+        yield Override(haproxy.UNIT, haproxy.CONFIGURATION, kubeadm_reference.haproxy(machine))
+        yield Override(keepalived.UNIT, keepalived.CONFIGURATION, kubeadm_reference.keepalived(machine))
     else:
-        change = {Balancer.TCP_CHECK: port_checked, Balancer.ONE_MASTER: first_only}[alteration.balancer]
+        change = {Balancer.TCP_CHECK: with_tcp_check, Balancer.ONE_MASTER: with_first_server_only}[alteration.balancer]
         yield Override(haproxy.UNIT, haproxy.CONFIGURATION, change(haproxy.render(machine)))
 
 
-def port_checked(configuration: str) -> str:
+def with_tcp_check(configuration: str) -> str:
     """Return the HAProxy configuration with a TCP health check instead of the HTTP check."""
     lines = [
         line for line in configuration.splitlines() if not line.strip().startswith(("option httpchk", "http-check"))
@@ -94,7 +94,7 @@ def port_checked(configuration: str) -> str:
     return "\n".join(lines).replace(" check-ssl verify none", "") + "\n"
 
 
-def first_only(configuration: str) -> str:
+def with_first_server_only(configuration: str) -> str:
     """Return the HAProxy configuration with only the first checked server and the first unchecked server."""
     seen: set[bool] = set()
     lines = []
@@ -111,11 +111,11 @@ def first_only(configuration: str) -> str:
 def drop_in(unit: str, override: Override) -> str:
     """Return a drop-in that starts a unit with the replacement file. `unit` is the text of the unit file."""
     command = re.search(r"^ExecStart=(.*)$", unit.replace("\\\n", ""), re.MULTILINE)
-    if command is None or override.ours not in command[1]:
-        raise ValueError(f"ExecStart of {override.unit} does not refer to {override.ours}:\n{unit}")
-    return f"[Service]\nExecStart=\nExecStart={command[1].replace(override.ours, override.path)}\n"
+    if command is None or override.original_path not in command[1]:
+        raise ValueError(f"ExecStart of {override.unit} does not refer to {override.original_path}:\n{unit}")
+    return f"[Service]\nExecStart=\nExecStart={command[1].replace(override.original_path, override.path)}\n"
 
 
-def members(machine: Machine) -> str:
+def etcd_servers(machine: Machine) -> str:
     """Return the client URLs of all etcd members, formatted for --etcd-servers."""
     return ",".join(etcd.client_url(member.address) for member in machine.etcd.members)

@@ -14,11 +14,11 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from kube_ha.drills.api import Api, ApiError
-from kube_ha.drills.cluster import PATIENCE, Cluster, UnhealthyError, get, ready
-from kube_ha.drills.fault import entry
+from kube_ha.drills.cluster import HEALTH_TIMEOUT, Cluster, UnhealthyError, http_get, ready_node_names
+from kube_ha.drills.fault import entry_node
 from kube_ha.drills.probe import HEALTH, LABEL, NAMESPACE
 from kube_ha.drills.registers import CONFIGMAPS
-from kube_ha.waiting import remaining
+from kube_ha.waiting import wait_until_empty
 
 NAME: Final = "application"
 LABELS: Final = {LABEL: NAME}
@@ -29,7 +29,7 @@ COREFILE: Final = f""".:1053 {{
     }}
 }}
 """
-DNS: Final = "/apis/apps/v1/namespaces/kube-system/deployments/coredns"
+COREDNS_DEPLOYMENT: Final = "/apis/apps/v1/namespaces/kube-system/deployments/coredns"
 COLLECTIONS: Final = {
     "ConfigMap": CONFIGMAPS,
     "Deployment": f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments",
@@ -40,7 +40,7 @@ PODS: Final = f"/api/v1/namespaces/{NAMESPACE}/pods"
 START_SECONDS: Final = 120.0
 """Startup timeout. It includes time to pull the image."""
 POLL_SECONDS: Final = 0.5
-SETTLED: Final = 20
+REQUIRED_SUCCESSES: Final = 20
 """Consecutive successful responses that show that kube-proxy routes to the new pods and no old ones."""
 
 
@@ -52,7 +52,7 @@ class Application:
     port: int
 
 
-NOWHERE: Final = Application("", 0)
+NOT_DEPLOYED: Final = Application("", 0)
 """Placeholder for an application that is not deployed."""
 
 
@@ -102,7 +102,7 @@ def objects(image: str, pods: int) -> list[dict[str, Any]]:
 
 
 @contextmanager
-def deployed(cluster: Cluster, tell: Callable[[str], None]) -> Iterator[Application]:
+def deployed(cluster: Cluster, log: Callable[[str], None]) -> Iterator[Application]:
     """Deploy the application for the duration of the block.
 
     Raises:
@@ -110,13 +110,13 @@ def deployed(cluster: Cluster, tell: Callable[[str], None]) -> Iterator[Applicat
         ApiError: The API rejected an object.
     """
     remove(cluster.api)
-    tell("deploying the test application with one pod per worker")
+    log("deploying the test application with one pod per worker")
     try:
-        image = cluster.api.call("GET", DNS)["spec"]["template"]["spec"]["containers"][0]["image"]
-        for manifest in objects(image, len(cluster.of("worker"))):
+        image = cluster.api.call("GET", COREDNS_DEPLOYMENT)["spec"]["template"]["spec"]["containers"][0]["image"]
+        for manifest in objects(image, len(cluster.with_role("worker"))):
             created = cluster.api.call("POST", COLLECTIONS[manifest["kind"]], manifest)
-        application = Application(entry(cluster.machines).address, created["spec"]["ports"][0]["nodePort"])
-        _await(cluster, application)
+        application = Application(entry_node(cluster.machines).address, created["spec"]["ports"][0]["nodePort"])
+        _wait_until_ready(cluster, application)
         yield application
     finally:
         remove(cluster.api)
@@ -132,38 +132,38 @@ def remove(api: Api) -> None:
                 raise
 
 
-def missing(cluster: Cluster) -> list[str]:
+def health_problems(cluster: Cluster) -> list[str]:
     """Return descriptions of the unhealthy workers and application pods."""
-    workers = cluster.of("worker")
+    workers = cluster.with_role("worker")
     try:
-        ready_nodes = ready(cluster.api.call("GET", "/api/v1/nodes")["items"])
+        ready_nodes = ready_node_names(cluster.api.call("GET", "/api/v1/nodes")["items"])
         pods = cluster.api.call("GET", f"{PODS}?labelSelector={LABEL}%3D{NAME}")["items"]
     except ApiError as error:
         return [f"the API endpoint does not respond: {error}"]
     running = [pod["metadata"]["name"] for pod in pods if "deletionTimestamp" not in pod["metadata"]]
     with ThreadPoolExecutor(max_workers=len(running) + 1) as pool:
         # Query each pod directly, because the API reports stale status for pods on a failed node.
-        responding = sum(pool.map(lambda name: _answers(cluster.api, name), running))
+        responding = sum(pool.map(lambda name: _pod_responds(cluster.api, name), running))
     problems = [f"node {worker.name} is not Ready" for worker in workers if worker.name not in ready_nodes]
     if responding < len(workers):
         problems.append(f"only {responding} of {len(workers)} application pods respond")
     return problems
 
 
-def _answers(api: Api, pod: str) -> bool:
+def _pod_responds(api: Api, pod: str) -> bool:
     try:
-        api.call("GET", f"{PODS}/{pod}:{PORT}/proxy{HEALTH}", timeout=PATIENCE)
+        api.call("GET", f"{PODS}/{pod}:{PORT}/proxy{HEALTH}", timeout=HEALTH_TIMEOUT)
     except ApiError:
         return False
     return True
 
 
-def _await(cluster: Cluster, application: Application) -> None:
+def _wait_until_ready(cluster: Cluster, application: Application) -> None:
     deadline, successes = time.monotonic() + START_SECONDS, 0
-    if problems := remaining(lambda: missing(cluster), START_SECONDS, POLL_SECONDS):
+    if problems := wait_until_empty(lambda: health_problems(cluster), START_SECONDS, POLL_SECONDS):
         raise UnhealthyError(f"the test application did not start within {START_SECONDS:g} s: {problems[0]}")
-    while successes < SETTLED:
-        response = get(application.address, application.port, HEALTH)
+    while successes < REQUIRED_SUCCESSES:
+        response = http_get(application.address, application.port, HEALTH)
         successes = successes + 1 if response and response.status == http.client.OK else 0
         if time.monotonic() > deadline:
             raise UnhealthyError(

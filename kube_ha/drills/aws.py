@@ -18,19 +18,19 @@ from botocore.exceptions import BotoCoreError, ClientError
 from kube_ha.drills import aws_cut, kubeconfig
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.aws_cut import DRILL_TAG, tags
-from kube_ha.drills.conditions import program
-from kube_ha.drills.fault import Aim, Cut, Define, Drain, Inject, Kill, Machine, PowerOff, Roll
+from kube_ha.drills.conditions import user_data_hash
+from kube_ha.drills.fault import Cut, Define, Drain, Inject, Kill, Machine, PowerOff, Roll, TargetSelector
 from kube_ha.drills.injector import InjectionError
 from kube_ha.node.agent.clouds.aws import CLUSTER_TAG, MACHINE_TAG
 from kube_ha.node.agent.clouds.aws_routes import filters, node_address
 
 ROLE_TAG: Final = "kube-ha:role"
-THERE: Final = ("pending", "running", "stopping", "stopped")
-ZONES: Final = frozenset({Aim.ZONE_OF_LEADER, Aim.ZONE_OF_BALANCER})
+EXISTING_STATES: Final = ("pending", "running", "stopping", "stopped")
+ZONE_TARGETS: Final = frozenset({TargetSelector.ZONE_OF_LEADER, TargetSelector.ZONE_OF_BALANCER})
 STOP_SECONDS: Final = 600.0
 """Time to wait for an instance to stop before it can be started. An unresponsive instance takes minutes."""
 POLL_SECONDS: Final = 2.0
-NOT_NOW: Final = frozenset({"IncorrectInstanceState", "InvalidInstanceID.NotFound"})
+NOT_STARTABLE_ERRORS: Final = frozenset({"IncorrectInstanceState", "InvalidInstanceID.NotFound"})
 """Error codes for an instance that is still stopping, or that its Auto Scaling group is replacing."""
 
 
@@ -41,10 +41,10 @@ def connect(region: str, cluster: str, config: Path) -> "AwsInjector":
         DrillError: The kubeconfig, which is needed to look up node names, is invalid.
     """
     api = Api(kubeconfig.load(config))
-    return AwsInjector(boto3.client("ec2", region_name=region), cluster, lambda: nodes(api))
+    return AwsInjector(boto3.client("ec2", region_name=region), cluster, lambda: node_names_by_address(api))
 
 
-def nodes(api: Api) -> Mapping[str, str]:
+def node_names_by_address(api: Api) -> Mapping[str, str]:
     """Return node names by internal IP address. Raise InjectionError if the request fails."""
     try:
         items = api.call("GET", "/api/v1/nodes")["items"]
@@ -65,18 +65,18 @@ class AwsInjector:
     recovery_seconds = 900.0
     probe_pace = 1.0
 
-    def __init__(self, ec2: Any, cluster: str, named: Callable[[], Mapping[str, str]]) -> None:
-        self._ec2, self._cluster, self._named = ec2, cluster, named
+    def __init__(self, ec2: Any, cluster: str, node_names: Callable[[], Mapping[str, str]]) -> None:
+        self._ec2, self._cluster, self._node_names = ec2, cluster, node_names
         self._instances: dict[str, str] = {}
         """Instance IDs by machine name."""
 
     def machines(self) -> Sequence[Machine]:
-        instances = sorted(self._described(), key=lambda instance: str(instance["LaunchTime"]))
+        instances = sorted(self._describe_instances(), key=lambda instance: str(instance["LaunchTime"]))
         if not instances:
             raise InjectionError(
-                f"no instance has the tag {CLUSTER_TAG}={self._cluster}. Clusters found: {self._seen()}"
+                f"no instance has the tag {CLUSTER_TAG}={self._cluster}. Clusters found: {self._known_clusters()}"
             )
-        node_names = self._named()
+        node_names = self._node_names()
         names = {instance["InstanceId"]: self._name(instance, node_names) for instance in instances}
         # During a replacement, a machine briefly has two instances. Use the newer instance.
         by_name = {names[instance["InstanceId"]]: instance for instance in instances}
@@ -85,12 +85,12 @@ class AwsInjector:
         return [_machine(name, instance, "member" if external else "master") for name, instance in by_name.items()]
 
     def program(self) -> str:
-        with _explained("read the user data of the instances"):
+        with _as_injection_error("read the user data of the instances"):
             responses = [
                 self._ec2.describe_instance_attribute(InstanceId=instance["InstanceId"], Attribute="userData")
-                for instance in self._described()
+                for instance in self._describe_instances()
             ]
-        return program(b64decode(response["UserData"].get("Value", "")).decode() for response in responses)
+        return user_data_hash(b64decode(response["UserData"].get("Value", "")).decode() for response in responses)
 
     def incarnation(self, machine: str) -> str:
         # During a replacement, some instances may have no name yet.
@@ -98,11 +98,11 @@ class AwsInjector:
             self.machines()
         return self._instances.get(machine, "")
 
-    def unable(self, step: Inject) -> str | None:
+    def unsupported_reason(self, step: Inject) -> str | None:
         match step:
             case Kill() | PowerOff() | Roll() | Drain() | Define():
                 return None
-            case Cut(how="silent", target=target) if target in ZONES:
+            case Cut(how="silent", target=target) if target in ZONE_TARGETS:
                 return None
             case Cut():
                 return (
@@ -114,77 +114,77 @@ class AwsInjector:
 
     def kill(self, machine: str) -> None:
         """Stop the instance without an OS shutdown, so that unsynced data is lost."""
-        self._stop(machine, at_once=True)
+        self._stop(machine, skip_shutdown=True)
 
     def power_off(self, machine: str) -> None:
-        self._stop(machine, at_once=False)
+        self._stop(machine, skip_shutdown=False)
 
     def cut(self, target: str, how: str) -> None:
         if how != "silent":
             raise InjectionError(f"cannot cut {target} ({how}): a network ACL supports only silent cuts")
-        with _explained(f"cut {target}"):
+        with _as_injection_error(f"cut {target}"):
             aws_cut.cut(self._ec2, self._cluster, target)
 
     def signal(self, machine: str, program: str, signal: str) -> None:
-        raise self._impossible(f"SIG{signal} to {program}", machine)
+        raise self._unsupported(f"SIG{signal} to {program}", machine)
 
     def wipe(self, machine: str) -> None:
-        raise self._impossible("wipe", machine)
+        raise self._unsupported("wipe", machine)
 
     def fill(self, machine: str) -> None:
-        raise self._impossible("fill", machine)
+        raise self._unsupported("fill", machine)
 
     def slow(self, machine: str, what: str) -> None:
-        raise self._impossible(f"slow {what}", machine)
+        raise self._unsupported(f"slow {what}", machine)
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
-        raise self._impossible(" ".join(command), machine)
+        raise self._unsupported(" ".join(command), machine)
 
     def heal(self) -> None:
         """Remove network cuts, and restart the stopped instances that their groups have not replaced yet."""
-        with _explained(f"revert the faults in {self._cluster}"):
+        with _as_injection_error(f"revert the faults in {self._cluster}"):
             aws_cut.heal(self._ec2, self._cluster)
-            self._start_again()
+            self._restart_stopped()
 
-    def _stop(self, machine: str, *, at_once: bool) -> None:
+    def _stop(self, machine: str, *, skip_shutdown: bool) -> None:
         if machine not in self._instances:
             raise InjectionError(
                 f"machine {machine} not found in cluster {self._cluster}. Expected one of:"
                 f" {', '.join(self._instances)}."
             )
         instance = self._instances[machine]
-        with _explained(f"stop {machine}"):
+        with _as_injection_error(f"stop {machine}"):
             self._ec2.create_tags(Resources=[instance], Tags=[{"Key": DRILL_TAG, "Value": self._cluster}])
-            self._ec2.stop_instances(InstanceIds=[instance], SkipOsShutdown=at_once)
+            self._ec2.stop_instances(InstanceIds=[instance], SkipOsShutdown=skip_shutdown)
 
-    def _start_again(self) -> None:
+    def _restart_stopped(self) -> None:
         deadline = time.monotonic() + STOP_SECONDS
-        while stopped := self._described(**{f"tag:{DRILL_TAG}": self._cluster}):
-            waiting = [instance["InstanceId"] for instance in stopped if not self._started(instance)]
+        while stopped := self._describe_instances(**{f"tag:{DRILL_TAG}": self._cluster}):
+            waiting = [instance["InstanceId"] for instance in stopped if not self._try_start(instance)]
             if waiting and time.monotonic() > deadline:
                 raise InjectionError(
                     f"instances were neither terminated nor restarted within {STOP_SECONDS:g} s: {', '.join(waiting)}"
                 )
             time.sleep(POLL_SECONDS if waiting else 0)
 
-    def _started(self, instance: Mapping[str, Any]) -> bool:
+    def _try_start(self, instance: Mapping[str, Any]) -> bool:
         """Start a stopped instance and remove its drill tag. Return False if it is still stopping or terminating."""
         instance_id = instance["InstanceId"]
         try:
             self._ec2.start_instances(InstanceIds=[instance_id])
         except ClientError as error:
-            if error.response["Error"]["Code"] not in NOT_NOW:
+            if error.response["Error"]["Code"] not in NOT_STARTABLE_ERRORS:
                 raise
             return False
         self._ec2.delete_tags(Resources=[instance_id], Tags=[{"Key": DRILL_TAG}])
         return True
 
-    def _described(self, **more: str) -> list[dict[str, Any]]:
+    def _describe_instances(self, **extra_filters: str) -> list[dict[str, Any]]:
         """Return the cluster's instances, except terminated and terminating instances."""
-        tag_filters = filters({f"tag:{CLUSTER_TAG}": self._cluster, **more})
-        states = {"Name": "instance-state-name", "Values": list(THERE)}
+        tag_filters = filters({f"tag:{CLUSTER_TAG}": self._cluster, **extra_filters})
+        states = {"Name": "instance-state-name", "Values": list(EXISTING_STATES)}
         roles = {"Name": "tag-key", "Values": [ROLE_TAG]}
-        with _explained(f"list the instances of {self._cluster}"):
+        with _as_injection_error(f"list the instances of {self._cluster}"):
             pages = self._ec2.get_paginator("describe_instances").paginate(Filters=[*tag_filters, states, roles])
             return [
                 instance
@@ -193,10 +193,10 @@ class AwsInjector:
                 for instance in reservation["Instances"]
             ]
 
-    def _name(self, instance: Mapping[str, Any], named: Mapping[str, str]) -> str:
+    def _name(self, instance: Mapping[str, Any], node_names: Mapping[str, str]) -> str:
         address = node_address(instance["NetworkInterfaces"][0])
-        tagged_name, node = tags(instance).get(MACHINE_TAG), named.get(address)
-        if tagged_name and tagged_name in named.values() and node != tagged_name:
+        tagged_name, node = tags(instance).get(MACHINE_TAG), node_names.get(address)
+        if tagged_name and tagged_name in node_names.values() and node != tagged_name:
             raise InjectionError(
                 f"Node {tagged_name} does not have the address of instance {tagged_name} ({address})."
                 " The kubeconfig is for another cluster."
@@ -207,7 +207,7 @@ class AwsInjector:
             )
         return name
 
-    def _seen(self) -> str:
+    def _known_clusters(self) -> str:
         reservations = self._ec2.describe_instances(Filters=[{"Name": "tag-key", "Values": [CLUSTER_TAG]}])[
             "Reservations"
         ]
@@ -216,19 +216,19 @@ class AwsInjector:
         }
         return ", ".join(sorted(clusters)) or "none"
 
-    def _impossible(self, what: str, machine: str) -> InjectionError:
-        return InjectionError(f"cannot run '{what}' on {machine}: the EC2 API cannot run commands on machines")
+    def _unsupported(self, action: str, machine: str) -> InjectionError:
+        return InjectionError(f"cannot run '{action}' on {machine}: the EC2 API cannot run commands on machines")
 
 
-def _machine(name: str, instance: Mapping[str, Any], carriers: str) -> Machine:
+def _machine(name: str, instance: Mapping[str, Any], etcd_role: str) -> Machine:
     role = tags(instance)[ROLE_TAG]
     address = node_address(instance["NetworkInterfaces"][0])
-    return Machine(name, role, instance["Placement"]["AvailabilityZone"], address, member=role == carriers)
+    return Machine(name, role, instance["Placement"]["AvailabilityZone"], address, member=role == etcd_role)
 
 
 @contextmanager
-def _explained(what: str) -> Iterator[None]:
+def _as_injection_error(action: str) -> Iterator[None]:
     try:
         yield
     except (ClientError, BotoCoreError) as error:
-        raise InjectionError(f"cannot {what}: {error}") from error
+        raise InjectionError(f"cannot {action}: {error}") from error

@@ -13,7 +13,7 @@ from kube_ha.node.agent.clouds.aws_routes import filters
 
 DRILL_TAG: Final = "kube-ha:drill"
 """Tag on resources that a drill changed or created. The value is the cluster name."""
-WAS_TAG: Final = "kube-ha:drill-was/"
+PREVIOUS_ACL_TAG: Final = "kube-ha:drill-was/"
 """Tag prefix, followed by a subnet ID. The value is the subnet's previous network ACL."""
 
 
@@ -23,7 +23,7 @@ def cut(ec2: Any, cluster: str, zone: str) -> None:
     Raises:
         InjectionError: The cluster has no subnet in the zone, or a zone is already cut off.
     """
-    if _cuts(ec2, cluster):
+    if _drill_acls(ec2, cluster):
         raise InjectionError(f"cannot cut {zone}: a zone of {cluster} is already cut off. Heal it first")
     subnets = ec2.describe_subnets(Filters=filters({f"tag:{CLUSTER_TAG}": cluster, "availability-zone": zone}))
     subnet_ids = [subnet["SubnetId"] for subnet in subnets["Subnets"]]
@@ -42,7 +42,7 @@ def cut(ec2: Any, cluster: str, zone: str) -> None:
         if association["SubnetId"] in subnet_ids
     ]
     acl_tags = {DRILL_TAG: cluster} | {
-        f"{WAS_TAG}{association['SubnetId']}": association["NetworkAclId"] for association in associations
+        f"{PREVIOUS_ACL_TAG}{association['SubnetId']}": association["NetworkAclId"] for association in associations
     }
     tag_specifications = [
         {"ResourceType": "network-acl", "Tags": [{"Key": key, "Value": value} for key, value in acl_tags.items()]}
@@ -52,24 +52,24 @@ def cut(ec2: Any, cluster: str, zone: str) -> None:
         "NetworkAcl"
     ]
     for association in associations:
-        _give(ec2, association, deny_all["NetworkAclId"])
+        _attach_acl(ec2, association, deny_all["NetworkAclId"])
 
 
 def heal(ec2: Any, cluster: str) -> None:
     """Restore each subnet's previous network ACL and delete the drill's ACL."""
-    for acl in _cuts(ec2, cluster):
+    for acl in _drill_acls(ec2, cluster):
         for association in acl["Associations"]:
-            _give(ec2, association, tags(acl)[f"{WAS_TAG}{association['SubnetId']}"])
+            _attach_acl(ec2, association, tags(acl)[f"{PREVIOUS_ACL_TAG}{association['SubnetId']}"])
         ec2.delete_network_acl(NetworkAclId=acl["NetworkAclId"])
 
 
-def tags(thing: Mapping[str, Any]) -> dict[str, str]:
-    return {tag["Key"]: tag["Value"] for tag in thing.get("Tags", ())}
+def tags(resource: Mapping[str, Any]) -> dict[str, str]:
+    return {tag["Key"]: tag["Value"] for tag in resource.get("Tags", ())}
 
 
-def _cuts(ec2: Any, cluster: str) -> list[Any]:
+def _drill_acls(ec2: Any, cluster: str) -> list[Any]:
     return list(ec2.describe_network_acls(Filters=filters({f"tag:{DRILL_TAG}": cluster}))["NetworkAcls"])
 
 
-def _give(ec2: Any, entry: Mapping[str, str], acl: str) -> None:
-    ec2.replace_network_acl_association(AssociationId=entry["NetworkAclAssociationId"], NetworkAclId=acl)
+def _attach_acl(ec2: Any, association: Mapping[str, str], acl: str) -> None:
+    ec2.replace_network_acl_association(AssociationId=association["NetworkAclAssociationId"], NetworkAclId=acl)

@@ -9,18 +9,18 @@ from typing import Final
 
 from kube_ha.drills.errors import DrillError
 
-GOODBYE_SECONDS: Final = 30.0
+EXIT_TIMEOUT_SECONDS: Final = 30.0
 
 
 @dataclass
 class Child:
     """The result of a child process, available after it exits."""
 
-    said: str = ""
+    stdout: str = ""
 
 
 @contextmanager
-def child(module: str, line: str) -> Iterator[Child]:
+def run_child(module: str, line: str) -> Iterator[Child]:
     """Run a Python module for the duration of the block.
 
     The process has its own session, so Ctrl-C reaches only the drill, which then stops the process gracefully.
@@ -42,6 +42,6 @@ def child(module: str, line: str) -> Iterator[Child]:
         process.stdin.flush()
         yield result
     finally:
-        result.said, _ = process.communicate(timeout=GOODBYE_SECONDS)
+        result.stdout, _ = process.communicate(timeout=EXIT_TIMEOUT_SECONDS)
     if process.returncode:
         raise DrillError(f"python -m {module} exited with status {process.returncode}")

@@ -14,21 +14,21 @@ from kube_ha.drills import kubeconfig
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.fault import Machine, View
 from kube_ha.drills.injector import InjectionError, Injector
-from kube_ha.drills.server_latency import Counts, counts
+from kube_ha.drills.server_latency import Counts, parse_counts
 from kube_ha.node.balancers.keepalived import STANDS_BY
 from kube_ha.node.health import AGENT_PORT
 from kube_ha.node.kubernetes import ebs, local_storage, metrics_server
 
 API_PORT: Final = 6443
-BESIDE: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
+IGNORED_ADD_ONS: Final = frozenset({metrics_server.NAME, local_storage.NAME, ebs.CONTROLLER, ebs.NODE})
 """Add-ons that the health check ignores, because the control plane works without them."""
 SYSTEM_PODS: Final = "/api/v1/namespaces/kube-system/pods"
 TIER: Final = "control-plane"
 """Value of the `tier` label on kubeadm's static pods."""
 ETCD_METRICS_PORT: Final = 2381
-WORN_RESTARTS: Final = 3
+BACKOFF_RESTARTS: Final = 3
 """After this many container restarts within ten minutes, the kubelet's back-off is 40 s or more."""
-PATIENCE: Final = 1.0
+HEALTH_TIMEOUT: Final = 1.0
 """Health check timeout in seconds. A slower machine counts as unhealthy."""
 
 
@@ -41,25 +41,25 @@ class UnreadyError(UnhealthyError):
 
 
 @dataclass(frozen=True)
-class Page:
+class HttpResponse:
     status: int
     content: str
 
 
-def leads(metrics: str) -> bool:
+def is_leader(metrics: str) -> bool:
     return "etcd_server_is_leader 1" in metrics.splitlines()
 
 
-def failed_checks(answer: str) -> str:
-    return "; ".join(line.removeprefix("[-]") for line in answer.splitlines() if line.startswith("[-]"))
+def failed_checks(response: str) -> str:
+    return "; ".join(line.removeprefix("[-]") for line in response.splitlines() if line.startswith("[-]"))
 
 
-def stands_by(metrics: str) -> bool:
+def can_take_over(metrics: str) -> bool:
     """Return whether the agent's metrics show that a load balancer can take over the virtual IP."""
     return f"kube_ha_{STANDS_BY} 1" in metrics.splitlines()
 
 
-def missing(
+def redundancy_problems(
     members: Mapping[str, str | None],
     masters: Mapping[str, str | None],
     nodes: Sequence[Mapping[str, Any]],
@@ -78,44 +78,44 @@ def missing(
         if not healthy
     ]
     problems += [f"control plane node {name}: {readyz_error}" for name, readyz_error in masters.items() if readyz_error]
-    ready_nodes = ready(nodes)
+    ready_nodes = ready_node_names(nodes)
     problems += [f"node {name} is not Ready" for name in masters if name not in ready_nodes]
     for pod in pods:
-        if _of_a_worker(pod, masters) or pod["metadata"].get("labels", {}).get("k8s-app") in BESIDE:
+        if _is_worker_daemon(pod, masters) or pod["metadata"].get("labels", {}).get("k8s-app") in IGNORED_ADD_ONS:
             continue
         name = pod["metadata"]["name"]
         for status in pod.get("status", {}).get("containerStatuses", []):
             reason = status.get("state", {}).get("waiting", {}).get("reason")
             if reason == "CrashLoopBackOff":
                 problems.append(f"pod {name} is in crash back-off after {status.get('restartCount')} restarts")
-        if not _condition(pod, "Ready") and pod.get("status", {}).get("phase") != "Succeeded":
+        if not _has_condition(pod, "Ready") and pod.get("status", {}).get("phase") != "Succeeded":
             problems.append(f"pod {name} is not ready")
     return problems
 
 
-def ready(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
-    return {node["metadata"]["name"] for node in nodes if _condition(node, "Ready")}
+def ready_node_names(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
+    return {node["metadata"]["name"] for node in nodes if _has_condition(node, "Ready")}
 
 
-def _of_a_worker(pod: Mapping[str, Any], masters: Collection[str]) -> bool:
+def _is_worker_daemon(pod: Mapping[str, Any], masters: Collection[str]) -> bool:
     """Return whether a pod is a DaemonSet pod on a worker. Such pods do not affect control plane health."""
     owners = {owner["kind"] for owner in pod["metadata"].get("ownerReferences", [])}
     return "DaemonSet" in owners and pod["spec"].get("nodeName") not in masters
 
 
-def worn(pods: Sequence[Mapping[str, Any]]) -> list[str]:
+def backed_off_nodes(pods: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the nodes where a control plane container has restarted often enough to have a long back-off."""
     node_names = {
         str(pod["spec"]["nodeName"])
         for pod in pods
         for status in pod.get("status", {}).get("containerStatuses", [])
-        if status.get("restartCount", 0) >= WORN_RESTARTS and pod["metadata"].get("labels", {}).get("tier") == TIER
+        if status.get("restartCount", 0) >= BACKOFF_RESTARTS and pod["metadata"].get("labels", {}).get("tier") == TIER
     }
     return sorted(node_names)
 
 
-def _condition(thing: Mapping[str, Any], kind: str) -> bool:
-    conditions = thing.get("status", {}).get("conditions", [])
+def _has_condition(resource: Mapping[str, Any], kind: str) -> bool:
+    conditions = resource.get("status", {}).get("conditions", [])
     return any(condition["type"] == kind and condition["status"] == "True" for condition in conditions)
 
 
@@ -135,7 +135,7 @@ class Cluster:
         self._pool = ThreadPoolExecutor(max_workers=2 * len(self.machines) + 1)
         self._leader: Machine | None = None
 
-    def of(self, role: str) -> list[Machine]:
+    def with_role(self, role: str) -> list[Machine]:
         return [machine for machine in self.machines if machine.role == role]
 
     def leader(self) -> str | None:
@@ -143,9 +143,9 @@ class Cluster:
         # Serving metrics costs a member 8 ms of CPU, so query only the last known leader while it still leads. Use a
         # local variable, because another thread may set `self._leader` to None.
         leader = self._leader
-        if leader is None or not _leads(leader):
-            members = self._carriers()
-            leading = self._pool.map(_leads, members)
+        if leader is None or not _is_leader(leader):
+            members = self._etcd_machines()
+            leading = self._pool.map(_is_leader, members)
             leader = next((machine for machine, leads in zip(members, leading, strict=True) if leads), None)
             self._leader = leader
         return None if leader is None else leader.name
@@ -154,18 +154,18 @@ class Cluster:
         """Return the current state that fault targets are chosen from."""
         return View(self.machines, self.leader(), self._active_balancer())
 
-    def missing(self) -> list[str]:
-        self._find_again()
-        members, masters, balancers = self._carriers(), self.of("master"), self.of("balancer")
-        member_errors = self._pool.map(lambda machine: _unready(machine.address), members)
-        serving = self._pool.map(lambda machine: _balances(machine.address), balancers)
+    def redundancy_problems(self) -> list[str]:
+        self._refresh_machines()
+        members, masters, balancers = self._etcd_machines(), self.with_role("master"), self.with_role("balancer")
+        member_errors = self._pool.map(lambda machine: _member_problem(machine.address), members)
+        serving = self._pool.map(lambda machine: _is_balancer_healthy(machine.address), balancers)
         master_errors = self._pool.map(lambda machine: self._readyz(machine.address), masters)
         try:
             nodes = self.api.call("GET", "/api/v1/nodes")["items"]
             pods = self.api.call("GET", SYSTEM_PODS)["items"]
         except ApiError as error:
             return [f"the API endpoint does not respond: {error}"]
-        return missing(
+        return redundancy_problems(
             {machine.name: problem for machine, problem in zip(members, member_errors, strict=True)},
             {machine.name: problem for machine, problem in zip(masters, master_errors, strict=True)},
             nodes,
@@ -173,49 +173,49 @@ class Cluster:
             {machine.name: serves for machine, serves in zip(balancers, serving, strict=True)},
         )
 
-    def worn(self) -> list[str]:
+    def backed_off_nodes(self) -> list[str]:
         """Return the control plane nodes where a container has a long restart back-off.
 
         Raises:
             InjectionError: The API request failed.
         """
         try:
-            node_names = worn(self.api.call("GET", SYSTEM_PODS)["items"])
+            node_names = backed_off_nodes(self.api.call("GET", SYSTEM_PODS)["items"])
         except ApiError as error:
             raise InjectionError(f"cannot read container restart counts: {error}") from error
-        return [machine.name for machine in self.of("master") if machine.name in node_names]
+        return [machine.name for machine in self.with_role("master") if machine.name in node_names]
 
-    def _carriers(self) -> list[Machine]:
+    def _etcd_machines(self) -> list[Machine]:
         return [machine for machine in self.machines if machine.member]
 
-    def _find_again(self) -> None:
+    def _refresh_machines(self) -> None:
         """Refresh the machines, because a replacement may have a new address. Keep machines that are not listed now."""
         with suppress(InjectionError):
             current = {machine.name: machine for machine in self._injector.machines()}
             self.machines = tuple(({machine.name: machine for machine in self.machines} | current).values())
 
-    def counted(self) -> dict[str, Counts]:
+    def request_counters(self) -> dict[str, Counts]:
         """Return the request counters of each API server that responds."""
-        masters = self.of("master")
+        masters = self.with_role("master")
         results = self._pool.map(lambda machine: self._counts(machine.address), masters)
         return {machine.name: counters for machine, counters in zip(masters, results, strict=True) if counters}
 
     def _counts(self, address: str) -> Counts | None:
         try:
-            return counts(str(Api(self.access, host=address, port=API_PORT).call("GET", "/metrics")))
+            return parse_counts(str(Api(self.access, host=address, port=API_PORT).call("GET", "/metrics")))
         except ApiError:
             return None
 
     def _readyz(self, address: str) -> str | None:
         try:
-            Api(self.access, host=address, port=API_PORT, timeout=PATIENCE).call("GET", "/readyz")
+            Api(self.access, host=address, port=API_PORT, timeout=HEALTH_TIMEOUT).call("GET", "/readyz")
         except ApiError as error:
             return str(error)
         return None
 
     def _active_balancer(self) -> str | None:
         """Return the name of the load balancer that holds the virtual IP, or None."""
-        for machine in self.of("balancer"):
+        for machine in self.with_role("balancer"):
             try:
                 addresses = self._injector.run(machine.name, "ip", "-4", "-oneline", "address", "show")
             except InjectionError:
@@ -225,24 +225,24 @@ class Cluster:
         return None
 
 
-def _leads(machine: Machine) -> bool:
-    response = get(machine.address, ETCD_METRICS_PORT, "/metrics")
-    return response is not None and leads(response.content)
+def _is_leader(machine: Machine) -> bool:
+    response = http_get(machine.address, ETCD_METRICS_PORT, "/metrics")
+    return response is not None and is_leader(response.content)
 
 
-def _balances(address: str) -> bool:
+def _is_balancer_healthy(address: str) -> bool:
     """Return whether a load balancer is serving and can take over the virtual IP, which is possible 0.5 s later."""
     try:
-        socket.create_connection((address, API_PORT), timeout=PATIENCE).close()
+        socket.create_connection((address, API_PORT), timeout=HEALTH_TIMEOUT).close()
     except OSError:
         return False
-    response = get(address, AGENT_PORT, "/metrics")
-    return response is not None and stands_by(response.content)
+    response = http_get(address, AGENT_PORT, "/metrics")
+    return response is not None and can_take_over(response.content)
 
 
-def _unready(address: str) -> str | None:
+def _member_problem(address: str) -> str | None:
     """Return why an etcd member is not ready, or None. A ready member is a voter that serves linearizable reads."""
-    response = get(address, ETCD_METRICS_PORT, "/readyz")
+    response = http_get(address, ETCD_METRICS_PORT, "/readyz")
     if response is None:
         return "does not respond"
     return (
@@ -252,16 +252,16 @@ def _unready(address: str) -> str | None:
     )
 
 
-def get(address: str, port: int, path: str) -> Page | None:
+def http_get(address: str, port: int, path: str) -> HttpResponse | None:
     """Send an HTTP GET request. Return None if there is no response."""
-    connection = http.client.HTTPConnection(address, port, timeout=PATIENCE)
+    connection = http.client.HTTPConnection(address, port, timeout=HEALTH_TIMEOUT)
     try:
         # gzip reduces etcd's metrics from 200 kB to 15 kB. Uncompressed, polling would saturate a 2 Mbit/s link.
         connection.request("GET", path, headers={"Accept-Encoding": "gzip"})
         response = connection.getresponse()
         content = response.read()
         compressed = response.headers["Content-Encoding"] == "gzip"
-        return Page(response.status, (gzip.decompress(content) if compressed else content).decode())
+        return HttpResponse(response.status, (gzip.decompress(content) if compressed else content).decode())
     except (OSError, http.client.HTTPException):
         return None
     finally:

@@ -6,7 +6,7 @@ from typing import Final
 
 from rich.table import Table
 
-from kube_ha.drills.drill import Drilled
+from kube_ha.drills.drill import DrillResult
 from kube_ha.drills.fault import Fault
 from kube_ha.drills.summary import Row, summarize
 
@@ -15,43 +15,46 @@ RESOLUTION: Final = 0.1
 
 
 @dataclass(frozen=True)
-class Compared:
+class Comparison:
     """The results of both setups for one fault or heal event."""
 
     fault: str
-    ours: Row
-    usual: Row
+    kube_ha: Row
+    reference: Row
 
     @property
     def last_failure(self) -> float:
         """Ratio of the median times to the last failed new request: reference setup to kube-ha."""
-        return ratio(self.usual.last_failure.middle, self.ours.last_failure.middle)
+        return ratio(self.reference.last_failure.middle, self.kube_ha.last_failure.middle)
 
     @property
     def longest_gap(self) -> float:
         """Ratio of the median longest write gaps: reference setup to kube-ha."""
-        return ratio(self.usual.longest_gap.middle, self.ours.longest_gap.middle)
+        return ratio(self.reference.longest_gap.middle, self.kube_ha.longest_gap.middle)
 
 
-def ratio(usual: float, ours: float) -> float:
+def ratio(reference: float, kube_ha: float) -> float:
     """Return `reference / kube_ha` for two durations in seconds, each raised to at least `RESOLUTION`."""
-    return max(usual, RESOLUTION) / max(ours, RESOLUTION)
+    return max(reference, RESOLUTION) / max(kube_ha, RESOLUTION)
 
 
 def compare(
-    faults: Sequence[Fault], ours: Mapping[str, Sequence[Drilled]], usual: Mapping[str, Sequence[Drilled]]
-) -> Iterator[Compared]:
+    faults: Sequence[Fault],
+    kube_ha: Mapping[str, Sequence[DrillResult]],
+    reference: Mapping[str, Sequence[DrillResult]],
+) -> Iterator[Comparison]:
     """Yield a comparison for each event of the faults that ran on both setups."""
     for fault in faults:
-        if fault.name in ours and fault.name in usual:
+        if fault.name in kube_ha and fault.name in reference:
             rows = [
-                summarize(fault, [stored.run for stored in results[fault.name]], None).rows for results in (ours, usual)
+                summarize(fault, [stored.run for stored in results[fault.name]], None).rows
+                for results in (kube_ha, reference)
             ]
             for kube_ha_row, reference_row in zip(*rows, strict=True):
-                yield Compared(fault.name, kube_ha_row, reference_row)
+                yield Comparison(fault.name, kube_ha_row, reference_row)
 
 
-def table(compared: Sequence[Compared]) -> Table:
+def table(comparisons: Sequence[Comparison]) -> Table:
     result = Table(
         title="kube-ha (first line) and kubeadm reference (second line): seconds as min / median / p95 / max, ratios"
         " of medians"
@@ -66,14 +69,14 @@ def table(compared: Sequence[Compared]) -> Table:
         "failed new requests",
     ):
         result.add_column(column, overflow="fold")
-    for comparison in compared:
+    for comparison in comparisons:
         result.add_row(
             comparison.fault,
-            comparison.ours.label,
-            f"{comparison.ours.last_failure}\n{comparison.usual.last_failure}",
+            comparison.kube_ha.label,
+            f"{comparison.kube_ha.last_failure}\n{comparison.reference.last_failure}",
             f"{comparison.last_failure:.1f}",
-            f"{comparison.ours.longest_gap}\n{comparison.usual.longest_gap}",
+            f"{comparison.kube_ha.longest_gap}\n{comparison.reference.longest_gap}",
             f"{comparison.longest_gap:.1f}",
-            f"{dict(comparison.ours.failed)['new']:.1%}\n{dict(comparison.usual.failed)['new']:.1%}",
+            f"{dict(comparison.kube_ha.failed)['new']:.1%}\n{dict(comparison.reference.failed)['new']:.1%}",
         )
     return result

@@ -13,7 +13,7 @@ from kube_ha.drills.load import Declaration
 from kube_ha.drills.probe import Stream
 from kube_ha.node.boot.machine import MACHINE_FILE
 
-DIGITS: Final = 12
+HASH_LENGTH: Final = 12
 """Length of the truncated SHA-256 in hex digits. This is enough to avoid collisions within one project."""
 
 
@@ -41,12 +41,12 @@ def conditions(
     )
 
 
-def program(user_data: Iterable[str]) -> str:
+def user_data_hash(user_data: Iterable[str]) -> str:
     """Hash the machines' user data, ignoring the random cluster UID, which differs for each new cluster."""
-    return _hash(sorted(_without_identity(text) for text in user_data))
+    return _hash(sorted(_without_uid(text) for text in user_data))
 
 
-def _without_identity(user_data: str) -> str:
+def _without_uid(user_data: str) -> str:
     config = yaml.safe_load(user_data)
     documents = [file["content"] for file in config.get("write_files", ()) if file["path"] == str(MACHINE_FILE)]
     for document in documents:
@@ -54,5 +54,5 @@ def _without_identity(user_data: str) -> str:
     return user_data
 
 
-def _hash(what: Any) -> str:
-    return hashlib.sha256(json.dumps(what, sort_keys=True).encode()).hexdigest()[:DIGITS]
+def _hash(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:HASH_LENGTH]

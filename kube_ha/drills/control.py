@@ -24,7 +24,7 @@ class Symptom(StrEnum):
     """Longest time in seconds without an acknowledged write on new connections through the endpoint."""
 
 
-class Sign(BaseModel):
+class ExpectedSymptom(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     what: Symptom
@@ -35,7 +35,7 @@ class Control(Declared):
     """A misconfiguration, the fault that exposes it, and the expected symptom."""
 
     alteration: Alteration
-    found: Sign
+    found: ExpectedSymptom
     fault: Fault
 
 
@@ -53,7 +53,7 @@ def measure(run: Run, symptom: Symptom) -> float:
     return max(window.last_failure for window in windows)
 
 
-def missed(control: Control, run: Run, verdict: Verdict) -> str | None:
+def detection_failure(control: Control, run: Run, verdict: Verdict) -> str | None:
     """Return why the drill did not detect the misconfiguration, or None if it did."""
     if verdict in {Verdict.PASSED, Verdict.VOID}:
         return f"{control.name}: not detected. The verdict on the misconfigured cluster is {verdict!s}"

@@ -17,10 +17,10 @@ WITHOUT_FLUSH: Final = 2
 """FS_SHUTDOWN_FLAGS_NOLOGFLUSH: flush neither data nor the journal."""
 
 THROTTLE: Final = "blkio.throttle.write_iops_device"
-HIERARCHY: Final = Path("/sys/fs/cgroup/blkio")
+BLKIO_HIERARCHY: Final = Path("/sys/fs/cgroup/blkio")
 SLOW_WRITES: Final = 20
 """Writes per second of a slow disk. One etcd WAL sync then takes about 0.2 s instead of the recommended 0.01 s."""
-UNIFIED: Final = Path("/sys/fs/cgroup")
+UNIFIED_HIERARCHY: Final = Path("/sys/fs/cgroup")
 """The cgroup v2 hierarchy, on a host that has no v1 hierarchy."""
 WRITES_PER_SYNC: Final = 4
 """Number of writes per etcd WAL sync, as measured on cgroup v1 with `SLOW_WRITES`.
@@ -28,9 +28,9 @@ WRITES_PER_SYNC: Final = 4
 cgroup v2 cannot throttle the kernel's journal thread. The limit is therefore divided by this number, so that a single
 write takes as long as a sync on v1.
 """
-LOOP: Final = 7
+LOOP_MAJOR: Final = 7
 """Major device number of loop devices, which back the local cloud's volumes."""
-GONE: Final = frozenset({errno.ENODEV, errno.ENOENT})
+CGROUP_GONE_ERRORS: Final = frozenset({errno.ENODEV, errno.ENOENT})
 """Error numbers for the cgroup of a pod that has exited."""
 
 
@@ -42,7 +42,7 @@ def lose_unsynced(mount: Path) -> None:
     """
     folder = os.open(mount, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        if os.major(os.fstat(folder).st_dev) == LOOP:
+        if os.major(os.fstat(folder).st_dev) == LOOP_MAJOR:
             fcntl.ioctl(folder, SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
     finally:
         os.close(folder)
@@ -55,30 +55,30 @@ def throttle(mount: Path, pid: int, writes: int) -> None:
         InjectionError: The kernel cannot limit writes, or no volume is mounted.
     """
     device = mount.stat().st_dev
-    if os.major(device) != LOOP:
+    if os.major(device) != LOOP_MAJOR:
         raise InjectionError(f"cannot slow down {mount}: it is not a separate volume")
     device_number = f"{os.major(device)}:{os.minor(device)}"
-    if (HIERARCHY / THROTTLE).exists():
+    if (BLKIO_HIERARCHY / THROTTLE).exists():
         # A v1 limit does not cover subgroups. The kernel writes the journal in the root group.
-        for group in (HIERARCHY, *_groups(pid)):
+        for group in (BLKIO_HIERARCHY, *_groups(pid)):
             (group / THROTTLE).write_text(f"{device_number} {writes}")
     elif (limit := _machine_group(pid) / "io.max").exists():
         limit.write_text(f"{device_number} wiops={max(2, writes // WRITES_PER_SYNC)}")
     else:
         raise InjectionError(
-            f"this kernel cannot throttle disk writes: neither {HIERARCHY / THROTTLE} nor {limit} exists"
+            f"this kernel cannot throttle disk writes: neither {BLKIO_HIERARCHY / THROTTLE} nor {limit} exists"
         )
 
 
 def unthrottle() -> None:
     """Remove every limit on writes to volumes."""
-    limits = [(file, "wiops=max") for file in (UNIFIED / PARENT).glob("*/io.max")]
-    limits += [(Path(folder) / THROTTLE, "0") for folder, _, files in os.walk(HIERARCHY) if THROTTLE in files]
+    limits = [(file, "wiops=max") for file in (UNIFIED_HIERARCHY / PARENT).glob("*/io.max")]
+    limits += [(Path(folder) / THROTTLE, "0") for folder, _, files in os.walk(BLKIO_HIERARCHY) if THROTTLE in files]
     for file, unlimited in limits:
         try:
             _unthrottle(file, unlimited)
         except OSError as error:
-            if error.errno not in GONE:
+            if error.errno not in CGROUP_GONE_ERRORS:
                 raise
 
 
@@ -86,18 +86,18 @@ def _machine_group(pid: int) -> Path:
     """Return the v2 cgroup of the whole machine that a process belongs to."""
     lines = Path(f"/proc/{pid}/cgroup").read_text().splitlines()
     path = next((line.removeprefix("0::/") for line in lines if line.startswith("0::/")), "")
-    return UNIFIED.joinpath(*path.split("/")[:2])
+    return UNIFIED_HIERARCHY.joinpath(*path.split("/")[:2])
 
 
 def _unthrottle(file: Path, unlimited: str) -> None:
     for line in file.read_text().splitlines():
         device = line.split()[0]
-        if device.startswith(f"{LOOP}:"):
+        if device.startswith(f"{LOOP_MAJOR}:"):
             file.write_text(f"{device} {unlimited}")
 
 
 def _groups(pid: int) -> Iterator[Path]:
     lines = Path(f"/proc/{pid}/cgroup").read_text().splitlines()
     cgroup_path = next(path for _, names, path in (line.split(":", 2) for line in lines) if "blkio" in names.split(","))
-    for folder, _, _ in os.walk(HIERARCHY / cgroup_path.lstrip("/")):
+    for folder, _, _ in os.walk(BLKIO_HIERARCHY / cgroup_path.lstrip("/")):
         yield Path(folder)

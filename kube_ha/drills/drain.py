@@ -28,7 +28,7 @@ def drain(api: Api, node: str) -> None:
     )
     deadline = time.monotonic() + EVICTION_SECONDS
     pods = api.call("GET", f"/api/v1/pods?fieldSelector=spec.nodeName={node}")["items"]
-    for pod in filter(moves, pods):
+    for pod in filter(is_evictable, pods):
         _evict(api, pod["metadata"]["namespace"], pod["metadata"]["name"], deadline)
 
 
@@ -40,13 +40,13 @@ def uncordon(api: Api) -> None:
             api.call("PATCH", f"/api/v1/nodes/{node['metadata']['name']}", patch)
 
 
-def moves(pod: Mapping[str, Any]) -> bool:
+def is_evictable(pod: Mapping[str, Any]) -> bool:
     metadata = pod["metadata"]
     static = "kubernetes.io/config.mirror" in metadata.get("annotations", {})
     return not static and all(owner["kind"] != "DaemonSet" for owner in metadata.get("ownerReferences", ()))
 
 
-def _evict(api: Api, namespace: str, name: str, until: float) -> None:
+def _evict(api: Api, namespace: str, name: str, deadline: float) -> None:
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name, "namespace": namespace}}
     while True:
         try:
@@ -56,7 +56,7 @@ def _evict(api: Api, namespace: str, name: str, until: float) -> None:
                 return
             if error.status != http.client.TOO_MANY_REQUESTS:
                 raise
-            if time.monotonic() > until:
+            if time.monotonic() > deadline:
                 raise InjectionError(
                     f"pod {namespace}/{name} was not evicted in {EVICTION_SECONDS:g} s: {error}"
                 ) from error

@@ -12,37 +12,37 @@ from typing import Final
 
 from kube_ha.drills import (
     application,
+    fired_alerts,
     generator,
     latency,
     linearizability,
+    outage,
     probe,
-    raised,
     record,
     registers,
     server_latency,
-    verdict,
 )
 from kube_ha.drills import fault as faults
 from kube_ha.drills.api import ApiError
-from kube_ha.drills.child import Child, child
+from kube_ha.drills.child import Child, run_child
 from kube_ha.drills.cluster import API_PORT, Cluster, UnhealthyError, UnreadyError, scenario
 from kube_ha.drills.conditions import Conditions, conditions
-from kube_ha.drills.definitions import forget
+from kube_ha.drills.crds import delete_crds
 from kube_ha.drills.drain import uncordon
 from kube_ha.drills.fault import AnyStep, Fault
+from kube_ha.drills.injection import inject_step, step_label
 from kube_ha.drills.injector import Injector
 from kube_ha.drills.judge import Run
 from kube_ha.drills.latency import Latency
 from kube_ha.drills.load import Declaration
+from kube_ha.drills.outage import Mark, MarkKind, StreamResult
 from kube_ha.drills.probe import TIMEOUTS
 from kube_ha.drills.readback import read_back
 from kube_ha.drills.record import APPLICATION, Connection, Record
 from kube_ha.drills.server_latency import Served
-from kube_ha.drills.strike import strike, words
-from kube_ha.drills.verdict import Felt, Mark, MarkKind
 from kube_ha.local.provider.processors import Ticks
 from kube_ha.toolchain.progress import heartbeat
-from kube_ha.waiting import comes_true, remaining
+from kube_ha.waiting import wait_until, wait_until_empty
 
 BASELINE_SECONDS: Final = 3.2
 TAIL_SECONDS: Final = 2.0
@@ -56,7 +56,7 @@ NOTICE_SECONDS: Final = 1.0
 LEADER_SECONDS: Final = 1.0
 STOPPING_SECONDS: Final = 120.0
 """Time to wait for a machine to stop. A cloud API returns earlier, while the cluster still looks healthy."""
-BESIDE_PACE: Final = 4.0
+BACKGROUND_API_PACE: Final = 4.0
 """Factor by which API request intervals are lengthened when a drill measures application clients."""
 
 
@@ -70,7 +70,7 @@ class Trace:
     targets: list[str] = field(default_factory=list)
     leaders: list[tuple[float, str | None]] = field(default_factory=list)
     """Each etcd leader and the time when it was first seen. The leader is polled about once per second."""
-    alerts: list[raised.Raised] = field(default_factory=list)
+    alerts: list[fired_alerts.FiredAlert] = field(default_factory=list)
     redundancy_seconds: float | None = None
     probe_cpu: float = 0.0
     """CPU usage of the probe, as a fraction of one core."""
@@ -81,7 +81,7 @@ class Trace:
 
 
 @dataclass(frozen=True)
-class Drilled:
+class DrillResult:
     run: Run
     trace: Trace
     records: Path
@@ -92,19 +92,21 @@ class Drilled:
     """The cluster's scenario, which determines the SLOs that apply."""
 
 
-def judged_again(drilled: Drilled) -> Drilled:
+def recompute(result: DrillResult) -> DrillResult:
     """Return the result with its outages and latencies recomputed from the saved records.
 
     Raises:
         OSError: The records cannot be read.
     """
-    stream_results, latencies = _clients(record.read(drilled.records), drilled.trace)
-    return replace(drilled, run=replace(drilled.run, felt=stream_results, latency=latencies))
+    stream_results, latencies = _client_results(record.read(result.records), result.trace)
+    return replace(result, run=replace(result.run, felt=stream_results, latency=latencies))
 
 
-def _clients(found: Iterable[Record], trace: Trace) -> tuple[tuple[Felt, ...], Mapping[str, Latency]]:
-    during = [request for request in found if request.intended < trace.end]
-    return tuple(verdict.felt(during, trace.marks, trace.end)), latency.latencies(during, trace.marks[0].at)
+def _client_results(
+    all_records: Iterable[Record], trace: Trace
+) -> tuple[tuple[StreamResult, ...], Mapping[str, Latency]]:
+    during = [request for request in all_records if request.intended < trace.end]
+    return tuple(outage.stream_results(during, trace.marks, trace.end)), latency.latencies(during, trace.marks[0].at)
 
 
 @dataclass(frozen=True)
@@ -117,40 +119,40 @@ class Drill:
     kubeconfig: Path
     load: Declaration | None
     rng: random.Random
-    tell: Callable[[str], None]
+    log: Callable[[str], None]
     """Callback for progress messages."""
     pace: int = 1
     """Factor by which the probe's request intervals are lengthened."""
 
-    def run(self, fault: Fault, folder: Path) -> Drilled:
+    def run(self, fault: Fault, folder: Path) -> DrillResult:
         """Run `fault` once and write the records to `folder`.
 
         Raises:
             UnreadyError: The cluster lacks full redundancy, or write access is denied. No fault was injected.
             DrillError, InjectionError: A step failed. Earlier steps are reverted.
         """
-        self._require_whole()
+        self._require_redundancy()
         run_conditions = self.conditions(fault)
         registers.prepare(self.cluster.api)
-        counters_before = self.cluster.counted()
+        counters_before = self.cluster.request_counters()
         trace, records, load = Trace(), folder / "records.jsonl", folder / "load.jsonl"
         for old in (records, load):
             old.unlink(missing_ok=True)
         with ExitStack() as stack:
-            deployed = application.NOWHERE
+            deployed = application.NOT_DEPLOYED
             if fault.clients == APPLICATION:
-                deployed = stack.enter_context(application.deployed(self.cluster, self.tell))
+                deployed = stack.enter_context(application.deployed(self.cluster, self.log))
             prober = stack.enter_context(self._probing(records, self._streams(fault, deployed)))
             if self.load:
                 stack.enter_context(self._loading(load, self.load))
             stack.enter_context(heartbeat(LEADER_SECONDS, partial(self._watch, trace)))
             trace.start, ticks = time.monotonic(), Ticks.now()
-            self._pass(BASELINE_SECONDS, "measuring the baseline")
-            trace.taken = Ticks.now().taken_since(ticks)
+            self._sleep(BASELINE_SECONDS, "measuring the baseline")
+            trace.taken = Ticks.now().usage_since(ticks)
             try:
                 for step in fault.steps:
-                    self._take(step, fault, trace)
-                self._settle(trace, fault)
+                    self._run_step(step, fault, trace)
+                self._wait_for_recovery(trace, fault)
                 trace.end = time.monotonic()
                 # Give the last requests time to finish.
                 time.sleep(TIMEOUTS[Connection.NEW])
@@ -161,11 +163,11 @@ class Drill:
             except BaseException:
                 self._heal(fault)
                 raise
-        usage = json.loads(prober.said)
+        usage = json.loads(prober.stdout)
         trace.probe_cpu, trace.probe_late = usage["cpu"], usage["late_seconds"]
-        served = server_latency.served(counters_before, self.cluster.counted())
+        served = server_latency.served_between(counters_before, self.cluster.request_counters())
         run = self._result(trace, records, load, served)
-        return Drilled(run, trace, records, run_conditions, time.time(), scenario(self.cluster.machines))
+        return DrillResult(run, trace, records, run_conditions, time.time(), scenario(self.cluster.machines))
 
     def conditions(self, fault: Fault) -> Conditions:
         """Return the conditions that a run of this fault would have now.
@@ -173,7 +175,7 @@ class Drill:
         Raises:
             InjectionError: The machines' user data cannot be determined.
         """
-        streams = self._streams(fault, application.NOWHERE)
+        streams = self._streams(fault, application.NOT_DEPLOYED)
         return conditions(self.stack, self.injector.program(), fault, streams, self.load)
 
     def replace(self, machine: str) -> None:
@@ -186,88 +188,93 @@ class Drill:
         before, seconds = self.injector.incarnation(machine), self.injector.recovery_seconds
         self.injector.power_off(machine)
         # Wait for the replacement first, because a machine that is about to stop still looks healthy.
-        if not comes_true(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
+        if not wait_until(lambda: self.injector.incarnation(machine) not in {before, ""}, seconds, POLL_SECONDS):
             raise UnhealthyError(f"{machine} was shut down but was not replaced")
-        if problems := self.wait_whole():
+        if problems := self.wait_for_redundancy():
             raise UnhealthyError(f"no full redundancy after {machine} was shut down: " + "; ".join(problems))
 
-    def wait_whole(self, *, with_application: bool = False) -> list[str]:
+    def wait_for_redundancy(self, *, with_application: bool = False) -> list[str]:
         """Wait for full redundancy. Return the problems that remain at the timeout, or an empty list."""
-        return remaining(
-            lambda: self.cluster.missing() or (application.missing(self.cluster) if with_application else []),
+        return wait_until_empty(
+            lambda: (
+                self.cluster.redundancy_problems()
+                or (application.health_problems(self.cluster) if with_application else [])
+            ),
             self.injector.recovery_seconds,
             POLL_SECONDS,
         )
 
-    def _require_whole(self) -> None:
-        problems = self.cluster.missing()
+    def _require_redundancy(self) -> None:
+        problems = self.cluster.redundancy_problems()
         if problems:
-            self.tell("waiting for full redundancy: " + "; ".join(problems))
-            problems = self.wait_whole()
+            self.log("waiting for full redundancy: " + "; ".join(problems))
+            problems = self.wait_for_redundancy()
         if problems:
             raise UnreadyError("no full redundancy before the drill: " + "; ".join(problems))
 
-    def _pass(self, seconds: float, why: str) -> None:
-        self.tell(f"{why}, {seconds:g} s")
+    def _sleep(self, seconds: float, activity: str) -> None:
+        self.log(f"{activity}, {seconds:g} s")
         time.sleep(seconds)
 
-    def _take(self, step: AnyStep, fault: Fault, trace: Trace) -> None:
+    def _run_step(self, step: AnyStep, fault: Fault, trace: Trace) -> None:
         match step:
             case faults.Wait():
-                self._pass(step.seconds, "waiting")
+                self._sleep(step.seconds, "waiting")
             case faults.Heal():
                 self._mark(trace, MarkKind.HEAL, "heal", partial(self._heal, fault))
             case faults.Roll():
-                for name in faults.aim(step.target, self.cluster.view(), self.rng):
+                for name in faults.resolve_target(step.target, self.cluster.view(), self.rng):
                     trace.targets.append(name)
                     self._mark(trace, MarkKind.FAULT, f"power off {name}", partial(self.replace, name))
             case _:
-                targets = faults.aim(step.target, self.cluster.view(), self.rng)
+                targets = faults.resolve_target(step.target, self.cluster.view(), self.rng)
                 trace.targets.append(" and ".join(targets))
-                action = partial(strike, step, targets, self.injector, self.cluster.api)
-                self._mark(trace, MarkKind.FAULT, words(step, targets), action)
+                action = partial(inject_step, step, targets, self.injector, self.cluster.api)
+                self._mark(trace, MarkKind.FAULT, step_label(step, targets), action)
 
     def _heal(self, fault: Fault) -> None:
         self.injector.heal()
         if any(isinstance(step, faults.Drain) for step in fault.steps):
             uncordon(self.cluster.api)
         if any(isinstance(step, faults.Define) for step in fault.steps):
-            forget(self.cluster.api)
+            delete_crds(self.cluster.api)
 
-    def _mark(self, trace: Trace, kind: MarkKind, label: str, act: Callable[[], None]) -> None:
-        self.tell(label)
+    def _mark(self, trace: Trace, kind: MarkKind, label: str, action: Callable[[], None]) -> None:
+        self.log(label)
         at = time.monotonic()
-        act()
+        action()
         trace.marks.append(Mark(at, time.monotonic(), kind, label))
 
-    def _settle(self, trace: Trace, fault: Fault) -> None:
-        self.tell("waiting for full redundancy")
+    def _wait_for_recovery(self, trace: Trace, fault: Fault) -> None:
+        self.log("waiting for full redundancy")
         time.sleep(NOTICE_SECONDS)
         if not self.injector.inside and isinstance(fault.steps[-1], faults.Kill | faults.PowerOff):
-            comes_true(self.cluster.missing, STOPPING_SECONDS, POLL_SECONDS)
-        if not self.wait_whole(with_application=fault.clients == APPLICATION):
+            wait_until(self.cluster.redundancy_problems, STOPPING_SECONDS, POLL_SECONDS)
+        if not self.wait_for_redundancy(with_application=fault.clients == APPLICATION):
             trace.redundancy_seconds = time.monotonic() - trace.marks[-1].at
-        self._pass(TAIL_SECONDS, "full redundancy restored")
+        self._sleep(TAIL_SECONDS, "full redundancy restored")
 
     def _result(self, trace: Trace, records: Path, load: Path, served: tuple[Served, ...]) -> Run:
-        self.tell("verifying acknowledged writes")
+        self.log("verifying acknowledged writes")
         with records.open("a", encoding="utf-8") as output:
             output.writelines(final.line() for final in registers.final_reads(self.cluster))
         all_records = list(record.read(records))
-        stream_results, latencies = _clients(all_records, trace)
+        stream_results, latencies = _client_results(all_records, trace)
         histories = linearizability.histories(all_records)
-        broken = (name for name, history in histories.items() if not linearizability.linearizable(history))
+        broken = (name for name, history in histories.items() if not linearizability.is_linearizable(history))
         durability = read_back(all_records, self.cluster, self.injector)
         try:
             registers.clear(self.cluster.api)
         except ApiError as error:
-            self.tell(
+            self.log(
                 f"cannot delete the ConfigMaps in namespace {probe.NAMESPACE}. The next drill will delete them: {error}"
             )
-        problems = self._still_whole(trace)
+        problems = self._final_problems(trace)
         first_mark = trace.marks[0].at
         load_share = (
-            generator.achieved(load.read_text(encoding="utf-8").splitlines(), first_mark) if self.load else None
+            generator.acknowledged_share(load.read_text(encoding="utf-8").splitlines(), first_mark)
+            if self.load
+            else None
         )
         return Run(
             targets=tuple(trace.targets),
@@ -286,15 +293,15 @@ class Drill:
             served=served,
         )
 
-    def _still_whole(self, trace: Trace) -> list[str]:
+    def _final_problems(self, trace: Trace) -> list[str]:
         """Return the final redundancy problems. Wait once more if redundancy was restored and then lost again.
 
         A controller manager that lost its lease during the fault exits a few seconds after the heal.
         """
-        problems = self.cluster.missing()
+        problems = self.cluster.redundancy_problems()
         if problems and trace.redundancy_seconds is not None:
-            self.tell("redundancy was lost: " + "; ".join(problems))
-            problems = self.wait_whole()
+            self.log("redundancy was lost: " + "; ".join(problems))
+            problems = self.wait_for_redundancy()
             trace.redundancy_seconds = None if problems else time.monotonic() - trace.marks[-1].at
         return problems
 
@@ -303,19 +310,19 @@ class Drill:
         endpoint = (access.host, access.port)
         if fault.clients == APPLICATION:
             # Keep slower API streams to verify that no writes are lost.
-            api_streams = probe.streams(endpoint, {}, pace * BESIDE_PACE)
+            api_streams = probe.streams(endpoint, {}, pace * BACKGROUND_API_PACE)
             return (
                 *(stream for stream in api_streams if stream.connection is not Connection.PATIENT),
-                *probe.of_application(deployed.address, deployed.port, pace),
+                *probe.application_streams(deployed.address, deployed.port, pace),
             )
-        masters = {machine.name: (machine.address, API_PORT) for machine in self.cluster.of("master")}
+        masters = {machine.name: (machine.address, API_PORT) for machine in self.cluster.with_role("master")}
         return probe.streams(endpoint, masters, pace)
 
     @contextmanager
     def _probing(self, records: Path, streams: tuple[probe.Stream, ...]) -> Iterator[Child]:
         plan = probe.Plan(str(self.kubeconfig), str(records), streams)
-        with child("kube_ha.drills.probe", probe.encode(plan)) as running:
-            _wait_for(records)
+        with run_child("kube_ha.drills.probe", probe.encode(plan)) as running:
+            _wait_for_file(records)
             yield running
 
     @contextmanager
@@ -326,18 +333,18 @@ class Drill:
             "output": str(output),
             "declaration": declaration.model_dump(mode="json"),
         }
-        with child("kube_ha.drills.generator", json.dumps(plan) + "\n"):
-            _wait_for(output)
+        with run_child("kube_ha.drills.generator", json.dumps(plan) + "\n"):
+            _wait_for_file(output)
             yield
 
     def _watch(self, trace: Trace) -> None:
         leader = self.cluster.leader()
         if not trace.leaders or trace.leaders[-1][1] != leader:
             trace.leaders.append((time.monotonic(), leader))
-        for name in raised.firing(self.stack) - {name for _, name in trace.alerts}:
+        for name in fired_alerts.firing(self.stack) - {name for _, name in trace.alerts}:
             trace.alerts.append((time.monotonic(), name))
 
 
-def _wait_for(output: Path) -> None:
+def _wait_for_file(output: Path) -> None:
     """Wait until a child process creates its output file. Nothing is measured before that."""
-    comes_true(output.exists, START_SECONDS, START_POLL_SECONDS)
+    wait_until(output.exists, START_SECONDS, START_POLL_SECONDS)

@@ -9,7 +9,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from kube_ha.drills.errors import DrillError, words
+from kube_ha.drills.errors import DrillError, format_error
 from kube_ha.drills.record import APPLICATION, ENDPOINT
 from kube_ha.drills.thresholds import Target
 from kube_ha.settings.text_files import UnreadableError, read_yaml
@@ -17,7 +17,7 @@ from kube_ha.settings.text_files import UnreadableError, read_yaml
 DECLARATIONS: Final = Path(__file__).parent / "faults"
 
 
-class Aim(StrEnum):
+class TargetSelector(StrEnum):
     """A target selector. It is resolved when the step runs."""
 
     MASTER = "master"
@@ -43,7 +43,7 @@ class Aim(StrEnum):
     EVERYTHING = "everything"
 
 
-WORKERS: Final = frozenset({Aim.WORKER, Aim.ZONE_OF_WORKER})
+WORKER_TARGETS: Final = frozenset({TargetSelector.WORKER, TargetSelector.ZONE_OF_WORKER})
 """Targets that run applications. Faults with these targets are measured with application clients."""
 
 
@@ -54,7 +54,7 @@ class Step(BaseModel):
 class Inject(Step):
     """A step that injects a fault and starts a measurement window."""
 
-    target: Aim
+    target: TargetSelector
     expect: Target | None = None
     """Goal that replaces the default goal for faults."""
 
@@ -188,7 +188,7 @@ class Declared(BaseModel):
             except UnreadableError as error:
                 raise DrillError(str(error)) from error
             except ValidationError as error:
-                raise DrillError(f"{path.name}: {words(error)}") from error
+                raise DrillError(f"{path.name}: {format_error(error)}") from error
             if declaration.name in declarations:
                 raise DrillError(
                     f"{path.name}: name: {declaration.name} is already used by another file. Choose a unique name"
@@ -212,7 +212,7 @@ class Fault(Declared):
     def clients(self) -> str:
         """The clients that measure this fault: `APPLICATION` if it targets workers, otherwise `ENDPOINT`."""
         targets = {step.target for step in self.steps if isinstance(step, Inject)}
-        return APPLICATION if targets & WORKERS else ENDPOINT
+        return APPLICATION if targets & WORKER_TARGETS else ENDPOINT
 
 
 @dataclass(frozen=True)
@@ -235,10 +235,10 @@ class View:
     """Name of the etcd leader's machine."""
     active_balancer: str | None
 
-    def named(self, name: str) -> Machine:
+    def machine_named(self, name: str) -> Machine:
         return next(machine for machine in self.machines if machine.name == name)
 
-    def of(self, role: str) -> list[Machine]:
+    def with_role(self, role: str) -> list[Machine]:
         return [machine for machine in self.machines if machine.role == role]
 
     @property
@@ -250,7 +250,7 @@ def load(folder: Path = DECLARATIONS) -> Mapping[str, Fault]:
     return Fault.load(folder)
 
 
-def chosen(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
+def select_faults(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
     """Return the faults with these names. Without names, return all faults that do not require explicit selection.
 
     Raises:
@@ -262,46 +262,46 @@ def chosen(names: Sequence[str], declared: Mapping[str, Fault]) -> list[Fault]:
     return [declared[name] for name in names] or [fault for fault in declared.values() if not fault.named]
 
 
-def lacking(fault: Fault, view: View) -> str | None:
+def unmet_requirement(fault: Fault, view: View) -> str | None:
     """Return why the cluster is too small for a fault, or None if it is large enough."""
     for description, minimum, available in (
-        ("control plane nodes", fault.needs.masters, view.of("master")),
+        ("control plane nodes", fault.needs.masters, view.with_role("master")),
         ("etcd members", fault.needs.members, view.members),
-        ("load balancers", fault.needs.balancers, view.of("balancer")),
-        ("workers", fault.needs.workers, view.of("worker")),
+        ("load balancers", fault.needs.balancers, view.with_role("balancer")),
+        ("workers", fault.needs.workers, view.with_role("worker")),
     ):
         if len(available) < minimum:
             return f"needs {minimum} {description}, but the cluster has {len(available)}"
     return None
 
 
-def entry(machines: Sequence[Machine]) -> Machine:
+def entry_node(machines: Sequence[Machine]) -> Machine:
     """Return the control plane node through which clients reach the test application: the last node by name."""
     return max((machine for machine in machines if machine.role == "master"), key=lambda machine: machine.name)
 
 
-def aim(target: Aim, view: View, rng: random.Random) -> tuple[str, ...]:
+def resolve_target(target: TargetSelector, view: View, rng: random.Random) -> tuple[str, ...]:
     """Return the names of the machines, or of the single zone, that a target selects now.
 
     Raises:
         DrillError: Nothing matches, for example because there is no etcd leader.
     """
-    names = _AIMS[target](view, rng)
+    names = _RESOLVERS[target](view, rng)
     if not names:
         raise DrillError(f"nothing matches target {target} at the moment (etcd leader: {view.leader}).")
     return names
 
 
-def _one(machines: Sequence[Machine], rng: random.Random) -> tuple[str, ...]:
+def _random_machine(machines: Sequence[Machine], rng: random.Random) -> tuple[str, ...]:
     return (rng.choice(machines).name,) if machines else ()
 
 
 def _two_members(view: View, rng: random.Random) -> tuple[str, ...]:
     if view.leader is None:
         return ()
-    zone = view.named(view.leader).zone
+    zone = view.machine_named(view.leader).zone
     others = [member for member in view.members if member.zone != zone]
-    return (view.leader, *_one(others, rng)) if others else ()
+    return (view.leader, *_random_machine(others, rng)) if others else ()
 
 
 def _majority(view: View) -> tuple[str, ...]:
@@ -313,38 +313,40 @@ def _majority(view: View) -> tuple[str, ...]:
 
 def _zone_of_worker(view: View, rng: random.Random) -> tuple[str, ...]:
     """Choose a zone that has workers and does not contain the clients' entry node."""
-    entry_zone = entry(view.machines).zone
-    candidates = [worker for worker in view.of("worker") if worker.zone != entry_zone]
+    entry_zone = entry_node(view.machines).zone
+    candidates = [worker for worker in view.with_role("worker") if worker.zone != entry_zone]
     return (rng.choice(candidates).zone,) if candidates else ()
 
 
 def _balancer_and_master(view: View, rng: random.Random) -> tuple[str, ...]:
-    return (view.active_balancer, *_one(view.of("master"), rng)) if view.active_balancer else ()
+    return (view.active_balancer, *_random_machine(view.with_role("master"), rng)) if view.active_balancer else ()
 
 
 def _zone(view: View, name: str | None) -> tuple[str, ...]:
-    return (view.named(name).zone,) if name else ()
+    return (view.machine_named(name).zone,) if name else ()
 
 
-_AIMS: Final[Mapping[Aim, Callable[[View, random.Random], tuple[str, ...]]]] = {
-    Aim.MASTER: lambda view, rng: _one(view.of("master"), rng),
-    Aim.FIRST_MASTER: lambda view, _: tuple(machine.name for machine in view.of("master")[:1]),
-    Aim.ETCD_LEADER: lambda view, _: (view.leader,) if view.leader else (),
-    Aim.ETCD_FOLLOWER: lambda view, rng: _one([m for m in view.members if m.name != view.leader], rng),
-    Aim.TWO_MEMBERS: _two_members,
-    Aim.MAJORITY: lambda view, _: _majority(view),
-    Aim.MASTERS: lambda view, _: tuple(machine.name for machine in view.of("master")),
-    Aim.ACTIVE_BALANCER: lambda view, _: (view.active_balancer,) if view.active_balancer else (),
-    Aim.STANDBY_BALANCER: lambda view, rng: _one(
-        [m for m in view.of("balancer") if m.name != view.active_balancer], rng
+_RESOLVERS: Final[Mapping[TargetSelector, Callable[[View, random.Random], tuple[str, ...]]]] = {
+    TargetSelector.MASTER: lambda view, rng: _random_machine(view.with_role("master"), rng),
+    TargetSelector.FIRST_MASTER: lambda view, _: tuple(machine.name for machine in view.with_role("master")[:1]),
+    TargetSelector.ETCD_LEADER: lambda view, _: (view.leader,) if view.leader else (),
+    TargetSelector.ETCD_FOLLOWER: lambda view, rng: _random_machine(
+        [m for m in view.members if m.name != view.leader], rng
     ),
-    Aim.BALANCER_AND_MASTER: _balancer_and_master,
-    Aim.ZONE_OF_LEADER: lambda view, _: _zone(view, view.leader),
-    Aim.ZONE_OF_BALANCER: lambda view, _: _zone(view, view.active_balancer),
-    Aim.MACHINES_IN_ZONE_OF_LEADER: lambda view, _: tuple(
+    TargetSelector.TWO_MEMBERS: _two_members,
+    TargetSelector.MAJORITY: lambda view, _: _majority(view),
+    TargetSelector.MASTERS: lambda view, _: tuple(machine.name for machine in view.with_role("master")),
+    TargetSelector.ACTIVE_BALANCER: lambda view, _: (view.active_balancer,) if view.active_balancer else (),
+    TargetSelector.STANDBY_BALANCER: lambda view, rng: _random_machine(
+        [m for m in view.with_role("balancer") if m.name != view.active_balancer], rng
+    ),
+    TargetSelector.BALANCER_AND_MASTER: _balancer_and_master,
+    TargetSelector.ZONE_OF_LEADER: lambda view, _: _zone(view, view.leader),
+    TargetSelector.ZONE_OF_BALANCER: lambda view, _: _zone(view, view.active_balancer),
+    TargetSelector.MACHINES_IN_ZONE_OF_LEADER: lambda view, _: tuple(
         machine.name for machine in view.machines if machine.zone in _zone(view, view.leader)
     ),
-    Aim.WORKER: lambda view, rng: _one(view.of("worker"), rng),
-    Aim.ZONE_OF_WORKER: _zone_of_worker,
-    Aim.EVERYTHING: lambda view, _: tuple(machine.name for machine in view.machines),
+    TargetSelector.WORKER: lambda view, rng: _random_machine(view.with_role("worker"), rng),
+    TargetSelector.ZONE_OF_WORKER: _zone_of_worker,
+    TargetSelector.EVERYTHING: lambda view, _: tuple(machine.name for machine in view.machines),
 }

@@ -18,13 +18,13 @@ from kube_ha.drills.transport import ConnectError, Pool, request
 TIMEOUT: Final = 5.0
 
 
-def due(elapsed: float, sent: int, qps: int, burst: int) -> tuple[int, int]:
+def requests_due(elapsed: float, sent: int, qps: int, burst: int) -> tuple[int, int]:
     """Return how many requests to send now, and how many to drop because the backlog exceeds `burst`."""
     behind = int(elapsed * qps) - sent
     return min(behind, burst), max(0, behind - burst)
 
 
-def achieved(lines: Iterable[str], until: float) -> float | None:
+def acknowledged_share(lines: Iterable[str], until: float) -> float | None:
     """Return the fraction of requests that were acknowledged, among the requests that ended before `until`.
 
     Dropped requests count as failed. Return None if there were no requests.
@@ -51,7 +51,9 @@ class Generator:
         begin, sent = time.monotonic(), 0
         stream = requests(self._declaration)
         while True:
-            to_send, dropped = due(time.monotonic() - begin, sent, self._declaration.qps, self._declaration.burst)
+            to_send, dropped = requests_due(
+                time.monotonic() - begin, sent, self._declaration.qps, self._declaration.burst
+            )
             if dropped:
                 self._write(dropped, 0)
             for _ in range(to_send):
@@ -61,25 +63,27 @@ class Generator:
             sent += to_send + dropped
             await asyncio.sleep(1 / self._declaration.qps)
 
-    async def _send(self, one: Request) -> None:
-        message = request(one.method, one.path, self._access.host, self._access.headers(), one.body)
+    async def _send(self, load_request: Request) -> None:
+        message = request(
+            load_request.method, load_request.path, self._access.host, self._access.headers(), load_request.body
+        )
         connection = None
         try:
             async with asyncio.timeout(TIMEOUT):
-                connection = await self._pool.take()
+                connection = await self._pool.acquire()
                 response = await connection.exchange(message)
         except (OSError, EOFError, ConnectError, TimeoutError):
             if connection:
                 connection.abort()
             self._write(1, 0)
             return
-        if response.keep:
-            self._pool.give_back(connection)
+        if response.keep_alive:
+            self._pool.release(connection)
         # Count 404 and 409 as success. Failed requests are not retried, so an object may already exist or be missing.
         self._write(1, int(response.status < 300 or response.status in {404, 409}))
 
-    def _write(self, count: int, good: int) -> None:
-        self._output.write(json.dumps([time.monotonic(), count, good]) + "\n")
+    def _write(self, count: int, succeeded: int) -> None:
+        self._output.write(json.dumps([time.monotonic(), count, succeeded]) + "\n")
 
 
 async def run(config: Path, declaration: Declaration, output: Path) -> None:

@@ -11,20 +11,20 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.drills import leftovers
-from kube_ha.drills.altered import Alterer
+from kube_ha.drills.alterer import Alterer
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.cluster import Cluster, UnhealthyError
 from kube_ha.drills.injector import InjectionError
 from kube_ha.drills.kubeconfig import load
-from kube_ha.drills.place import Place
+from kube_ha.drills.location import ClusterLocation
 
 DONE: Final = "done"
-PATIENCE: Final = 60.0
+API_TIMEOUT: Final = 60.0
 """API timeout in seconds. A cluster that was just healed needs time to respond again."""
 
 
 @contextmanager
-def guarded(place: Place, kubeconfig: Path) -> Iterator[None]:
+def guarded(place: ClusterLocation, kubeconfig: Path) -> Iterator[None]:
     """Run the guard process for the duration of the block."""
     inventory_args = [str(place.inventory)] if place.inventory else []
     process = subprocess.Popen(
@@ -48,15 +48,15 @@ def main() -> None:
     """Wait for the drill to send `DONE`. Revert all faults if the pipe closes without it."""
     if sys.stdin.read() != DONE:
         kubeconfig, stack, *inventory_args = sys.argv[1:]
-        undo(Place(stack, *map(Path, inventory_args)), Path(kubeconfig))
+        undo(ClusterLocation(stack, *map(Path, inventory_args)), Path(kubeconfig))
 
 
-def undo(place: Place, kubeconfig: Path) -> None:
+def undo(place: ClusterLocation, kubeconfig: Path) -> None:
     """Revert all faults and alterations. Exit with an error message if some may remain."""
     injector = place.injector(kubeconfig)
     try:
         injector.heal()
-        leftovers.clear(Api(load(kubeconfig), timeout=PATIENCE))
+        leftovers.clear(Api(load(kubeconfig), timeout=API_TIMEOUT))
     except (InjectionError, ApiError) as error:
         sys.exit(f"faults injected into {place.stack} may still be active: {error}")
     try:

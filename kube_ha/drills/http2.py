@@ -15,7 +15,7 @@ from h2.errors import ErrorCodes
 from h2.events import DataReceived, ResponseReceived, StreamEnded, StreamReset
 from h2.exceptions import ProtocolError
 
-from kube_ha.drills.transport import Answer, Conversation, Message, Pool, Wire
+from kube_ha.drills.transport import Channel, HttpConnection, Message, Pool, Response
 
 READ_IDLE_SECONDS: Final = 30.0
 PING_SECONDS: Final = 15.0
@@ -26,13 +26,13 @@ GOAWAY: Final = 7
 """Frame type (RFC 9113)."""
 
 
-class GoneError(OSError):
+class StreamClosedError(OSError):
     """The connection closed, or the server reset the stream, before the response was complete."""
 
 
 @dataclass
-class _Open:
-    answer: asyncio.Future[Answer]
+class _PendingRequest:
+    answer: asyncio.Future[Response]
     status: int = 0
     body: bytearray = field(default_factory=bytearray)
 
@@ -40,12 +40,12 @@ class _Open:
 class Session:
     """One HTTP/2 connection."""
 
-    def __init__(self, wire: Wire) -> None:
-        self._wire = wire
+    def __init__(self, connection: HttpConnection) -> None:
+        self._wire = connection
         self._state = H2Connection(H2Configuration(client_side=True))
-        self._open: dict[int, _Open] = {}
+        self._open: dict[int, _PendingRequest] = {}
         self._received = bytearray()
-        self._leaving = False
+        self._goaway_received = False
         self._state.initiate_connection()
         self._flush()
         self._listener = asyncio.create_task(self._listen())
@@ -53,32 +53,32 @@ class Session:
     @property
     def usable(self) -> bool:
         full = self._state.open_outbound_streams >= self._state.remote_settings.max_concurrent_streams
-        return not (self._leaving or full or self._listener.done() or self._wire.dead)
+        return not (self._goaway_received or full or self._listener.done() or self._wire.closed)
 
     def begin(self, message: Message) -> int:
         """Send a request and return its stream ID."""
         stream_id = self._state.get_next_available_stream_id()
         headers = [(":method", message.method), (":path", message.path), (":scheme", "https")]
         headers += [(":authority", message.host), *((name.lower(), text) for name, text in message.headers.items())]
-        self._open[stream_id] = _Open(asyncio.get_running_loop().create_future())
+        self._open[stream_id] = _PendingRequest(asyncio.get_running_loop().create_future())
         self._state.send_headers(stream_id, headers, end_stream=not message.content)
         if message.content:
             self._state.send_data(stream_id, message.content, end_stream=True)
         self._flush()
         return stream_id
 
-    async def answer(self, number: int) -> Answer:
+    async def answer(self, stream_id: int) -> Response:
         """Wait for the response on a stream. Raise StreamClosedError if the stream or connection closes first."""
         try:
-            return await self._open[number].answer
+            return await self._open[stream_id].answer
         finally:
-            self._open.pop(number, None)
+            self._open.pop(stream_id, None)
 
-    def cancel(self, number: int) -> None:
+    def cancel(self, stream_id: int) -> None:
         """Cancel one stream without affecting the others."""
         if not self._listener.done():
             try:
-                self._state.reset_stream(number, ErrorCodes.CANCEL)
+                self._state.reset_stream(stream_id, ErrorCodes.CANCEL)
             except ProtocolError:
                 # The stream is already closed.
                 return
@@ -87,9 +87,9 @@ class Session:
     async def _listen(self) -> None:
         reason = "the server closed the connection"
         try:
-            while data := await self._hear():
+            while data := await self._read():
                 for frame in self._frames(data):
-                    self._take(frame)
+                    self._handle_frame(frame)
                 self._flush()
         except (OSError, TimeoutError, ProtocolError) as error:
             reason = f"{type(error).__name__}: {error}"
@@ -97,9 +97,9 @@ class Session:
             self._wire.abort()
             for pending in self._open.values():
                 if not pending.answer.done():
-                    pending.answer.set_exception(GoneError(reason))
+                    pending.answer.set_exception(StreamClosedError(reason))
 
-    async def _hear(self) -> bytes:
+    async def _read(self) -> bytes:
         """Read the next data. Send a ping if the connection is idle."""
         reader = self._wire.reader
         try:
@@ -120,10 +120,10 @@ class Session:
             yield bytes(self._received[:size])
             del self._received[:size]
 
-    def _take(self, frame: bytes) -> None:
+    def _handle_frame(self, frame: bytes) -> None:
         if frame[3] == GOAWAY:
             # HTTP/2 lets open streams finish after GOAWAY, but the h2 library does not. Hide the frame from h2.
-            self._leaving = True
+            self._goaway_received = True
             return
         for event in self._state.receive_data(frame):
             match event:
@@ -136,10 +136,12 @@ class Session:
                 case StreamEnded(stream_id=stream_id) if stream_id in self._open:
                     pending = self._open[stream_id]
                     if not pending.answer.done():
-                        pending.answer.set_result(Answer(pending.status, bytes(pending.body), keep=True))
+                        pending.answer.set_result(Response(pending.status, bytes(pending.body), keep_alive=True))
                 case StreamReset(stream_id=stream_id, error_code=code) if stream_id in self._open:
                     if not self._open[stream_id].answer.done():
-                        self._open[stream_id].answer.set_exception(GoneError(f"the server reset the stream: {code}"))
+                        self._open[stream_id].answer.set_exception(
+                            StreamClosedError(f"the server reset the stream: {code}")
+                        )
 
     def _flush(self) -> None:
         if data := self._state.data_to_send():
@@ -153,7 +155,7 @@ class Stream:
     session: Session
     number: int | None = None
 
-    async def exchange(self, message: Message) -> Answer:
+    async def exchange(self, message: Message) -> Response:
         self.number = self.session.begin(message)
         return await self.session.answer(self.number)
 
@@ -170,14 +172,14 @@ class SharedPool(Pool):
         self._session: Session | None = None
         self._connecting = asyncio.Lock()
 
-    async def take(self) -> Conversation:
+    async def acquire(self) -> Channel:
         """Return an HTTP/2 stream, opening a new session if needed, or an HTTP/1.1 connection as a fallback.
 
         Raises:
             ConnectError: The TCP or TLS connection failed.
         """
         if self.idle:
-            return await super().take()
+            return await super().acquire()
         async with self._connecting:
             if self._session is None or not self._session.usable:
                 connection = await self.connect()

@@ -31,7 +31,7 @@ class Injector(Protocol):
     def incarnation(self, machine: str) -> str:
         """Return the ID of the machine's current instance, or an empty string if none is running."""
 
-    def unable(self, step: Inject) -> str | None:
+    def unsupported_reason(self, step: Inject) -> str | None:
         """Return why this injector cannot perform a step, or None if it can."""
 
     def kill(self, machine: str) -> None:

@@ -16,7 +16,7 @@ class Durability:
     """HashKV of each member at one common revision."""
 
     @property
-    def whole(self) -> bool:
+    def intact(self) -> bool:
         """Whether no entry is lost and all members have the same hash."""
         return not self.lost and len(set(self.hashes.values())) <= 1
 
@@ -25,6 +25,6 @@ def acknowledged(records: Iterable[Record]) -> frozenset[str]:
     return frozenset(record.key for record in records if record.operation is Operation.CREATE and record.acknowledged)
 
 
-def compare(entries: frozenset[str], held: Mapping[str, frozenset[str]], hashes: Mapping[str, int]) -> Durability:
-    lost = {member: tuple(sorted(entries - names)) for member, names in held.items()}
+def compare(entries: frozenset[str], stored: Mapping[str, frozenset[str]], hashes: Mapping[str, int]) -> Durability:
+    lost = {member: tuple(sorted(entries - names)) for member, names in stored.items()}
     return Durability(len(entries), {member: names for member, names in lost.items() if names}, hashes)

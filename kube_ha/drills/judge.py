@@ -7,20 +7,20 @@ from statistics import median
 
 from kube_ha.drills.fault import Fault, Heal, Inject, Roll
 from kube_ha.drills.journal import Durability
-from kube_ha.drills.latency import PROMISED_SECONDS, WINDOW_SECONDS, Latency
+from kube_ha.drills.latency import SLO_SECONDS, WINDOW_SECONDS, Latency
+from kube_ha.drills.outage import Mark, MarkKind, StreamResult, Window, achieved_rates
 from kube_ha.drills.record import APPLICATION, ENDPOINT, Connection, Operation
-from kube_ha.drills.server_latency import BUCKET_SECONDS, Served, merged
+from kube_ha.drills.server_latency import BUCKET_SECONDS, Served, merge_runs
 from kube_ha.drills.thresholds import (
+    MAX_CPU_UTILIZATION,
     MAX_LATE_SECONDS,
-    MAX_TAKEN,
     MIN_ACHIEVED,
     MIN_BASELINE_SECONDS,
-    MIN_COUNTED,
+    MIN_REQUESTS_FOR_P99,
     TARGETS,
-    Floor,
+    SloLimits,
     Target,
 )
-from kube_ha.drills.verdict import Felt, Mark, MarkKind, Window, rates
 
 
 class Verdict(StrEnum):
@@ -50,7 +50,7 @@ class Run:
     """The machines or zones that were targeted, in the order of the marks."""
     marks: tuple[Mark, ...]
     baseline_seconds: float
-    felt: tuple[Felt, ...]
+    felt: tuple[StreamResult, ...]
     latency: Mapping[str, Latency]
     """Latency through the endpoint, by operation."""
     durability: Durability
@@ -75,13 +75,13 @@ class Run:
         """Return the windows of one stream, one per mark."""
         return next(result.windows for result in self.felt if result.stream == f"{via}/{connection}/{operation}")
 
-    def after(self, index: int, via: str, *connections: str) -> list[Window]:
+    def windows_after(self, index: int, via: str, *connections: str) -> list[Window]:
         """Return the window after mark `index` for each stream with one of these connection types."""
         prefixes = tuple(f"{via}/{connection}" for connection in connections)
         return [result.windows[index] for result in self.felt if result.stream.startswith(prefixes)]
 
 
-def label(runs: Sequence[Run], index: int) -> str:
+def common_label(runs: Sequence[Run], index: int) -> str:
     """Return the leading words that a mark's labels share in all runs. Targets can differ between runs."""
     words = []
     for variants in zip(*(run.marks[index].label.split() for run in runs), strict=False):
@@ -91,28 +91,30 @@ def label(runs: Sequence[Run], index: int) -> str:
     return " ".join(words)
 
 
-def worst(findings: Sequence[Finding]) -> Verdict:
+def worst_verdict(findings: Sequence[Finding]) -> Verdict:
     """Return the worst verdict of the findings, or PASSED if there are none."""
     return max((finding.verdict for finding in findings), key=list(Verdict).index, default=Verdict.PASSED)
 
 
-def judge(fault: Fault, runs: Sequence[Run], floor: Floor | None) -> list[Finding]:
+def judge(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> list[Finding]:
     """Return the findings for all runs of a fault."""
     findings: list[Finding] = []
     for number, run in enumerate(runs, 1):
-        findings += [Finding(finding.verdict, f"run {number}: {finding.text}") for finding in _run(fault, run, floor)]
-    conclusive = [run for run in runs if not is_void(run)]
+        findings += [
+            Finding(finding.verdict, f"run {number}: {finding.text}") for finding in _check_run(fault, run, floor)
+        ]
+    conclusive = [run for run in runs if not is_inconclusive(run)]
     if fault.clients == APPLICATION and conclusive:
-        findings += _targets(fault, conclusive)
+        findings += _check_targets(fault, conclusive)
     elif floor and not fault.outage and conclusive:
-        findings += _targets(fault, conclusive)
-        findings += _drill_latency(conclusive)
-        findings += _served(conclusive)
+        findings += _check_targets(fault, conclusive)
+        findings += _check_drill_latency(conclusive)
+        findings += _check_server_latency(conclusive)
     return findings
 
 
-def _run(fault: Fault, run: Run, floor: Floor | None) -> Iterator[Finding]:
-    problems = list(void(run))
+def _check_run(fault: Fault, run: Run, floor: SloLimits | None) -> Iterator[Finding]:
+    problems = list(inconclusive_findings(run))
     yield from problems
     for member, names in run.durability.lost.items():
         yield Finding(
@@ -126,14 +128,14 @@ def _run(fault: Fault, run: Run, floor: Floor | None) -> Iterator[Finding]:
         yield Finding(Verdict.FAILED, f"full redundancy is not restored: {problem}")
     # Skip the outage limits if requests already failed before the fault. Lost writes always count.
     if floor and not fault.outage and fault.clients == ENDPOINT and not problems:
-        yield from _floor(run, floor)
+        yield from _check_slos(run, floor)
 
 
-def is_void(run: Run) -> bool:
-    return any(void(run))
+def is_inconclusive(run: Run) -> bool:
+    return any(inconclusive_findings(run))
 
 
-def void(run: Run) -> Iterator[Finding]:
+def inconclusive_findings(run: Run) -> Iterator[Finding]:
     """Yield the reasons why a run's outage measurement is inconclusive."""
     if run.baseline_seconds < MIN_BASELINE_SECONDS:
         yield Finding(
@@ -146,13 +148,13 @@ def void(run: Run) -> Iterator[Finding]:
             Verdict.VOID,
             f"the host is too busy: the probe was {run.probe_late:.2f} s late (maximum {MAX_LATE_SECONDS} s)",
         )
-    if run.taken > MAX_TAKEN:
+    if run.taken > MAX_CPU_UTILIZATION:
         yield Finding(
             Verdict.VOID,
-            f"host CPU utilization was {run.taken:.0%} before the fault (maximum {MAX_TAKEN:.0%}), so the"
+            f"host CPU utilization was {run.taken:.0%} before the fault (maximum {MAX_CPU_UTILIZATION:.0%}), so the"
             " outage reflects the host and not the cluster. Use --pace 3 to send fewer requests",
         )
-    shares: Mapping[str, float | None] = {**rates(run.felt), "load": run.load_share}
+    shares: Mapping[str, float | None] = {**achieved_rates(run.felt), "load": run.load_share}
     for name, share in shares.items():
         if share is not None and share < MIN_ACHIEVED:
             yield Finding(
@@ -161,7 +163,7 @@ def void(run: Run) -> Iterator[Finding]:
             )
 
 
-def _floor(run: Run, floor: Floor) -> Iterator[Finding]:
+def _check_slos(run: Run, floor: SloLimits) -> Iterator[Finding]:
     for result in run.felt:
         if not result.stream.startswith(f"{ENDPOINT}/"):
             continue
@@ -172,14 +174,14 @@ def _floor(run: Run, floor: Floor) -> Iterator[Finding]:
                     yield Finding(
                         Verdict.FAILED, f"{mark.label}: {metric} {seconds:.1f} s on {result.stream}, SLO {limit} s"
                     )
-    yield from _latency(run)
+    yield from _check_latency_slo(run)
 
 
-def _latency(run: Run) -> Iterator[Finding]:
+def _check_latency_slo(run: Run) -> Iterator[Finding]:
     """Check the latency SLO over its five-minute window."""
-    slo_text = f"{PROMISED_SECONDS * 1000:.0f} ms"
+    slo_text = f"{SLO_SECONDS * 1000:.0f} ms"
     for operation, latency in run.latency.items():
-        if latency.used > 1:
+        if latency.budget_used > 1:
             window = (
                 f"{latency.slow} requests were slower or failed, but only {latency.allowed:.0f} are allowed in"
                 f" {WINDOW_SECONDS:g} s"
@@ -187,21 +189,21 @@ def _latency(run: Run) -> Iterator[Finding]:
             yield Finding(Verdict.FAILED, f"p99 {operation} latency is over {slo_text}: {window}")
 
 
-def _drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
+def _check_drill_latency(runs: Sequence[Run]) -> Iterator[Finding]:
     """Check p99 latency over the drill. The drill is shorter than the SLO window, so this is only a target."""
     for operation in Operation:
         p99s = [run.latency[operation].p99 for run in runs if operation in run.latency]
-        over = sum(seconds > PROMISED_SECONDS for seconds in p99s)
+        over = sum(seconds > SLO_SECONDS for seconds in p99s)
         if over:
             text = (
                 f"p99 {operation} latency from the fault to the end of the drill was too high in {over} of"
                 f" {len(p99s)} runs"
             )
             worst_text = f"{max(p99s) * 1000:.0f} ms at worst"
-            yield Finding(Verdict.MISSED, f"{text}: {worst_text}; target {PROMISED_SECONDS * 1000:.0f} ms")
+            yield Finding(Verdict.MISSED, f"{text}: {worst_text}; target {SLO_SECONDS * 1000:.0f} ms")
 
 
-def targets(fault: Fault, marks: int) -> list[Target]:
+def mark_targets(fault: Fault, marks: int) -> list[Target]:
     """Return the target for each mark of a run: the declared target, or the default for the kind of mark.
 
     A roll step has one mark per machine, all with the same target.
@@ -214,12 +216,15 @@ def targets(fault: Fault, marks: int) -> list[Target]:
     return [target for target, number in zip(step_targets, times, strict=True) for _ in range(number)]
 
 
-def _targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
-    for index, target in enumerate(targets(fault, len(runs[0].marks))):
-        mark_label = label(runs, index)
-        last = [max(window.last_failure for window in run.after(index, fault.clients, Connection.NEW)) for run in runs]
+def _check_targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
+    for index, target in enumerate(mark_targets(fault, len(runs[0].marks))):
+        mark_label = common_label(runs, index)
+        last = [
+            max(window.last_failure for window in run.windows_after(index, fault.clients, Connection.NEW))
+            for run in runs
+        ]
         # Only new and kept connections count here. Both have a 1 s timeout.
-        windows = [run.after(index, fault.clients, Connection.NEW, Connection.KEPT) for run in runs]
+        windows = [run.windows_after(index, fault.clients, Connection.NEW, Connection.KEPT) for run in runs]
         consecutive = max(window.in_a_row for measured in windows for window in measured)
         failed = max(sum(window.failed for window in measured) for measured in windows)
         for metric, measured, limit in (
@@ -232,9 +237,9 @@ def _targets(fault: Fault, runs: Sequence[Run]) -> Iterator[Finding]:
                 yield Finding(Verdict.MISSED, f"{mark_label}: {round(measured, 2)} {metric}; target {limit}")
 
 
-def _served(runs: Sequence[Run]) -> Iterator[Finding]:
-    for served in merged(run.served for run in runs):
-        if served.requests >= MIN_COUNTED and served.share < 0.99:
+def _check_server_latency(runs: Sequence[Run]) -> Iterator[Finding]:
+    for served in merge_runs(run.served for run in runs):
+        if served.requests >= MIN_REQUESTS_FOR_P99 and served.share < 0.99:
             share = f"{served.share:.1%} of {served.requests} {served.verb}"
             yield Finding(
                 Verdict.MISSED, f"API servers completed {share} requests within {BUCKET_SECONDS:g} s; target 99%"

@@ -26,7 +26,7 @@ class Access:
 
     def tls(self, *protocols: str) -> ssl.SSLContext:
         """Return a client TLS context that trusts only the cluster CA and offers `protocols` through ALPN."""
-        context = cluster_tls.trusting(self.ca)
+        context = cluster_tls.client_context(self.ca)
         if protocols:
             context.set_alpn_protocols(list(protocols))
         if self.certificate and self.key:
@@ -49,9 +49,9 @@ def load(path: Path) -> Access:
     """
     try:
         document = read_yaml(path)
-        context = _named(document["contexts"], document["current-context"])["context"]
-        cluster = _named(document["clusters"], context["cluster"])["cluster"]
-        user = _named(document["users"], context["user"])["user"]
+        context = _find_by_name(document["contexts"], document["current-context"])["context"]
+        cluster = _find_by_name(document["clusters"], context["cluster"])["cluster"]
+        user = _find_by_name(document["users"], context["user"])["user"]
         server = urlsplit(cluster["server"])
     except OSError as error:
         raise DrillError(f"cannot read {path}: {error.strerror}. Pass a kubeconfig with --kubeconfig FILE.") from error
@@ -62,8 +62,8 @@ def load(path: Path) -> Access:
     if server.scheme != "https" or not server.hostname:
         raise DrillError(f"{path}: invalid server {cluster['server']!r}. Expected https://host:port.")
     try:
-        ca = _pem(path, cluster, "certificate-authority")
-        certificate, key = _pem(path, user, "client-certificate"), _pem(path, user, "client-key")
+        ca = _read_pem(path, cluster, "certificate-authority")
+        certificate, key = _read_pem(path, user, "client-certificate"), _read_pem(path, user, "client-key")
     except (OSError, ValueError) as error:
         raise DrillError(f"{path}: cannot read a certificate or key: {error}.") from error
     token = user.get("token")
@@ -79,14 +79,14 @@ def load(path: Path) -> Access:
     return access
 
 
-def _named(entries: list[dict[str, Any]], name: str) -> dict[str, Any]:
+def _find_by_name(entries: list[dict[str, Any]], name: str) -> dict[str, Any]:
     for entry in entries:
         if entry["name"] == name:
             return entry
     raise LookupError(f"no entry named {name!r}")
 
 
-def _pem(path: Path, section: dict[str, Any], field: str) -> str | None:
+def _read_pem(path: Path, section: dict[str, Any], field: str) -> str | None:
     if content := section.get(f"{field}-data"):
         return base64.b64decode("".join(content.split()), validate=True).decode()
     file: str | None = section.get(field)

@@ -16,10 +16,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from kube_ha.drills.outage import percentile
 from kube_ha.drills.record import ENDPOINT, Record
-from kube_ha.drills.verdict import percentile
 
-PROMISED_SECONDS: Final = 0.5
+SLO_SECONDS: Final = 0.5
 """The p99 latency SLO. It is half of the Kubernetes limit for single-object requests."""
 WINDOW_SECONDS: Final = 300.0
 """Window of the Kubernetes latency SLI."""
@@ -39,7 +39,7 @@ class Latency:
     """Number of slow requests that the SLO allows in five minutes at the drill's request rate."""
 
     @property
-    def used(self) -> float:
+    def budget_used(self) -> float:
         """Fraction of the five-minute latency budget that was used. The SLO is met up to 1.
 
         For a shorter drill, the rest of the five minutes is assumed to have no slow requests.
@@ -68,7 +68,7 @@ def _latency(records: Sequence[Record], first_mark: float) -> Latency:
     slow = sorted(
         request.intended
         for request in records
-        if not request.acknowledged or request.end - request.intended > PROMISED_SECONDS
+        if not request.acknowledged or request.end - request.intended > SLO_SECONDS
     )
     intended = [record.intended for record in records]
     seconds = max(intended) - min(intended)

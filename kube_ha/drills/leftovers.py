@@ -2,7 +2,7 @@
 
 from kube_ha.drills import application
 from kube_ha.drills.api import Api
-from kube_ha.drills.definitions import forget
+from kube_ha.drills.crds import delete_crds
 from kube_ha.drills.drain import uncordon
 
 
@@ -13,5 +13,5 @@ def clear(api: Api) -> None:
         ApiError: The API rejected a request.
     """
     uncordon(api)
-    forget(api)
+    delete_crds(api)
     application.remove(api)

@@ -59,7 +59,7 @@ class Zone:
         return self.first_end < self.last_start
 
 
-def linearizable(history: Iterable[Event]) -> bool:
+def is_linearizable(history: Iterable[Event]) -> bool:
     """Return whether some order of the operations respects real time and explains every read."""
     values: dict[int | None, list[Event]] = defaultdict(list)
     for event in history:

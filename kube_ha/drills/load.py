@@ -13,7 +13,7 @@ from typing import Any
 import yaml
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
-from kube_ha.drills.errors import DrillError, words
+from kube_ha.drills.errors import DrillError, format_error
 from kube_ha.settings.text_files import UnreadableError, read_yaml
 
 
@@ -65,10 +65,10 @@ def load(path: Path) -> Declaration:
     except UnreadableError as error:
         raise DrillError(str(error)) from error
     except (OSError, ValidationError) as error:
-        raise DrillError(f"{path}: {words(error)}") from error
+        raise DrillError(f"{path}: {format_error(error)}") from error
 
 
-def times(declaration: Declaration, factor: int) -> Declaration:
+def scale(declaration: Declaration, factor: int) -> Declaration:
     """Return the load with its rate and burst multiplied by `factor`. Raise DrillError if `factor` is below 1."""
     if factor < 1:
         raise DrillError(f"--times {factor}: expected 1 or more.")

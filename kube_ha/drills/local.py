@@ -8,13 +8,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from kube_ha.drills import disk
-from kube_ha.drills.conditions import program
+from kube_ha.drills.conditions import user_data_hash
 from kube_ha.drills.fault import Inject, Machine
 from kube_ha.drills.injector import InjectionError
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
 from kube_ha.local.provider.cuts import CutKind
 from kube_ha.local.provider.faults import Faults, NotRunningError
-from kube_ha.local.provider.processors import crowded
+from kube_ha.local.provider.processors import is_overloaded
 from kube_ha.local.provider.view import MachineView
 from kube_ha.node.agent.step import Paths
 from kube_ha.node.balancers.keepalived import INTERFACE
@@ -35,10 +35,10 @@ PROGRAMS: Final = (
     "haproxy",
     "keepalived",
 )
-COMMANDS: Final = {"haproxy": "haproxy|nginx|envoy"}
+PROCESS_PATTERNS: Final = {"haproxy": "haproxy|nginx|envoy"}
 """Process name patterns. The program `haproxy` matches any proxy that a load balancer may run."""
 CROWDED_PACE: Final = 2.5
-SEARCH: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+PATH_VARIABLE: Final = f"PATH={Paths().binaries}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 class LocalInjector:
@@ -51,7 +51,7 @@ class LocalInjector:
         self._stack = stack
         self._client = Client()
         self._faults = Faults(stack, self._client)
-        self._harmed: set[str] | None = None
+        self._affected: set[str] | None = None
         """Machines on which `heal` must run commands. None means all, because an earlier drill may have left faults."""
 
     def machines(self) -> Sequence[Machine]:
@@ -69,99 +69,101 @@ class LocalInjector:
 
     @property
     def probe_pace(self) -> float:
-        return CROWDED_PACE if crowded(len(self._views())) else 1.0
+        return CROWDED_PACE if is_overloaded(len(self._views())) else 1.0
 
     def program(self) -> str:
         if rolling := [view.machine for view in self._views() if view.template != view.desired_template]:
             raise InjectionError(
                 f"stack {self._stack} is still updating {', '.join(rolling)}. Wait for the update to finish."
             )
-        with _explained():
+        with _as_injection_error():
             specs = [
                 resource["spec"] for resource in self._client.resources() if resource["owner"]["stack"] == self._stack
             ]
-        return program(spec["user_data"] for spec in specs if "user_data" in spec)
+        return user_data_hash(spec["user_data"] for spec in specs if "user_data" in spec)
 
     def incarnation(self, machine: str) -> str:
         return next((view.instance for view in self._views() if view.machine == machine and view.init_pid), "")
 
-    def unable(self, step: Inject) -> str | None:
+    def unsupported_reason(self, step: Inject) -> str | None:
         return None
 
     def kill(self, machine: str) -> None:
-        with _explained():
+        with _as_injection_error():
             # A machine that has already stopped has no unsynced data.
             with suppress(FileNotFoundError, ProcessLookupError):
-                disk.lose_unsynced(_volume_of(self._pid(machine)))
+                disk.lose_unsynced(_etcd_volume_path(self._pid(machine)))
             self._faults.kill(machine)
 
     def power_off(self, machine: str) -> None:
-        with _explained():
+        with _as_injection_error():
             self._faults.power_off(machine)
 
     def cut(self, target: str, how: str) -> None:
-        with _explained():
+        with _as_injection_error():
             self._faults.cut(target, CutKind(how))
 
     def signal(self, machine: str, program: str, signal: str) -> None:
-        self._harm(machine)
-        self.run(machine, "pkill", f"-{signal}", "--exact", _command_name(program))
+        self._mark_affected(machine)
+        self.run(machine, "pkill", f"-{signal}", "--exact", _process_pattern(program))
 
     def wipe(self, machine: str) -> None:
-        with _explained():
+        with _as_injection_error():
             self._faults.wipe(self._volume(machine))
 
     def fill(self, machine: str) -> None:
-        self._harm(machine)
+        self._mark_affected(machine)
         self.run(machine, "sh", "-c", FILL, timeout=120)
 
     def slow(self, machine: str, what: str) -> None:
-        self._harm(machine)
+        self._mark_affected(machine)
         pid = self._pid(machine)
         if what == "link":
-            _run([*_network_of(pid), "tc", "qdisc", "replace", "dev", INTERFACE, "root", "tbf", *SLOW_LINK])
+            _run([*_enter_network(pid), "tc", "qdisc", "replace", "dev", INTERFACE, "root", "tbf", *SLOW_LINK])
             return
-        with _explained():
-            disk.throttle(_volume_of(pid), pid, disk.SLOW_WRITES)
+        with _as_injection_error():
+            disk.throttle(_etcd_volume_path(pid), pid, disk.SLOW_WRITES)
 
     def heal(self) -> None:
         views = self._views()
         if not views:
             return
         disk.unthrottle()
-        with _explained():
+        with _as_injection_error():
             self._faults.heal()
         # Visit only affected machines. Entering ten machines loads two cores for 0.3 s, just as a cut-off zone
         # recovers.
-        affected = [view for view in views if view.init_pid and (self._harmed is None or view.machine in self._harmed)]
-        self._harmed = set()
+        affected = [
+            view for view in views if view.init_pid and (self._affected is None or view.machine in self._affected)
+        ]
+        self._affected = set()
         if affected:
             with ThreadPoolExecutor(max_workers=len(affected)) as pool:
                 list(pool.map(self._heal_inside, affected))
 
     def run(self, machine: str, *command: str, timeout: float = 20) -> str:
-        with _explained():
-            return _run(self._faults.command(machine, "env", SEARCH, *command), timeout=timeout)
+        with _as_injection_error():
+            return _run(self._faults.command(machine, "env", PATH_VARIABLE, *command), timeout=timeout)
 
     def _heal_inside(self, view: MachineView) -> None:
         """Resume paused programs, delete the filler file, and remove the link throttle."""
-        programs = "|".join(map(_command_name, PROGRAMS))
+        programs = "|".join(map(_process_pattern, PROGRAMS))
         try:
             self.run(view.machine, "sh", "-c", f"rm -f {FILLER}; pkill -CONT --exact '{programs}' || true")
-            _run([*_network_of(view.init_pid or 0), "tc", "qdisc", "replace", "dev", INTERFACE, "root", "noqueue"])
+            _run([*_enter_network(view.init_pid or 0), "tc", "qdisc", "replace", "dev", INTERFACE, "root", "noqueue"])
         except InjectionError:
             # A machine that has stopped needs no healing. For any other machine, the next `heal` tries again.
-            self._harm(view.machine)
+            self._mark_affected(view.machine)
 
-    def _harm(self, machine: str) -> None:
-        if self._harmed is not None:
-            self._harmed.add(machine)
+    def _mark_affected(self, machine: str) -> None:
+        if self._affected is not None:
+            self._affected.add(machine)
 
     def _views(self) -> list[MachineView]:
         # Querying an empty local cloud would start its supervisor.
-        if not self._client.has_anything:
+        if not self._client.has_state:
             return []
-        with _explained():
+        with _as_injection_error():
             return self._faults.machines()
 
     def _pid(self, machine: str) -> int:
@@ -171,7 +173,7 @@ class LocalInjector:
         raise InjectionError(f"machine {machine} of stack {self._stack} is not running.")
 
     def _volume(self, machine: str) -> str:
-        with _explained():
+        with _as_injection_error():
             resources = self._client.resources()
         for slot in _slots(resources, self._stack):
             if slot["machine"] == machine and "volume" in slot:
@@ -185,22 +187,22 @@ def _slots(resources: Sequence[dict[str, Any]], stack: str) -> Iterator[dict[str
             yield from resource["spec"].get("slots", ())
 
 
-def _command_name(program: str) -> str:
+def _process_pattern(program: str) -> str:
     """Return the pkill pattern for a program. The kernel truncates process names to 15 characters."""
-    return COMMANDS.get(program, program[:15])
+    return PROCESS_PATTERNS.get(program, program[:15])
 
 
-def _network_of(pid: int) -> list[str]:
+def _enter_network(pid: int) -> list[str]:
     return ["nsenter", f"--target={pid}", "--net", "--"]
 
 
-def _volume_of(pid: int) -> Path:
+def _etcd_volume_path(pid: int) -> Path:
     """Return the host path of the etcd volume in the machine whose init process is `pid`."""
     return Path(f"/proc/{pid}/root") / Paths().etcd_volume.relative_to("/")
 
 
 @contextmanager
-def _explained() -> Iterator[None]:
+def _as_injection_error() -> Iterator[None]:
     try:
         yield
     except (CloudRefusalError, UnreachableError, NotRunningError) as error:

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kube_ha.drills.judge import Verdict
+from kube_ha.drills.outage import MarkKind
 from kube_ha.drills.record import Operation
-from kube_ha.drills.summary import Row, Spread, Summary, counted
-from kube_ha.drills.verdict import MarkKind
+from kube_ha.drills.summary import Row, Spread, Summary, format_run_count
 
 COLUMNS: Final = (
     "fault",
@@ -20,27 +20,27 @@ COLUMNS: Final = (
     "full redundancy: median / worst",
     "lost",
 )
-NOTHING: Final = "\N{EN DASH}"
+EMPTY_CELL: Final = "\N{EN DASH}"
 
 
 def page(summaries: Sequence[Summary]) -> str:
     """Return the table and its totals. Seconds are shown as min / median / max, and p99 is from the worst run."""
     lines = [_line(COLUMNS), "|---" * len(COLUMNS) + "|"]
     for summary in summaries:
-        for number, (fault, heal) in enumerate(pairs(summary.rows)):
+        for number, (fault, heal) in enumerate(fault_heal_pairs(summary.rows)):
             name = summary.fault.title if number == 0 else f"… {fault.label}"
-            runs, *run_cells = _whole(summary) if number == 0 else [""] * 5
+            runs, *run_cells = _run_cells(summary) if number == 0 else [""] * 5
             outage_cells = (
                 _seconds(fault.last_failure),
-                _after(heal, summary),
+                _heal_cell(heal, summary),
                 _seconds(fault.longest_gap),
                 _failed(fault),
             )
             lines.append(_line((name, runs, *outage_cells, *run_cells)))
-    return "\n".join([*lines, "", *_verdict(summaries)]) + "\n"
+    return "\n".join([*lines, "", *_summary_lines(summaries)]) + "\n"
 
 
-def pairs(rows: Sequence[Row]) -> Iterator[tuple[Row, Row | None]]:
+def fault_heal_pairs(rows: Sequence[Row]) -> Iterator[tuple[Row, Row | None]]:
     """Yield each fault row with the heal row that follows it, or with None."""
     for number, row in enumerate(rows):
         if row.kind is MarkKind.FAULT:
@@ -52,38 +52,42 @@ def _line(cells: Sequence[str]) -> str:
     return "| " + " | ".join(cell.replace("|", "/") for cell in cells) + " |"
 
 
-def _seconds(found: Spread) -> str:
-    values = (found.low,) if found.low == found.high else (found.low, found.middle, found.high)
+def _seconds(spread: Spread) -> str:
+    values = (spread.low,) if spread.low == spread.high else (spread.low, spread.middle, spread.high)
     return " / ".join(f"{value:.2f}" if value else "0" for value in values)
 
 
-def _after(heal: Row | None, summary: Summary) -> str:
+def _heal_cell(heal: Row | None, summary: Summary) -> str:
     """Format the number of runs in which a new request failed after healing, and the latest such failure."""
     if heal is None:
-        return NOTHING
-    return f"{heal.failing} of {summary.runs or summary.void}: {heal.last_failure.high:.2f}" if heal.failing else "0"
+        return EMPTY_CELL
+    return (
+        f"{heal.failing} of {summary.runs or summary.inconclusive}: {heal.last_failure.high:.2f}"
+        if heal.failing
+        else "0"
+    )
 
 
 def _failed(row: Row) -> str:
     return " / ".join(f"{share * 100:.1f}" for _, share in row.failed)
 
 
-def _whole(summary: Summary) -> list[str]:
+def _run_cells(summary: Summary) -> list[str]:
     """Return the cells that cover whole runs: run count, p99, latency budget, time to redundancy and lost writes."""
     p99 = {operation: seconds.high for operation, seconds, _ in summary.latency}
     redundancy = summary.redundancy
     return [
-        counted(summary),
-        " / ".join(f"{p99[operation] * 1000:.0f}" if operation in p99 else NOTHING for operation in Operation),
+        format_run_count(summary),
+        " / ".join(f"{p99[operation] * 1000:.0f}" if operation in p99 else EMPTY_CELL for operation in Operation),
         f"{summary.used.middle * 100:.0f} / {summary.used.high * 100:.0f} %",
         f"{redundancy.middle:.1f} / {redundancy.high:.1f}" if redundancy else "never",
         f"{summary.lost} of {summary.acknowledged}",
     ]
 
 
-def _verdict(summaries: Sequence[Summary]) -> Iterator[str]:
+def _summary_lines(summaries: Sequence[Summary]) -> Iterator[str]:
     """Yield the totals, then the findings grouped by verdict."""
-    runs, inconclusive = sum(summary.runs for summary in summaries), sum(summary.void for summary in summaries)
+    runs, inconclusive = sum(summary.runs for summary in summaries), sum(summary.inconclusive for summary in summaries)
     lost, acknowledged = sum(summary.lost for summary in summaries), sum(summary.acknowledged for summary in summaries)
     yield f"{runs} valid runs, {inconclusive} inconclusive. {lost} of {acknowledged} acknowledged writes were lost."
     for verdict, title in (

@@ -4,56 +4,58 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 
 from kube_ha.drills import record, report
-from kube_ha.drills.drill import Drilled
-from kube_ha.drills.latency import PROMISED_SECONDS
+from kube_ha.drills.drill import DrillResult
+from kube_ha.drills.latency import SLO_SECONDS
 from kube_ha.drills.plot import draw
 from kube_ha.drills.summary import Summary
-from kube_ha.drills.thresholds import Floor
+from kube_ha.drills.thresholds import SloLimits
 
 
 def page(
-    found: Mapping[str, Sequence[Drilled]],
+    results: Mapping[str, Sequence[DrillResult]],
     summaries: Sequence[Summary],
     stack: str,
     scenario: str,
-    limit: Floor | None,
+    limit: SloLimits | None,
 ) -> str:
     """Return the report for `results`, which holds the runs by fault. `summaries` are in the same order."""
-    all_results = [result for runs in found.values() for result in runs]
+    all_results = [result for runs in results.values() for result in runs]
     cpu = max((result.trace.probe_cpu for result in all_results), default=0.0)
     qps = max((result.run.load_qps for result in all_results), default=0)
     facts = [
         f"stack {stack}, scenario {scenario}",
-        f"{len(all_results)} runs, finished {_when(all_results)}",
+        f"{len(all_results)} runs, finished {_time_range(all_results)}",
         f"the probe sent {max((_rate(result) for result in all_results), default=0):.0f} requests/s and used at most"
         f" {cpu:.0%} of a core",
         f"background load of {qps} requests/s" if qps else "no background load",
-        f"SLOs: no lost writes{_of(limit)}",
+        f"SLOs: no lost writes{_format_slos(limit)}",
     ]
     sections = [
-        report.Shown(summary, [_figure(number, result) for number, result in enumerate(found[summary.fault.name], 1)])
+        report.FaultSection(
+            summary, [_figure(number, result) for number, result in enumerate(results[summary.fault.name], 1)]
+        )
         for summary in summaries
     ]
     return report.render(stack, facts, sections)
 
 
-def _of(limit: Floor | None) -> str:
+def _format_slos(limit: SloLimits | None) -> str:
     if limit is None:
         return ""
-    return f", failover {limit.failover_seconds:g} s, p99 over five minutes {PROMISED_SECONDS * 1000:g} ms"
+    return f", failover {limit.failover_seconds:g} s, p99 over five minutes {SLO_SECONDS * 1000:g} ms"
 
 
-def _when(drilled: Sequence[Drilled]) -> str:
-    times = sorted(datetime.fromtimestamp(result.at, UTC).strftime("%Y-%m-%d %H:%M") for result in drilled)
+def _time_range(all_results: Sequence[DrillResult]) -> str:
+    times = sorted(datetime.fromtimestamp(result.at, UTC).strftime("%Y-%m-%d %H:%M") for result in all_results)
     return f"{times[0]} to {times[-1]} UTC" if times else "never"
 
 
-def _rate(drilled: Drilled) -> float:
-    return sum(stream.baseline.intended_rate for stream in drilled.run.felt)
+def _rate(result: DrillResult) -> float:
+    return sum(stream.baseline.intended_rate for stream in result.run.felt)
 
 
-def _figure(number: int, drilled: Drilled) -> tuple[str, str]:
-    trace = drilled.trace
-    svg = draw(list(record.read(drilled.records)), trace.marks, trace.leaders, trace.start, trace.end)
-    folder = "/".join(drilled.records.parts[-3:-1])
+def _figure(number: int, result: DrillResult) -> tuple[str, str]:
+    trace = result.trace
+    svg = draw(list(record.read(result.records)), trace.marks, trace.leaders, trace.start, trace.end)
+    folder = "/".join(result.records.parts[-3:-1])
     return f"run {number}, in {folder}: {', '.join(mark.label for mark in trace.marks)}", svg

@@ -7,9 +7,9 @@ from itertools import pairwise
 from math import log10
 from typing import Final
 
+from kube_ha.drills.outage import Mark, MarkKind
 from kube_ha.drills.record import Record
 from kube_ha.drills.timeline import Latency, availability, latencies
-from kube_ha.drills.verdict import Mark, MarkKind
 
 WIDTH: Final = 1000
 LEFT: Final = 170
@@ -95,7 +95,7 @@ def _leaders(axis: Axis, leaders: Sequence[tuple[float, str | None]], y: float) 
         yield f'<text class="in" x="{x + 3}" y="{y + ROW - 6}">{escape(name)}</text>'
 
 
-def _latency(axis: Axis, found: Sequence[Latency], y: float) -> Iterator[str]:
+def _latency(axis: Axis, samples: Sequence[Latency], y: float) -> Iterator[str]:
     def height(seconds: float) -> float:
         low, high = log10(MILLISECONDS[0]), log10(MILLISECONDS[-1])
         share = (log10(max(seconds * 1000, MILLISECONDS[0])) - low) / (high - low)
@@ -105,6 +105,6 @@ def _latency(axis: Axis, found: Sequence[Latency], y: float) -> Iterator[str]:
         at = height(tick / 1000)
         yield f'<line class="grid" x1="{LEFT}" x2="{WIDTH}" y1="{at}" y2="{at}"/>'
         yield f'<text class="row" x="{LEFT - 8}" y="{at + 4}">{tick} ms</text>'
-    for kind, values in (("p50", [point.p50 for point in found]), ("p99", [point.p99 for point in found])):
-        points = " ".join(f"{axis.x(point.at)},{height(value)}" for point, value in zip(found, values, strict=True))
+    for kind, values in (("p50", [point.p50 for point in samples]), ("p99", [point.p99 for point in samples])):
+        points = " ".join(f"{axis.x(point.at)},{height(value)}" for point, value in zip(samples, values, strict=True))
         yield f'<polyline class="{kind}" points="{points}"/>'

@@ -20,7 +20,7 @@ from typing import Any, Final, TextIO
 from kube_ha.drills import kubeconfig
 from kube_ha.drills.http2 import SharedPool
 from kube_ha.drills.record import APPLICATION, ENDPOINT, Connection, Operation, Outcome, Record
-from kube_ha.drills.transport import Answer, ConnectError, Conversation, Message, Pool, request
+from kube_ha.drills.transport import Channel, ConnectError, Message, Pool, Response, request
 
 NAMESPACE: Final = "kube-ha-drill"
 REGISTERS: Final = 4
@@ -88,21 +88,21 @@ def streams(endpoint: tuple[str, int], masters: dict[str, tuple[str, int]], pace
     return tuple(replace(stream, interval=stream.interval * pace) for stream in (*endpoint_streams, *direct_streams))
 
 
-def of_application(address: str, port: int, pace: float) -> tuple[Stream, ...]:
+def application_streams(address: str, port: int, pace: float) -> tuple[Stream, ...]:
     kinds = (Connection.NEW, Connection.KEPT)
     return tuple(Stream(APPLICATION, address, port, kind, Operation.READ, 0.1 * pace) for kind in kinds)
 
 
-def register(number: int) -> str:
+def register_name(number: int) -> str:
     return f"register-{number % REGISTERS}"
 
 
-def journal(value: int) -> str:
+def journal_label(value: int) -> str:
     """Return the label value of the journal partition for an entry."""
     return f"journal-{value % JOURNALS}"
 
 
-def entry(value: int) -> str:
+def entry_name(value: int) -> str:
     return f"entry-{value:08d}"
 
 
@@ -111,7 +111,7 @@ class Probe:
 
     def __init__(self, access: kubeconfig.Access, output: TextIO) -> None:
         self._tls: ssl.SSLContext = access.tls()
-        self._tls_of_patient = access.tls("h2", "http/1.1")
+        self._http2_tls = access.tls("h2", "http/1.1")
         self._headers = access.headers()
         self._output = output
         self._values: Iterator[int] = itertools.count(1)
@@ -126,24 +126,24 @@ class Probe:
             intended = first + turn * stream.interval
             await asyncio.sleep(intended - time.monotonic())
             self.late = max(self.late, time.monotonic() - intended)
-            task = asyncio.create_task(self._ask(stream, pool, turn, intended))
+            task = asyncio.create_task(self._send(stream, pool, turn, intended))
             self._running.add(task)
             task.add_done_callback(self._running.discard)
 
     def _pool(self, stream: Stream) -> Pool:
         if stream.connection is Connection.PATIENT:
-            return SharedPool(stream.host, stream.port, self._tls_of_patient)
+            return SharedPool(stream.host, stream.port, self._http2_tls)
         return Pool(stream.host, stream.port, None if stream.via == APPLICATION else self._tls)
 
-    async def end(self) -> None:
+    async def cancel_pending(self) -> None:
         """Cancel the pending requests and record them."""
         for task in self._running:
             task.cancel()
         await asyncio.gather(*self._running)
 
-    async def _ask(self, stream: Stream, pool: Pool, turn: int, intended: float) -> None:
+    async def _send(self, stream: Stream, pool: Pool, turn: int, intended: float) -> None:
         written = None if stream.operation is Operation.READ else next(self._values)
-        key = entry(written) if stream.operation is Operation.CREATE and written else register(turn)
+        key = entry_name(written) if stream.operation is Operation.CREATE and written else register_name(turn)
         message = self._message(stream, key, written)
         attempt = Attempt(pool, stream.connection)
         outcome, detail, response = await attempt.run(message, stream.timeout or TIMEOUTS[stream.connection])
@@ -178,7 +178,7 @@ class Probe:
             case Operation.WRITE:
                 return request("PATCH", f"{path}/{key}", host, self._headers, content)
             case Operation.CREATE:
-                metadata = {"name": key, "labels": {LABEL: journal(value or 0)}}
+                metadata = {"name": key, "labels": {LABEL: journal_label(value or 0)}}
                 return request("POST", path, host, self._headers, {"metadata": metadata} | content)
 
 
@@ -194,37 +194,37 @@ class Attempt:
     def __init__(self, pool: Pool, connection: Connection) -> None:
         self._pool = pool
         self._kept = connection is not Connection.NEW
-        self._wire: Conversation | None = None
+        self._wire: Channel | None = None
         self.sent: float | None = None
 
-    async def run(self, message: Message, seconds: float) -> tuple[Outcome, str, Answer | None]:
+    async def run(self, message: Message, seconds: float) -> tuple[Outcome, str, Response | None]:
         """Return the outcome, a detail text, and the response if it was successful."""
         try:
             async with asyncio.timeout(seconds):
                 response = await self._exchange(message)
         except TimeoutError:
-            return self._end(Outcome.TIMED_OUT, f"no response within {seconds:g} s" if self.sent else "no connection")
+            return self._fail(Outcome.TIMED_OUT, f"no response within {seconds:g} s" if self.sent else "no connection")
         except ConnectError as error:
-            return self._end(Outcome.REFUSED, str(error))
+            return self._fail(Outcome.REFUSED, str(error))
         except (OSError, EOFError, ValueError) as error:
-            return self._end(Outcome.UNKNOWN, f"{type(error).__name__}: {error}")
+            return self._fail(Outcome.UNKNOWN, f"{type(error).__name__}: {error}")
         except asyncio.CancelledError:
             # The drill is over. Suppress the cancellation, so that the history includes a write that may still happen.
-            return self._end(Outcome.UNKNOWN, "pending when the drill ended")
-        if self._kept and response.keep and self._wire:
-            self._pool.give_back(self._wire)
+            return self._fail(Outcome.UNKNOWN, "pending when the drill ended")
+        if self._kept and response.keep_alive and self._wire:
+            self._pool.release(self._wire)
         elif self._wire:
             self._wire.abort()
         if 200 <= response.status < 300:
             return Outcome.ACKNOWLEDGED, str(response.status), response
         return (Outcome.REFUSED if response.status < 500 else Outcome.UNKNOWN), str(response.status), None
 
-    async def _exchange(self, message: Message) -> Answer:
-        self._wire = await (self._pool.take() if self._kept else self._pool.connect())
+    async def _exchange(self, message: Message) -> Response:
+        self._wire = await (self._pool.acquire() if self._kept else self._pool.connect())
         self.sent = time.monotonic()
         return await self._wire.exchange(message)
 
-    def _end(self, outcome: Outcome, detail: str) -> tuple[Outcome, str, None]:
+    def _fail(self, outcome: Outcome, detail: str) -> tuple[Outcome, str, None]:
         if self._wire:
             self._wire.abort()
         return outcome, detail, None
@@ -245,7 +245,7 @@ async def run(plan: Plan) -> Probe:
             await asyncio.to_thread(sys.stdin.read)
             for task in tasks:
                 task.cancel()
-        await probe.end()
+        await probe.cancel_pending()
     return probe
 
 

@@ -39,22 +39,24 @@ def read_back(records: Iterable[Record], cluster: Cluster, injector: Injector) -
     """
     entries = journal.acknowledged(records)
     if not injector.inside:
-        return journal.compare(entries, {master.name: _listed(master, cluster) for master in cluster.of("master")}, {})
+        return journal.compare(
+            entries, {master.name: _entries_from_api(master, cluster) for master in cluster.with_role("master")}, {}
+        )
     members = [machine for machine in cluster.machines if machine.member]
     with ThreadPoolExecutor(max_workers=len(members)) as pool:
         hashes = _hashes(members, injector, pool)
-        entry_sets = pool.map(partial(_entries, injector), members)
+        entry_sets = pool.map(partial(_entries_from_member, injector), members)
         stored = {member.name: names for member, names in zip(members, entry_sets, strict=True)}
     return journal.compare(entries, stored, hashes)
 
 
-def _listed(master: Machine, cluster: Cluster) -> frozenset[str]:
+def _entries_from_api(master: Machine, cluster: Cluster) -> frozenset[str]:
     api = Api(cluster.access, host=master.address, port=API_PORT)
     items = api.call("GET", f"{CONFIGMAPS}?labelSelector={probe.LABEL}")["items"]
     return frozenset(str(item["metadata"]["name"]) for item in items)
 
 
-def _entries(injector: Injector, member: Machine) -> frozenset[str]:
+def _entries_from_member(injector: Injector, member: Machine) -> frozenset[str]:
     """Return the entries in this member's own data, using a serializable read."""
     output = _etcdctl(member, injector, "get", PREFIX, "--prefix", "--keys-only", "--consistency=s")
     return frozenset(line.rsplit("/", 1)[1] for line in output.splitlines() if line)
@@ -89,5 +91,5 @@ def _hash(injector: Injector, revision: int, member: Machine) -> dict[str, Any]:
     return response
 
 
-def _etcdctl(member: Machine, injector: Injector, *words: str) -> str:
-    return injector.run(member.name, *ETCDCTL, f"--endpoints=https://{member.address}:2379", *words)
+def _etcdctl(member: Machine, injector: Injector, *arguments: str) -> str:
+    return injector.run(member.name, *ETCDCTL, f"--endpoints=https://{member.address}:2379", *arguments)

@@ -11,15 +11,15 @@ from kube_ha.drills import probe
 from kube_ha.drills.api import Api, ApiError
 from kube_ha.drills.cluster import API_PORT, Cluster, UnhealthyError, UnreadyError
 from kube_ha.drills.record import Connection, Operation, Outcome, Record
-from kube_ha.waiting import retried
+from kube_ha.waiting import retry_call
 
 CONFIGMAPS: Final = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 REGISTER: Final = "register"
 """Label value of the registers."""
-PARTS: Final = (REGISTER, *map(probe.journal, range(probe.JOURNALS)))
+PARTS: Final = (REGISTER, *map(probe.journal_label, range(probe.JOURNALS)))
 FORBIDDEN: Final = frozenset({http.client.UNAUTHORIZED, http.client.FORBIDDEN})
 RETRY_SECONDS: Final = 0.5
-PATIENCE: Final = 60.0
+READ_SECONDS: Final = 60.0
 REQUEST_SECONDS: Final = 60.0
 """The API server's own request timeout. One delete request removes journal entries one at a time."""
 CLEAR_SECONDS: Final = 300.0
@@ -37,7 +37,7 @@ def prepare(api: Api) -> None:
         api.ensure("/api/v1/namespaces", {"metadata": {"name": probe.NAMESPACE}})
         clear(api)
         for number in range(probe.REGISTERS):
-            metadata = {"name": probe.register(number), "labels": {probe.LABEL: REGISTER}}
+            metadata = {"name": probe.register_name(number), "labels": {probe.LABEL: REGISTER}}
             api.call("POST", CONFIGMAPS, {"metadata": metadata})
     except ApiError as error:
         error_type = UnreadyError if error.status in FORBIDDEN else UnhealthyError
@@ -52,7 +52,7 @@ def clear(api: Api) -> None:
 
 def _clear(api: Api, part: str) -> None:
     delete = partial(api.call, "DELETE", f"{CONFIGMAPS}?labelSelector={probe.LABEL}%3D{part}", timeout=REQUEST_SECONDS)
-    retried(delete, ApiError, lambda error: error.retriable, CLEAR_SECONDS, RETRY_SECONDS)
+    retry_call(delete, ApiError, lambda error: error.retriable, CLEAR_SECONDS, RETRY_SECONDS)
 
 
 def final_reads(cluster: Cluster) -> Sequence[Record]:
@@ -62,11 +62,11 @@ def final_reads(cluster: Cluster) -> Sequence[Record]:
         ApiError: A node did not respond within a minute.
     """
     reads = []
-    for master in cluster.of("master"):
+    for master in cluster.with_role("master"):
         api = Api(cluster.access, host=master.address, port=API_PORT)
         for number in range(probe.REGISTERS):
-            key, begin = probe.register(number), time.monotonic()
-            value = probe.register_value(_patiently(api, f"{CONFIGMAPS}/{key}"))
+            key, begin = probe.register_name(number), time.monotonic()
+            value = probe.register_value(_get_with_retries(api, f"{CONFIGMAPS}/{key}"))
             request_type = (Connection.NEW, Operation.READ)
             end = time.monotonic()
             reads.append(
@@ -75,9 +75,9 @@ def final_reads(cluster: Cluster) -> Sequence[Record]:
     return reads
 
 
-def _patiently(api: Api, path: str) -> Any:
+def _get_with_retries(api: Api, path: str) -> Any:
     """Read an object, retrying while the node recovers."""
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + READ_SECONDS
     while True:
         try:
             return api.call("GET", path)

@@ -9,7 +9,7 @@ from typing import Final
 
 from kube_ha.drills.judge import Verdict
 from kube_ha.drills.server_latency import BUCKET_SECONDS
-from kube_ha.drills.summary import Summary, counted
+from kube_ha.drills.summary import Summary, format_run_count
 
 STYLE: Final = """
 :root{color-scheme:light dark;--ok:#2e9e5b;--some:#e0a800;--bad:#d63a3a;--ink:#1c2430;--dim:#667085;--line:#d9dee6;
@@ -49,12 +49,12 @@ PAGE: Final = Template(
     '<h1>$headline</h1><p class="dim">$about</p>$worst$table$key$faults</html>\n'
 )
 
-HELD: Final = "All SLOs and targets were met."
-HELD_IN_AN_OUTAGE: Final = (
+ALL_MET: Final = "All SLOs and targets were met."
+ALL_MET_WITH_OUTAGE: Final = (
     "No data was lost and the cluster recovered. This fault is expected to cause an outage, so the outage is"
     " not evaluated."
 )
-KEY: Final = (
+LEGEND: Final = (
     '<p class="key dim"><span><i style="background:var(--ok)"></i>all requests acknowledged</span>'
     '<span><i style="background:var(--some)"></i>some</span><span><i style="background:var(--bad)"></i>none</span>'
     '<span><i style="background:#3478c6"></i>p50</span><span><i style="background:#b44fc4"></i>p99 latency</span>'
@@ -67,28 +67,28 @@ KEY: Final = (
 
 
 @dataclass(frozen=True)
-class Shown:
+class FaultSection:
     summary: Summary
     figures: Sequence[tuple[str, str]]
     """Caption and SVG of each run."""
 
 
-def render(title: str, about: Sequence[str], shown: Sequence[Shown]) -> str:
+def render(title: str, facts: Sequence[str], sections: Sequence[FaultSection]) -> str:
     """Return the HTML page. `facts` describe the whole session, such as the stack, the time and the load."""
     return PAGE.substitute(
         title=escape(title),
         style=STYLE,
-        headline=_headline(shown),
-        about=" · ".join(escape(fact) for fact in about),
-        worst=_worst([section.summary for section in shown]),
-        table=_table([section.summary for section in shown]),
-        key=KEY,
-        faults="".join(_fault(section) for section in shown),
+        headline=_headline(sections),
+        about=" · ".join(escape(fact) for fact in facts),
+        worst=_top_findings([section.summary for section in sections]),
+        table=_table([section.summary for section in sections]),
+        key=LEGEND,
+        faults="".join(_fault(section) for section in sections),
     )
 
 
-def _headline(shown: Sequence[Shown]) -> str:
-    counts: Mapping[Verdict, int] = Counter(section.summary.verdict for section in shown)
+def _headline(sections: Sequence[FaultSection]) -> str:
+    counts: Mapping[Verdict, int] = Counter(section.summary.verdict for section in sections)
     worst_first = reversed(list(Verdict))
     return ", ".join(f"{counts[verdict]} {verdict}" for verdict in worst_first if counts[verdict]) or "no drills run"
 
@@ -97,7 +97,7 @@ def badge(verdict: Verdict) -> str:
     return f'<span class="badge {verdict.split()[0]}">{verdict}</span>'
 
 
-def _worst(summaries: Sequence[Summary]) -> str:
+def _top_findings(summaries: Sequence[Summary]) -> str:
     """Render the failed and inconclusive findings, which appear at the top of the page."""
     return "".join(
         f"<p>{badge(finding.verdict)} <a href=#{escape(summary.fault.name)}>{escape(summary.fault.name)}</a>:"
@@ -128,7 +128,8 @@ def _rows(summary: Summary) -> Iterator[str]:
         first = number == 0
         yield (
             f"<tr><td>{f'<a href=#{name}>{name}</a>' if first else ''}</td>"
-            f"<td class=l>{badge(summary.verdict) if first else ''}</td><td>{counted(summary) if first else ''}</td>"
+            f"<td class=l>{badge(summary.verdict) if first else ''}</td>"
+            f"<td>{format_run_count(summary) if first else ''}</td>"
             f"<td class='l mark'>{escape(row.label)}</td><td>{row.last_failure}</td><td>{row.longest_gap}</td>"
             f"<td>{shares}</td><td>{f'{summary.p99 * 1000:.0f}' if first else ''}</td>"
             f"<td>{_bar(summary.used.high) if first else ''}</td>"
@@ -144,14 +145,14 @@ def _bar(share: float) -> str:
     )
 
 
-def _fault(shown: Shown) -> str:
-    summary = shown.summary
+def _fault(section: FaultSection) -> str:
+    summary = section.summary
     findings = (
         "".join(f"<p>{badge(finding.verdict)} {escape(finding.text)}</p>" for finding in summary.findings)
-        or f'<p class="dim">{HELD_IN_AN_OUTAGE if summary.fault.outage else HELD}</p>'
+        or f'<p class="dim">{ALL_MET_WITH_OUTAGE if summary.fault.outage else ALL_MET}</p>'
     )
     figures = "".join(
-        f'<div class="figure"><p class="dim">{escape(caption)}</p>{svg}</div>' for caption, svg in shown.figures
+        f'<div class="figure"><p class="dim">{escape(caption)}</p>{svg}</div>' for caption, svg in section.figures
     )
     latency = " · ".join(
         f"{operation} {seconds.high * 1000:.0f} ms, {share.high:.0%}" for operation, seconds, share in summary.latency

@@ -10,7 +10,7 @@ BUCKET_SECONDS: Final = 0.4
 """The largest histogram bucket below the 0.5 s SLO. There is no bucket at 0.5 s."""
 LONG_RUNNING: Final = frozenset({"WATCH", "WATCHLIST", "CONNECT", "PROXY"})
 """Verbs of long-running requests, whose duration depends on the client."""
-STARTED: Final = "process_start_time_seconds"
+START_TIME_METRIC: Final = "process_start_time_seconds"
 
 
 @dataclass(frozen=True)
@@ -38,12 +38,12 @@ class Served:
         return self.quick / self.requests if self.requests else 1.0
 
 
-def counts(metrics: str) -> Counts:
+def parse_counts(metrics: str) -> Counts:
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
     started = 0.0
     for line in metrics.splitlines():
-        if line.startswith(STARTED):
+        if line.startswith(START_TIME_METRIC):
             started = float(line.rsplit(" ", 1)[1])
         elif line.startswith(METRIC + "_count{"):
             _add(requests, line)
@@ -52,7 +52,7 @@ def counts(metrics: str) -> Counts:
     return Counts(started, dict(requests), dict(quick))
 
 
-def served(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[Served, ...]:
+def served_between(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[Served, ...]:
     """Return the requests between two samples, by verb. Processes that exited in between are not counted."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()
@@ -68,7 +68,7 @@ def served(before: Mapping[str, Counts], after: Mapping[str, Counts]) -> tuple[S
     return tuple(Served(verb, requests[verb], quick[verb]) for verb in sorted(requests) if requests[verb])
 
 
-def merged(runs: Iterable[Iterable[Served]]) -> tuple[Served, ...]:
+def merge_runs(runs: Iterable[Iterable[Served]]) -> tuple[Served, ...]:
     """Sum the counts of several runs, by verb."""
     requests: Counter[str] = Counter()
     quick: Counter[str] = Counter()

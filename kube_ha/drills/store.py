@@ -8,24 +8,24 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from kube_ha.drills.drill import Drilled
+from kube_ha.drills.drill import DrillResult
 
-RUN: Final = "run.json"
-_DRILLED: Final = TypeAdapter(Drilled)
+RUN_FILE: Final = "run.json"
+_RESULT_ADAPTER: Final = TypeAdapter(DrillResult)
 
 
 class StoreError(Exception):
     """A run cannot be stored or read. The message names the path."""
 
 
-def folder(output: Path, fault: str) -> Path:
+def next_run_directory(output: Path, fault: str) -> Path:
     """Create and return the directory for a fault's next run. The directory of an unfinished run is reused.
 
     Raises:
         StoreError: The directory cannot be created.
     """
     directory = next(
-        candidate for number in count(1) if not ((candidate := output / fault / str(number)) / RUN).exists()
+        candidate for number in count(1) if not ((candidate := output / fault / str(number)) / RUN_FILE).exists()
     )
     try:
         directory.mkdir(parents=True, exist_ok=True)
@@ -36,36 +36,36 @@ def folder(output: Path, fault: str) -> Path:
     return directory
 
 
-def save(drilled: Drilled) -> None:
+def save(result: DrillResult) -> None:
     """Atomically write a drill result next to its records."""
-    file = drilled.records.parent / RUN
+    file = result.records.parent / RUN_FILE
     temporary = file.with_suffix(".new")
-    temporary.write_bytes(_DRILLED.dump_json(drilled, indent=1))
+    temporary.write_bytes(_RESULT_ADAPTER.dump_json(result, indent=1))
     temporary.replace(file)
 
 
-def load(output: Path) -> Mapping[str, Sequence[Drilled]]:
+def load(output: Path) -> Mapping[str, Sequence[DrillResult]]:
     """Return the finished drills by fault, oldest first.
 
     Raises:
         StoreError: A run was written by an incompatible version.
     """
-    runs = [(file.parent.parent.name, _read(file)) for file in output.glob(f"*/*/{RUN}")]
-    results: dict[str, list[Drilled]] = {}
+    runs = [(file.parent.parent.name, _read(file)) for file in output.glob(f"*/*/{RUN_FILE}")]
+    results: dict[str, list[DrillResult]] = {}
     for name, result in sorted(runs, key=lambda run: run[1].at):
         results.setdefault(name, []).append(result)
     return results
 
 
-def comparable(found: Mapping[str, Sequence[Drilled]]) -> Mapping[str, Sequence[Drilled]]:
+def comparable(results: Mapping[str, Sequence[DrillResult]]) -> Mapping[str, Sequence[DrillResult]]:
     """Return the runs that have the same conditions as their fault's newest run.
 
     Faults are omitted unless their stack and program match the newest run overall.
     """
-    if not found:
+    if not results:
         return {}
-    newest = max((runs[-1] for runs in found.values()), key=lambda run: run.at).conditions
-    matching = {name: [run for run in runs if run.conditions == runs[-1].conditions] for name, runs in found.items()}
+    newest = max((runs[-1] for runs in results.values()), key=lambda run: run.at).conditions
+    matching = {name: [run for run in runs if run.conditions == runs[-1].conditions] for name, runs in results.items()}
     current = (newest.stack, newest.program)
     return {
         name: runs
@@ -74,9 +74,9 @@ def comparable(found: Mapping[str, Sequence[Drilled]]) -> Mapping[str, Sequence[
     }
 
 
-def _read(file: Path) -> Drilled:
+def _read(file: Path) -> DrillResult:
     try:
-        result = _DRILLED.validate_json(file.read_bytes())
+        result = _RESULT_ADAPTER.validate_json(file.read_bytes())
     except ValidationError as error:
         raise StoreError(
             f"{file} was written by another version of kube-ha. Choose another directory with --output."

@@ -6,11 +6,11 @@ from itertools import product
 from statistics import median
 
 from kube_ha.drills.fault import Fault
-from kube_ha.drills.judge import Finding, Run, Verdict, is_void, judge, label, worst
+from kube_ha.drills.judge import Finding, Run, Verdict, common_label, is_inconclusive, judge, worst_verdict
+from kube_ha.drills.outage import MarkKind, Window, percentile
 from kube_ha.drills.record import APPLICATION, Connection, Operation
-from kube_ha.drills.server_latency import Served, merged
-from kube_ha.drills.thresholds import Floor
-from kube_ha.drills.verdict import MarkKind, Window, percentile
+from kube_ha.drills.server_latency import Served, merge_runs
+from kube_ha.drills.thresholds import SloLimits
 
 
 @dataclass(frozen=True)
@@ -78,7 +78,7 @@ class Summary:
     fault: Fault
     runs: int
     """Number of conclusive runs. If there are any, the timing statistics use only these runs."""
-    void: int
+    inconclusive: int
     verdict: Verdict
     findings: tuple[Finding, ...]
     rows: tuple[Row, ...]
@@ -99,29 +99,29 @@ class Summary:
         return max((seconds.high for _, seconds, _ in self.latency), default=0.0)
 
 
-def summarize(fault: Fault, runs: Sequence[Run], floor: Floor | None) -> Summary:
+def summarize(fault: Fault, runs: Sequence[Run], floor: SloLimits | None) -> Summary:
     findings = judge(fault, runs, floor)
-    conclusive = [run for run in runs if not is_void(run)]
+    conclusive = [run for run in runs if not is_inconclusive(run)]
     measured_runs = conclusive or runs
     times = [run.redundancy_seconds for run in measured_runs if run.redundancy_seconds is not None]
     return Summary(
         fault=fault,
         runs=len(conclusive),
-        void=len(runs) - len(conclusive),
-        verdict=worst([item for item in findings if not (conclusive and item.verdict is Verdict.VOID)]),
+        inconclusive=len(runs) - len(conclusive),
+        verdict=worst_verdict([item for item in findings if not (conclusive and item.verdict is Verdict.VOID)]),
         findings=tuple(sorted(findings, key=lambda item: list(Verdict).index(item.verdict), reverse=True)),
         rows=tuple(_row(measured_runs, index, fault.clients) for index in range(len(measured_runs[0].marks))),
         acknowledged=sum(run.durability.acknowledged for run in runs),
         lost=sum(len(set().union(*run.durability.lost.values())) for run in runs),
         latency=tuple(_latency(measured_runs)),
-        used=spread([max((item.used for item in run.latency.values()), default=0.0) for run in measured_runs]),
-        served=merged(run.served for run in measured_runs),
+        used=spread([max((item.budget_used for item in run.latency.values()), default=0.0) for run in measured_runs]),
+        served=merge_runs(run.served for run in measured_runs),
         redundancy=spread(times) if len(times) == len(measured_runs) else None,
     )
 
 
-def counted(summary: Summary) -> str:
-    return f"{summary.runs} and {summary.void} inconclusive" if summary.void else str(summary.runs)
+def format_run_count(summary: Summary) -> str:
+    return f"{summary.runs} and {summary.inconclusive} inconclusive" if summary.inconclusive else str(summary.runs)
 
 
 def _latency(runs: Sequence[Run]) -> Iterator[tuple[str, Spread, Spread]]:
@@ -131,19 +131,19 @@ def _latency(runs: Sequence[Run]) -> Iterator[tuple[str, Spread, Spread]]:
             yield (
                 operation,
                 spread([latency.p99 for latency in latencies]),
-                spread([latency.used for latency in latencies]),
+                spread([latency.budget_used for latency in latencies]),
             )
 
 
 def _row(runs: Sequence[Run], index: int, via: str) -> Row:
-    last = [max(window.last_failure for window in run.after(index, via, Connection.NEW)) for run in runs]
+    last = [max(window.last_failure for window in run.windows_after(index, via, Connection.NEW)) for run in runs]
     # Application clients only send reads.
     gaps = [
         run.windows(via, Connection.NEW, Operation.READ if via == APPLICATION else Operation.CREATE) for run in runs
     ]
     return Row(
         kind=runs[0].marks[index].kind,
-        label=label(runs, index),
+        label=common_label(runs, index),
         last_failure=spread(last),
         failing=sum(seconds > 0 for seconds in last),
         longest_gap=spread([windows[index].longest_gap for windows in gaps]),
@@ -172,7 +172,7 @@ def _clients(runs: Sequence[Run], index: int, via: str) -> Iterator[Client]:
 
 def _windows(runs: Sequence[Run], index: int, via: str, clients: str) -> list[Window]:
     """Return the windows after a mark for all clients of one type."""
-    return [window for run in runs for window in run.after(index, via, clients)]
+    return [window for run in runs for window in run.windows_after(index, via, clients)]
 
 
 def _share(windows: Sequence[Window]) -> float:

@@ -6,7 +6,7 @@ from typing import Final
 from rich.table import Table
 
 from kube_ha.drills.judge import Verdict
-from kube_ha.drills.summary import Row, Summary, counted
+from kube_ha.drills.summary import Row, Summary, format_run_count
 
 COLUMNS: Final = (
     "runs",
@@ -20,7 +20,7 @@ COLUMNS: Final = (
     "full redundancy",
     "lost",
 )
-NARROW: Final = (
+NARROW_COLUMNS: Final = (
     "verdict",
     "last failed new request",
     "longest write gap",
@@ -28,7 +28,7 @@ NARROW: Final = (
     "lost",
 )
 """Columns for a narrow terminal. Marks then appear in the fault column."""
-WIDE: Final = 150
+MIN_WIDE_WIDTH: Final = 150
 """Minimum terminal width for the full table."""
 STYLES: Final = {Verdict.PASSED: "green", Verdict.MISSED: "yellow", Verdict.VOID: "magenta", Verdict.FAILED: "red"}
 
@@ -38,8 +38,8 @@ def table(summaries: Sequence[Summary], width: int) -> Table:
 
     p99 and the latency budget are from the worst run and operation.
     """
-    wide = width >= WIDE
-    columns = COLUMNS if wide else NARROW
+    wide = width >= MIN_WIDE_WIDTH
+    columns = COLUMNS if wide else NARROW_COLUMNS
     result = Table(title="Drills: seconds as min / median / p95 / max; full redundancy: median", pad_edge=wide)
     result.add_column("fault", no_wrap=True)
     for column in columns:
@@ -66,7 +66,7 @@ def _cells(summary: Summary, row: Row, *, first: bool) -> dict[str, str]:
 
 
 def _head(summary: Summary) -> tuple[str, ...]:
-    return counted(summary), f"[{STYLES[summary.verdict]}]{summary.verdict}"
+    return format_run_count(summary), f"[{STYLES[summary.verdict]}]{summary.verdict}"
 
 
 def _tail(summary: Summary) -> tuple[str, ...]:

@@ -6,7 +6,7 @@ from typing import Final
 from pydantic import BaseModel, ConfigDict
 
 from kube_ha.drills.errors import DrillError
-from kube_ha.drills.verdict import MarkKind
+from kube_ha.drills.outage import MarkKind
 
 MIN_ACHIEVED: Final = 0.9
 """Fraction of its scheduled rate that every stream must achieve before the fault. Otherwise the run is inconclusive."""
@@ -17,17 +17,17 @@ MIN_BASELINE_SECONDS: Final = 3.0
 MAX_LATE_SECONDS: Final = 0.25
 """Maximum probe delay, one sixth of the 1.5 s target. With longer delays, the probe measures its own host."""
 
-MAX_TAKEN: Final = 0.9
+MAX_CPU_UTILIZATION: Final = 0.9
 """Maximum host CPU utilization before the fault. On a saturated host, clients notice a killed node until its
 replacement has booted (docs/measurements.md).
 """
 
-MIN_COUNTED: Final = 100
+MIN_REQUESTS_FOR_P99: Final = 100
 """Minimum number of requests for a p99. With fewer requests, the p99 is simply the slowest request."""
 
 
 @dataclass(frozen=True)
-class Floor:
+class SloLimits:
     """The SLO limits that a run must meet."""
 
     failover_seconds: float
@@ -48,10 +48,10 @@ class Target(BaseModel):
     """Maximum number of consecutive failures in one such stream. A client that retries once tolerates 1."""
 
 
-FLOORS: Final = {
+SLO_LIMITS: Final = {
     "development": None,
-    "production": Floor(failover_seconds=30.0),
-    "critical": Floor(failover_seconds=30.0),
+    "production": SloLimits(failover_seconds=30.0),
+    "critical": SloLimits(failover_seconds=30.0),
 }
 """SLO limits by scenario. A development cluster has one node and no failover, so only durability is checked. The p99
 latency SLO of 500 ms is defined in kube_ha/drills/latency.py.
@@ -64,8 +64,8 @@ TARGETS: Final = {
 """Default targets for steps that declare none."""
 
 
-def floor(scenario: str) -> Floor | None:
+def slo_limits(scenario: str) -> SloLimits | None:
     """Return a scenario's SLO limits, or None if it has none. Raise DrillError if the scenario is unknown."""
-    if scenario not in FLOORS:
-        raise DrillError(f"unknown scenario {scenario!r}. Expected one of: {', '.join(FLOORS)}.")
-    return FLOORS[scenario]
+    if scenario not in SLO_LIMITS:
+        raise DrillError(f"unknown scenario {scenario!r}. Expected one of: {', '.join(SLO_LIMITS)}.")
+    return SLO_LIMITS[scenario]

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from kube_ha.drills.outage import percentile
 from kube_ha.drills.record import Record
-from kube_ha.drills.verdict import percentile
 
 AVAILABILITY_SECONDS: Final = 0.2
 """Resolution of availability. One bucket holds two requests of the fastest streams."""

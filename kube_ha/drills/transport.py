@@ -12,10 +12,10 @@ class ConnectError(Exception):
 
 
 @dataclass(frozen=True)
-class Answer:
+class Response:
     status: int
     body: bytes
-    keep: bool
+    keep_alive: bool
     """Whether the server allows the connection to be reused."""
 
     def json(self) -> Any:
@@ -50,10 +50,10 @@ def request(method: str, path: str, host: str, headers: dict[str, str], body: An
     )
 
 
-class Conversation(Protocol):
+class Channel(Protocol):
     """The channel for one request: an HTTP/1.1 connection or an HTTP/2 stream."""
 
-    async def exchange(self, message: Message) -> Answer:
+    async def exchange(self, message: Message) -> Response:
         """Send a request and read its response.
 
         Raises:
@@ -65,19 +65,19 @@ class Conversation(Protocol):
 
 
 @dataclass
-class Wire:
+class HttpConnection:
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
 
     @property
-    def dead(self) -> bool:
+    def closed(self) -> bool:
         return self.reader.at_eof() or self.writer.is_closing()
 
     def abort(self) -> None:
         """Close the connection immediately with a reset."""
         self.writer.transport.abort()
 
-    async def exchange(self, message: Message) -> Answer:
+    async def exchange(self, message: Message) -> Response:
         self.writer.write(message.encode())
         head = await self.reader.readuntil(b"\r\n\r\n")
         status_line, *lines = head.decode("latin-1").split("\r\n")
@@ -86,7 +86,7 @@ class Wire:
             body = await self._chunks()
         else:
             body = await self.reader.readexactly(int(headers.get("content-length", 0)))
-        return Answer(int(status_line.split(" ")[1]), body, headers.get("connection", "").lower() != "close")
+        return Response(int(status_line.split(" ")[1]), body, headers.get("connection", "").lower() != "close")
 
     async def _chunks(self) -> bytes:
         chunks = []
@@ -105,26 +105,26 @@ class Pool:
     port: int
     tls: ssl.SSLContext | None
     """TLS context, or None for plain HTTP."""
-    idle: list[Wire] = field(default_factory=list)
+    idle: list[HttpConnection] = field(default_factory=list)
 
-    async def connect(self) -> Wire:
+    async def connect(self) -> HttpConnection:
         """Open a new connection. Raise ConnectError if TCP or TLS fails."""
         try:
             reader, writer = await asyncio.open_connection(self.host, self.port, ssl=self.tls)
         except (OSError, ssl.SSLError, EOFError) as error:
             raise ConnectError(f"{type(error).__name__}: {error}") from error
-        return Wire(reader, writer)
+        return HttpConnection(reader, writer)
 
-    async def take(self) -> Conversation:
+    async def acquire(self) -> Channel:
         """Return an open idle connection, or a new connection. Raise ConnectError if TCP or TLS fails."""
         while self.idle:
             connection = self.idle.pop()
-            if not connection.dead:
+            if not connection.closed:
                 return connection
             connection.abort()
         return await self.connect()
 
-    def give_back(self, conversation: Conversation) -> None:
+    def release(self, channel: Channel) -> None:
         """Return a connection to the pool after a successful exchange."""
-        if isinstance(conversation, Wire):
-            self.idle.append(conversation)
+        if isinstance(channel, HttpConnection):
+            self.idle.append(channel)

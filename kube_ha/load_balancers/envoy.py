@@ -16,7 +16,7 @@ def render(front: Front) -> str:
     """Return a complete configuration for `envoy --config-path`."""
     listener = envoy.listener(front.port, idle_seconds=IDLE_SECONDS)
     document = {"static_resources": {"listeners": [listener], "clusters": [cluster(front)]}}
-    return f"# {front.note}\n{yaml.safe_dump(document, sort_keys=False)}"
+    return f"# {front.header}\n{yaml.safe_dump(document, sort_keys=False)}"
 
 
 def cluster(front: Front) -> dict[str, Any]:
@@ -28,7 +28,7 @@ def cluster(front: Front) -> dict[str, Any]:
         "type": "STATIC",
         "load_assignment": envoy.assignment(node.address for node in front.nodes),
         "transport_socket_matches": [{"name": "checks", "match": CHECKS, "transport_socket": transport}],
-        "health_checks": [check()],
+        "health_checks": [health_check()],
         "close_connections_on_host_health_failure": True,
         # With Envoy's default of 50, two failed nodes out of three would send traffic to all three. With 1, Envoy tries
         # all nodes only when no node is healthy.
@@ -36,7 +36,7 @@ def cluster(front: Front) -> dict[str, Any]:
     }
 
 
-def check() -> dict[str, Any]:
+def health_check() -> dict[str, Any]:
     """Return a health check with the same timings as kube-ha's own load balancers."""
     interval, fast_interval = seconds(TIMINGS.inter), seconds(TIMINGS.fastinter)
     return {

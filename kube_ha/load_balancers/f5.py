@@ -6,7 +6,7 @@ from typing import Any, Final
 from kube_ha.load_balancers.front import IDLE_SECONDS, READINESS, Front
 from kube_ha.node.health import API_PORT
 
-OLDEST: Final = "3.0.0"
+SCHEMA_VERSION: Final = "3.0.0"
 """AS3 schema version. A device rejects a schema that is newer than its own AS3."""
 
 INTERVAL_SECONDS: Final = 1
@@ -18,7 +18,7 @@ def render(front: Front) -> str:
     """Return the declaration to post to /mgmt/shared/appsvcs/declare. Posting it again also removes old nodes."""
     declaration = {
         "class": "ADC",
-        "schemaVersion": OLDEST,
+        "schemaVersion": SCHEMA_VERSION,
         "id": f"kube-ha-{front.stack}",
         f"kube_ha_{front.stack.replace('-', '_')}": {
             "class": "Tenant",

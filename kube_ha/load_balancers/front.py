@@ -28,9 +28,9 @@ class Front:
     port: int
     nodes: Sequence[Peer] = ()
     """Control plane nodes. A replaced node keeps its address."""
-    asks_agents: bool = True
+    can_reach_agents: bool = True
     """Whether the load balancer can ask the agents about etcd's leader. A cloud's firewall blocks that port."""
 
     @property
-    def note(self) -> str:
+    def header(self) -> str:
         return f"The Kubernetes API of {self.stack}, as `make balancer STACK={self.stack}` wrote it."

@@ -9,7 +9,7 @@ from kube_ha.load_balancers.front import TIMINGS, Front
 from kube_ha.node.balancers import haproxy
 from kube_ha.node.health import API_PORT, LEADER_CHECK_MILLISECONDS, LEADER_PORT
 
-AGENTS: Final = f"""\
+AGENT_CHECK: Final = f"""\
   # What a node says itself of etcd's leader. Where nobody answers, /readyz alone decides.
   default-server agent-check agent-port {LEADER_PORT} agent-inter {LEADER_CHECK_MILLISECONDS}ms
 """
@@ -17,7 +17,7 @@ AGENTS: Final = f"""\
 
 def render(front: Front) -> str:
     return f"""\
-# {front.note}
+# {front.header}
 {haproxy.defaults(TIMINGS)}
 frontend kubernetes
   bind :{front.port}
@@ -29,7 +29,7 @@ backend control-plane
   http-check expect status 200
   # Clients verify the API server's certificate end to end; the check only asks whether a node is ready.
   default-server check check-ssl verify none {haproxy.server_defaults(TIMINGS)}
-{AGENTS if front.asks_agents else ""}\
+{AGENT_CHECK if front.can_reach_agents else ""}\
   default-server on-marked-down shutdown-sessions
 {haproxy.servers(front.nodes, API_PORT)}
 """

@@ -11,7 +11,7 @@ from kube_ha.control_plane.topology import Topology
 from kube_ha.monitoring import objectives
 from kube_ha.node.boot.machine import Proxy
 
-NONE: Final = " or vector(0)"
+OR_ZERO: Final = " or vector(0)"
 """Query suffix that draws a line at zero, instead of an empty graph, for a counter without samples."""
 
 
@@ -22,7 +22,7 @@ class Panel:
     """Grafana unit ID."""
     queries: Mapping[str, str]
     """Map from legend to PromQL query. A legend refers to labels in double braces."""
-    says: str = ""
+    description: str = ""
 
 
 @dataclass(frozen=True)
@@ -51,14 +51,16 @@ def quantile(share: float, histogram: str, by: str = "", labels: str = "") -> st
     return f"histogram_quantile({share}, sum by ({groups}) ({rate(f'{histogram}_bucket', labels)}))"
 
 
-def per_machine(text: str) -> Mapping[str, str]:
-    return {"{{machine}}": text}
+def per_machine(query: str) -> Mapping[str, str]:
+    return {"{{machine}}": query}
 
 
 def errors(*labels: str) -> Panel:
     """Return a panel of failed and throttled API requests, for samples with the given labels."""
     codes = {"server errors": 'code=~"5.."', "too many requests": 'code="429"'}
-    queries = {name: total("apiserver_request_total", ",".join((*labels, code))) + NONE for name, code in codes.items()}
+    queries = {
+        name: total("apiserver_request_total", ",".join((*labels, code))) + OR_ZERO for name, code in codes.items()
+    }
     return Panel("Errors", "reqps", queries)
 
 
@@ -70,7 +72,7 @@ OVERVIEW: Final = Dashboard(
             Panel(
                 "Failed or slow requests",
                 "percentunit",
-                {"5 minutes": objectives.bad("5m"), "1 hour": objectives.bad("1h")},
+                {"5 minutes": objectives.bad_ratio_metric("5m"), "1 hour": objectives.bad_ratio_metric("1h")},
                 "Share of requests that returned a server error or took more than one second",
             ),
             Panel("Available API servers", "short", {"API servers": 'sum(up{job="apiserver"})'}),
@@ -80,7 +82,7 @@ OVERVIEW: Final = Dashboard(
             Panel(
                 "Warnings",
                 "short",
-                {"warnings": "sum(kube_ha_concern)" + NONE},
+                {"warnings": "sum(kube_ha_concern)" + OR_ZERO},
                 "Warnings that machines report. Run `kube-ha status` or read each agent's /status",
             ),
         ],
@@ -108,13 +110,13 @@ API_SERVER: Final = Dashboard(
             Panel(
                 "Latency, 99th percentile",
                 "s",
-                {"{{verb}}": quantile(0.99, objectives.LATENCY, "verb", objectives.ENDING)},
+                {"{{verb}}": quantile(0.99, objectives.LATENCY, "verb", objectives.NOT_LONG_RUNNING)},
                 "Excludes time spent in webhooks and in API Priority and Fairness queues",
             ),
             Panel(
                 "Webhook latency, 99th percentile",
                 "s",
-                {"all": quantile(0.99, "apiserver_admission_webhook_admission_duration_seconds") + NONE},
+                {"all": quantile(0.99, "apiserver_admission_webhook_admission_duration_seconds") + OR_ZERO},
             ),
         ],
         "Connections": [
@@ -201,29 +203,29 @@ ETCD: Final = Dashboard(
     },
 )
 
-BETWEEN_ZONES: Final = "kube_ha:zone_traffic:rate5m"
+ZONE_TRAFFIC: Final = "kube_ha:zone_traffic:rate5m"
 """Recorded metric: bytes per second sent between etcd members, by `zone` and `to_zone`."""
-CROSSING: Final = (
-    f'{BETWEEN_ZONES} unless on (zone, to_zone) label_replace({BETWEEN_ZONES}, "to_zone", "$1", "zone", "(.*)")'
+CROSS_ZONE_TRAFFIC: Final = (
+    f'{ZONE_TRAFFIC} unless on (zone, to_zone) label_replace({ZONE_TRAFFIC}, "to_zone", "$1", "zone", "(.*)")'
 )
-MONTH: Final = 30 * 24 * 3600
-CROSSING_USD: Final = 0.02
+SECONDS_PER_MONTH: Final = 30 * 24 * 3600
+CROSS_ZONE_USD_PER_GB: Final = 0.02
 
 NETWORK: Final = Dashboard(
     "network",
     "Network",
     {
         "Between zones": [
-            Panel("etcd traffic", "Bps", {"{{zone}} to {{to_zone}}": BETWEEN_ZONES}),
+            Panel("etcd traffic", "Bps", {"{{zone}} to {{to_zone}}": ZONE_TRAFFIC}),
             Panel(
                 "Cross-zone etcd traffic per month",
                 "decbytes",
-                {"per month": f"sum({CROSSING}) * {MONTH}"},
+                {"per month": f"sum({CROSS_ZONE_TRAFFIC}) * {SECONDS_PER_MONTH}"},
             ),
             Panel(
                 "Cross-zone traffic cost on AWS per month",
                 "currencyUSD",
-                {"per month": f"sum({CROSSING}) * {MONTH} / 2^30 * {CROSSING_USD}"},
+                {"per month": f"sum({CROSS_ZONE_TRAFFIC}) * {SECONDS_PER_MONTH} / 2^30 * {CROSS_ZONE_USD_PER_GB}"},
                 "AWS charges US$ 0.01 per GB for traffic that leaves a zone, and again when it enters another zone",
             ),
             Panel(
@@ -235,11 +237,11 @@ NETWORK: Final = Dashboard(
     },
 )
 
-OF_MASTERS: Final = 'proxy="masters",server!~".*-unasked"'
+CONTROL_PLANE_BACKENDS: Final = 'proxy="masters",server!~".*-unasked"'
 SERVER: Final = "{{machine}}: {{server}}"
 
 
-def serving(up: str, connections: str) -> tuple[Panel, ...]:
+def backend_panels(up: str, connections: str) -> tuple[Panel, ...]:
     description = (
         "Result of each load balancer's health checks. One of the two load balancers holds the virtual IP address"
     )
@@ -249,18 +251,19 @@ def serving(up: str, connections: str) -> tuple[Panel, ...]:
     )
 
 
-BY_AGENT: Final = serving("kube_ha_balancer_server_up", "kube_ha_balancer_connections")
+AGENT_CHECKED_PANELS: Final = backend_panels("kube_ha_balancer_server_up", "kube_ha_balancer_connections")
 """Panels for a proxy whose health checks are run by the agent."""
 
 BALANCERS: Final[Mapping[Proxy, tuple[Panel, ...]]] = {
     Proxy.HAPROXY: (
-        *serving(
-            f'haproxy_server_status{{{OF_MASTERS},state="UP"}}', f"haproxy_server_current_sessions{{{OF_MASTERS}}}"
+        *backend_panels(
+            f'haproxy_server_status{{{CONTROL_PLANE_BACKENDS},state="UP"}}',
+            f"haproxy_server_current_sessions{{{CONTROL_PLANE_BACKENDS}}}",
         ),
-        Panel("Traffic to clients", "Bps", {SERVER: rate("haproxy_server_bytes_out_total", OF_MASTERS)}),
+        Panel("Traffic to clients", "Bps", {SERVER: rate("haproxy_server_bytes_out_total", CONTROL_PLANE_BACKENDS)}),
     ),
-    Proxy.NGINX: BY_AGENT,
-    Proxy.ENVOY: BY_AGENT,
+    Proxy.NGINX: AGENT_CHECKED_PANELS,
+    Proxy.ENVOY: AGENT_CHECKED_PANELS,
 }
 
 
@@ -279,21 +282,21 @@ def dashboards(topology: Topology, *, balancers: Proxy | None = None) -> Sequenc
     return (OVERVIEW, API_SERVER, ETCD, replace(NETWORK, rows={"Load balancer": BALANCERS[balancers], **NETWORK.rows}))
 
 
-def of_cloud(ours: str, latency: str = objectives.LATENCY) -> Dashboard:
+def managed_dashboard(selector: str, latency: str = objectives.LATENCY) -> Dashboard:
     """Return an API dashboard that uses only the metrics that AKS and GKE collect by default.
 
     Args:
         selector: Label matchers that select the control plane's samples.
         latency: Name of the request duration histogram.
     """
-    requests, short_requests = "apiserver_request_total", f"{ours},{objectives.ENDING}"
-    bad = {window: objectives.share(window, ours, latency) for window in ("5m", "1h")}
+    requests, short_requests = "apiserver_request_total", f"{selector},{objectives.NOT_LONG_RUNNING}"
+    bad = {window: objectives.bad_ratio_query(window, selector, latency) for window in ("5m", "1h")}
     mean = f"{total(f'{latency}_sum', short_requests, 'verb')} / {total(f'{latency}_count', short_requests, 'verb')}"
-    in_flight = f"sum(apiserver_current_inflight_requests{{{ours}}})"
+    in_flight = f"sum(apiserver_current_inflight_requests{{{selector}}})"
     rows = {
-        "Service level": [Panel("Failed or slow requests", "percentunit", bad), errors(ours)],
+        "Service level": [Panel("Failed or slow requests", "percentunit", bad), errors(selector)],
         "Requests": [
-            Panel("Requests", "reqps", {"{{verb}}": total(requests, ours, "verb")}),
+            Panel("Requests", "reqps", {"{{verb}}": total(requests, selector, "verb")}),
             Panel("Mean latency", "s", {"{{verb}}": mean}),
             Panel("Requests in flight", "short", {"all": in_flight}),
         ],

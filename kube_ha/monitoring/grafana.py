@@ -13,11 +13,11 @@ SOURCE: Final = {"type": "prometheus", "uid": "${source}"}
 """Data source that the viewer selects at the top of the page."""
 
 
-def dashboard(of: Dashboard) -> dict[str, Any]:
+def dashboard(definition: Dashboard) -> dict[str, Any]:
     """Return Grafana's JSON model, for import or for a ConfigMap that Grafana's sidecar reads."""
     return {
-        "uid": f"kube-ha-{of.name}",
-        "title": f"kube-ha / {of.title}",
+        "uid": f"kube-ha-{definition.name}",
+        "title": f"kube-ha / {definition.title}",
         "tags": ["kube-ha"],
         "schemaVersion": SCHEMA,
         "refresh": "30s",
@@ -26,13 +26,13 @@ def dashboard(of: Dashboard) -> dict[str, Any]:
             "list": [{"name": "source", "label": "Data source", "type": "datasource", "query": "prometheus"}]
         },
         "links": [{"type": "dashboards", "tags": ["kube-ha"], "title": "kube-ha", "asDropdown": True}],
-        "panels": [{**panel, "id": number} for number, panel in enumerate(panels(of), 1)],
+        "panels": [{**panel, "id": number} for number, panel in enumerate(panels(definition), 1)],
     }
 
 
-def panels(of: Dashboard) -> Iterator[dict[str, Any]]:
+def panels(definition: Dashboard) -> Iterator[dict[str, Any]]:
     y = 0
-    for title, row in of.rows.items():
+    for title, row in definition.rows.items():
         yield {"type": "row", "title": title, "gridPos": {"x": 0, "y": y, "w": WIDTH, "h": 1}, "panels": []}
         width = WIDTH // len(row)
         for number, panel in enumerate(row):
@@ -44,7 +44,7 @@ def graph(panel: Panel) -> dict[str, Any]:
     return {
         "type": "timeseries",
         "title": panel.title,
-        "description": panel.says,
+        "description": panel.description,
         "datasource": SOURCE,
         "fieldConfig": {"defaults": {"unit": panel.unit, "min": 0}, "overrides": []},
         "targets": [
@@ -65,7 +65,7 @@ UNITS: Final = {
 """Unit labels for the VictoriaMetrics UI, which prints the unit unchanged after the number."""
 
 
-def vmui(of: Dashboard) -> dict[str, Any]:
+def vmui(definition: Dashboard) -> dict[str, Any]:
     """Return a dashboard for the VictoriaMetrics UI, which `kube-ha monitor` opens.
 
     All panels are in one row, because the UI collapses every row except the first.
@@ -73,13 +73,13 @@ def vmui(of: Dashboard) -> dict[str, Any]:
     panels = [
         {
             "title": panel.title,
-            "description": panel.says,
+            "description": panel.description,
             "unit": UNITS.get(panel.unit, panel.unit),
             "expr": list(panel.queries.values()),
             "alias": list(panel.queries),
             "width": 12 // len(row),
         }
-        for row in of.rows.values()
+        for row in definition.rows.values()
         for panel in row
     ]
-    return {"title": of.title, "rows": [{"title": of.title, "panels": panels}]}
+    return {"title": definition.title, "rows": [{"title": definition.title, "panels": panels}]}

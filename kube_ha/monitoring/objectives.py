@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from kube_ha.components.registry import Cloud
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import Scenario
 
 OBJECTIVES: Final[Mapping[Scenario, float]] = {
@@ -21,9 +21,9 @@ OBJECTIVES: Final[Mapping[Scenario, float]] = {
 """Required share of good requests over 30 days."""
 
 
-def of_managed(cloud: Cloud, scenario: Scenario) -> float:
+def managed_objective(cloud: Cloud, scenario: Scenario) -> float:
     """Return a managed control plane's SLO. It is capped at the cloud's SLA, since only the cloud can repair it."""
-    return min(OBJECTIVES[scenario], PLANES[cloud][scenario].agreement.share or 1)
+    return min(OBJECTIVES[scenario], MANAGED_PLANS[cloud][scenario].agreement.share or 1)
 
 
 @dataclass(frozen=True)
@@ -35,13 +35,13 @@ class Burn:
 
     long: str
     short: str
-    times: float
-    lasting: str
+    factor: float
+    pending_for: str
     severity: str
 
-    def allowed(self, objective: float) -> float:
+    def threshold(self, objective: float) -> float:
         """Return the share of bad requests above which the alert fires."""
-        return self.times * (1 - objective)
+        return self.factor * (1 - objective)
 
 
 BURNS: Final = (
@@ -51,7 +51,7 @@ BURNS: Final = (
     Burn("3d", "6h", 1, "1h", "warning"),
 )
 WINDOWS: Final = ("5m", "30m", "1h", "2h", "6h", "1d", "3d")
-ENDING: Final = 'verb!~"WATCH|CONNECT"'
+NOT_LONG_RUNNING: Final = 'verb!~"WATCH|CONNECT"'
 """Matcher that excludes long-running requests, whose duration the client controls."""
 LATENCY: Final = "apiserver_request_sli_duration_seconds"
 GKE_LATENCY: Final = "apiserver_request_duration_seconds"
@@ -67,11 +67,11 @@ def seconds(window: str) -> int:
     return int(window[:-1]) * UNITS[window[-1]]
 
 
-def bad(window: str) -> str:
+def bad_ratio_metric(window: str) -> str:
     return f"kube_ha:bad_requests:ratio_rate{window}"
 
 
-def share(window: str, ours: str = 'job="apiserver"', latency: str = LATENCY) -> str:
+def bad_ratio_query(window: str, selector: str = 'job="apiserver"', latency: str = LATENCY) -> str:
     """Return the query for the share of bad requests in a window.
 
     Args:
@@ -79,25 +79,25 @@ def share(window: str, ours: str = 'job="apiserver"', latency: str = LATENCY) ->
         selector: Label matchers that select the control plane's samples.
         latency: Name of the request duration histogram.
     """
-    completed = f"sum(rate({latency}_count{{{ours},{ENDING}}}[{window}]))"
-    fast = f'sum(rate({latency}_bucket{{{ours},{ENDING},le=~"1(.0)?"}}[{window}]))'
-    failed = f'(sum(rate(apiserver_request_total{{{ours},code=~"5.."}}[{window}])) or vector(0))'
+    completed = f"sum(rate({latency}_count{{{selector},{NOT_LONG_RUNNING}}}[{window}]))"
+    fast = f'sum(rate({latency}_bucket{{{selector},{NOT_LONG_RUNNING},le=~"1(.0)?"}}[{window}]))'
+    failed = f'(sum(rate(apiserver_request_total{{{selector},code=~"5.."}}[{window}])) or vector(0))'
     # AKS collects no histogram buckets by default. Failed requests must still count without them.
     return f"clamp_max(({failed} + (({completed} - {fast}) or vector(0))) / {completed}, 1)"
 
 
-def recorded() -> Iterator[dict[str, Any]]:
+def recording_rules() -> Iterator[dict[str, Any]]:
     for window in WINDOWS:
-        yield {"record": bad(window), "expr": share(window)}
+        yield {"record": bad_ratio_metric(window), "expr": bad_ratio_query(window)}
 
 
-def exceeded(burn: Burn, objective: float, query: Callable[[str], str] = bad) -> str:
+def burn_expression(burn: Burn, objective: float, query: Callable[[str], str] = bad_ratio_metric) -> str:
     """Return the expression of a burn rate alert. `query` returns the share of bad requests in a window."""
-    allowed = burn.allowed(objective)
+    allowed = burn.threshold(objective)
     return f"{query(burn.long)} > {allowed:.4g} and {query(burn.short)} > {allowed:.4g}"
 
 
-def says(burn: Burn, objective: float, found: str | None = None, fault: str = BAD) -> str:
+def alert_summary(burn: Burn, objective: float, observed: str | None = None, fault: str = BAD) -> str:
     """Return the summary of a burn rate alert. The text is the same in every cloud.
 
     Args:
@@ -106,8 +106,8 @@ def says(burn: Burn, objective: float, found: str | None = None, fault: str = BA
         observed: Measured share of bad requests, if the alert can include it.
         fault: Phrase that describes how the requests were bad.
     """
-    found = found or f"more than {percent(burn.allowed(objective))}"
-    return f"{found} of requests in {burn.long} {fault}; the SLO allows {percent(1 - objective)}"
+    observed = observed or f"more than {percent(burn.threshold(objective))}"
+    return f"{observed} of requests in {burn.long} {fault}; the SLO allows {percent(1 - objective)}"
 
 
 def percent(part: float) -> str:

@@ -66,12 +66,12 @@ def scrape_config(job: Job) -> Document:
             "metricsPath": job.path,
             **(secure if job.token else {}),
             "kubernetesSDConfigs": [{"role": {"node": "Node", "endpointslice": "EndpointSlice"}[job.role]}],
-            "relabelings": [scraping.in_camel_case(rule) for rule in scraping.labelled(job)],
+            "relabelings": [scraping.in_camel_case(rule) for rule in scraping.relabel_rules(job)],
         },
     }
 
 
-def of_operator(topology: Topology, pages: Iterable[Dashboard]) -> list[Document]:
+def operator_objects(topology: Topology, dashboards: Iterable[Dashboard]) -> list[Document]:
     """Return all monitoring objects for a cluster that runs kube-prometheus-stack."""
     return [
         *identity(),
@@ -90,6 +90,6 @@ def of_operator(topology: Topology, pages: Iterable[Dashboard]) -> list[Document
                 "metadata": metadata(f"kube-ha-dashboard-{dashboard.name}", grafana_dashboard="1"),
                 "data": {f"kube-ha-{dashboard.name}.json": json.dumps(grafana.dashboard(dashboard), indent=1)},
             }
-            for dashboard in pages
+            for dashboard in dashboards
         ),
     ]

@@ -14,7 +14,7 @@ from kube_ha.node.kubernetes.monitoring import AGENT, ETCD_METRICS, NAMESPACE, S
 INTERVAL: Final = "15s"
 TIMEOUT: Final = "5s"
 """Scrape timeout. It is short so that an unresponsive target is marked down before its next scrape."""
-PROMPT: Final = "2s"
+FAST_INTERVAL: Final = "2s"
 """Scrape interval for the agents' status. The agents update their status at the same interval."""
 KUBELET_PORT: Final = 10250
 
@@ -35,7 +35,7 @@ class Job:
     """Whether workers are also targets."""
     service: tuple[str, str, str] | None = None
     """Namespace, name and port of the Service whose endpoints are the targets."""
-    called: str = ""
+    job_label: str = ""
     """Value of the `job` label, if the targets belong to another job. Job names must be unique."""
     interval: str = INTERVAL
     timeout: str = TIMEOUT
@@ -50,10 +50,10 @@ MASTERS: Final = (
     Job(name="apiserver", port=API_PORT, token=True),
     Job(name="kube-controller-manager", port=AGENT_PORT, path="/metrics/kube-controller-manager"),
     Job(name="kube-scheduler", port=AGENT_PORT, path="/metrics/kube-scheduler"),
-    Job(name="kube-ha", port=AGENT_PORT, interval=PROMPT, timeout=PROMPT),
+    Job(name="kube-ha", port=AGENT_PORT, interval=FAST_INTERVAL, timeout=FAST_INTERVAL),
     Job(name="etcd", service=(NAMESPACE, SERVICE, ETCD_METRICS)),
 )
-MEMBERS: Final = Job(name="kube-ha-members", service=(NAMESPACE, SERVICE, AGENT), called="kube-ha")
+MEMBERS: Final = Job(name="kube-ha-members", service=(NAMESPACE, SERVICE, AGENT), job_label="kube-ha")
 """Agents on dedicated etcd machines."""
 API: Final = Job(name="apiserver", service=("default", "kubernetes", "https"), token=True)
 NODES: Final = Job(name="kubelet-resources", port=KUBELET_PORT, path="/metrics/resource", token=True, workers=True)
@@ -66,7 +66,7 @@ def jobs(topology: Topology) -> Sequence[Job]:
     return (*MASTERS, *([MEMBERS] if topology.external_etcd else []), NODES)
 
 
-def labelled(job: Job) -> list[Document]:
+def relabel_rules(job: Job) -> list[Document]:
     """Return the relabeling rules that select a job's targets and set their addresses and labels."""
     if job.service is None:
         node = "__meta_kubernetes_node"
@@ -86,12 +86,12 @@ def labelled(job: Job) -> list[Document]:
         ),
         copy(f"{endpoint}_endpoint_hostname", "machine"),
         copy(f"{endpoint}_label_topology_kubernetes_io_zone", "zone"),
-        *([{"target_label": "job", "replacement": job.called}] if job.called else []),
+        *([{"target_label": "job", "replacement": job.job_label}] if job.job_label else []),
     ]
 
 
-def keep(wanted: str, *labels: str) -> Document:
-    return {"source_labels": list(labels), "regex": wanted, "action": "keep"}
+def keep(regex: str, *labels: str) -> Document:
+    return {"source_labels": list(labels), "regex": regex, "action": "keep"}
 
 
 def copy(source: str, target: str, replacement: str = "$1") -> Document:
@@ -104,22 +104,22 @@ class Identity:
 
     kubeconfig: str
     token: str
-    authority: str
+    ca_file: str
 
 
-INSIDE: Final = Identity(
+IN_CLUSTER: Final = Identity(
     "",
     "/var/run/secrets/kubernetes.io/serviceaccount/token",
     "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt",
 )
 
 
-def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
+def configuration(topology: Topology, identity: Identity = IN_CLUSTER) -> Document:
     discovery_options = {"kubeconfig_file": identity.kubeconfig} if identity.kubeconfig else {}
     secure = {
         "scheme": "https",
         "authorization": {"credentials_file": identity.token},
-        "tls_config": {"ca_file": identity.authority},
+        "tls_config": {"ca_file": identity.ca_file},
     }
     return {
         "global": {"scrape_interval": INTERVAL, "scrape_timeout": TIMEOUT},
@@ -131,7 +131,7 @@ def configuration(topology: Topology, identity: Identity = INSIDE) -> Document:
                 "scrape_timeout": job.timeout,
                 **(secure if job.token else {}),
                 "kubernetes_sd_configs": [{"role": job.role, **discovery_options}],
-                "relabel_configs": labelled(job),
+                "relabel_configs": relabel_rules(job),
             }
             for job in jobs(topology)
         ],

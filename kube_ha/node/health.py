@@ -71,7 +71,7 @@ FRONT: Final = Haproxy(
 )  # fmt: skip
 """Checks from the load balancer to the control plane nodes, using `GET /readyz`."""
 
-PASSTHROUGH: Final = Haproxy(
+ETCD_PROXY: Final = Haproxy(
     inter=300, fastinter=150, downinter=300, rise=3, fall=2, timeout_check=250, timeout_connect=250, retries=3
 )
 """Checks from each local etcd proxy to the etcd members, using a serializable read.

@@ -33,7 +33,7 @@ class Remedy(StrEnum):
     REPLACE = "replace"
 
 
-PATIENCE_SECONDS: Final[Mapping[Part, float]] = {
+GRACE_SECONDS: Final[Mapping[Part, float]] = {
     # systemd restarts these one second after they exit, so only hangs need handling here.
     Part.CONTAINERD: 60,
     Part.KUBELET: 60,
@@ -45,11 +45,11 @@ PATIENCE_SECONDS: Final[Mapping[Part, float]] = {
 }
 """Time that a component must be unhealthy before the agent acts."""
 
-FIRST_PAUSE_SECONDS: Final = 120.0
+INITIAL_BACKOFF_SECONDS: Final = 120.0
 """Back-off after the first restart in a window. It doubles with each further restart."""
 
 WINDOW_SECONDS: Final = 3600.0
-RESTARTS: Final = 3
+MAX_RESTARTS: Final = 3
 """Maximum restarts per window. If the component still fails, restarting does not fix the cause."""
 
 OWN_REPLACEMENT_SECONDS: Final = 6 * 3600.0
@@ -65,7 +65,7 @@ class Decision:
     reason: str
 
 
-def decide(part: Part, unwell_seconds: float, restarts: Sequence[float], *, etcd_serves: bool) -> Decision:
+def decide(part: Part, unhealthy_seconds: float, restarts: Sequence[float], *, etcd_serves: bool) -> Decision:
     """Return the remedy for an unhealthy component.
 
     Args:
@@ -76,25 +76,26 @@ def decide(part: Part, unwell_seconds: float, restarts: Sequence[float], *, etcd
     """
     if part.needs_etcd and not etcd_serves:
         return Decision(Remedy.WAIT, "etcd has no quorum, and restarting this component would not restore it")
-    grace_seconds = PATIENCE_SECONDS[part]
+    grace_seconds = GRACE_SECONDS[part]
     recent = sorted(age for age in restarts if age < WINDOW_SECONDS)
-    if unwell_seconds < grace_seconds:
+    if unhealthy_seconds < grace_seconds:
         return Decision(
             Remedy.WAIT,
-            f"unhealthy for {unwell_seconds:.0f} s; waiting up to {grace_seconds:.0f} s for systemd or the kubelet to"
+            f"unhealthy for {unhealthy_seconds:.0f} s; waiting up to {grace_seconds:.0f} s for systemd or the"
+            " kubelet to"
             " repair it",
         )
     if not recent:
-        return Decision(Remedy.RESTART, f"unhealthy for {unwell_seconds:.0f} s")
-    backoff_seconds = FIRST_PAUSE_SECONDS * 2 ** (len(recent) - 1)
+        return Decision(Remedy.RESTART, f"unhealthy for {unhealthy_seconds:.0f} s")
+    backoff_seconds = INITIAL_BACKOFF_SECONDS * 2 ** (len(recent) - 1)
     if recent[0] < max(backoff_seconds, grace_seconds):
         return Decision(Remedy.WAIT, f"restarted {recent[0]:.0f} s ago; backing off for {backoff_seconds:.0f} s")
-    if len(recent) < RESTARTS:
+    if len(recent) < MAX_RESTARTS:
         return Decision(Remedy.RESTART, f"unhealthy again, {len(recent)} restarts in the last hour")
     return Decision(Remedy.REPLACE, f"still unhealthy after {len(recent)} restarts within an hour")
 
 
-def may_not_replace(own: float | None, others: Mapping[str, float]) -> str | None:
+def replacement_blocker(own: float | None, others: Mapping[str, float]) -> str | None:
     """Return the reason why an unhealthy machine must not be replaced now, or None.
 
     Args:

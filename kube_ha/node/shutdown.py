@@ -7,7 +7,7 @@ local etcd proxy would stop while load balancers still send clients to the API s
 from typing import Final
 
 from kube_ha.node.boot.machine import Machine
-from kube_ha.node.etcd import etcd, passthrough
+from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.health import STOPPED_API_SERVER_SECONDS, shutdown_delay_seconds
 from kube_ha.node.kubernetes import containerd
 
@@ -36,7 +36,7 @@ def service(machine: Machine, command: str) -> str:
     return f"""\
 [Unit]
 Description=kube-ha: takes this node out of service before its system goes down
-After=network-online.target {etcd.UNIT} {passthrough.UNIT} {containerd.UNIT}
+After=network-online.target {etcd.UNIT} {local_proxy.UNIT} {containerd.UNIT}
 
 [Service]
 Type=oneshot

@@ -33,23 +33,25 @@ Groups = dict[type[Group], list[Argument]]
 """Nested groups of arguments. Each group comes after the groups that it contains."""
 
 
-def of_platform(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
+def platform_arguments(cloud: Cloud, management: Management, groups: Groups) -> list[Argument]:
     """Return a component's arguments, and add the groups that they use to `groups`."""
     _, excluded = not_applicable(cloud, management)
     if cloud is Cloud.LOCAL:
         excluded = (*excluded, "region", "allow_substitutes")
-    arguments = list(of_group(Settings, "", groups, excluded))
+    arguments = list(group_arguments(Settings, "", groups, excluded))
     for name, argument in PLATFORMS[cloud, management].network_arguments.items():
         annotation = "Mapping[str, pulumi.Input[str]]" if argument.by_zone else "pulumi.Input[str]"
         arguments.append(Argument(name, annotation, argument.description))
     return arguments
 
 
-def of_group(group: type[Group], prefix: str, groups: Groups, absent: tuple[str, ...] = ()) -> Iterator[Argument]:
+def group_arguments(
+    group: type[Group], prefix: str, groups: Groups, excluded: tuple[str, ...] = ()
+) -> Iterator[Argument]:
     descriptions = docstrings(group)
     for name, field in group.model_fields.items():
         path = f"{prefix}{field.alias}"
-        if name in absent or path in NO_ARGUMENTS:
+        if name in excluded or path in NO_ARGUMENTS:
             continue
         description = descriptions[name]
         has_plain_default = not field.is_required() and field.default_factory is None and field.default is not None
@@ -71,7 +73,7 @@ def annotation_of(hint: Any, path: str, groups: Groups) -> str:
     if origin is Literal or issubclass(hint, StrEnum):
         return "Literal[{}]".format(", ".join(f'"{value}"' for value in parts or hint))
     if issubclass(hint, Group):
-        groups[hint] = list(of_group(hint, f"{path}.", groups))
+        groups[hint] = list(group_arguments(hint, f"{path}.", groups))
         return str(hint.__name__)
     plain = hint.__name__ if hint in (bool, int) else "str"
     return f"pulumi.Input[{plain}]" if path in PLACEHOLDERS else plain

@@ -23,7 +23,7 @@ class AuthoritySettings(Group):
     """The generations that are accepted: one, or two consecutive ones."""
 
     @model_validator(mode="after")
-    def it_is_a_step_of_a_rotation(self) -> Self:
+    def validate_rotation_step(self) -> Self:
         """Require one generation or two consecutive generations, including the signing generation."""
         first = min(self.trusted, default=0)
         if self.trusted not in ((first,), (first, first + 1)) or first < FIRST:
@@ -39,7 +39,7 @@ class AuthoritySettings(Group):
         return self
 
     @property
-    def following(self) -> "AuthoritySettings":
+    def next_step(self) -> "AuthoritySettings":
         """The next rotation step. After the last step, this is the first step of a new rotation."""
         newest = self.trusted[-1]
         if len(self.trusted) == 1:
@@ -50,4 +50,4 @@ class AuthoritySettings(Group):
 
     def reachable_from(self, before: "AuthoritySettings") -> bool:
         """Return whether this state is at most one step ahead of or behind `before`, so that the two are compatible."""
-        return self in (before, before.following) or before == self.following
+        return self in (before, before.next_step) or before == self.next_step

@@ -7,16 +7,16 @@ from kube_ha.components.registry import Cloud, Management
 from kube_ha.releases import NEWEST, release
 from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
 
-NOTICE: Final = timedelta(days=90)
+WARNING_PERIOD: Final = timedelta(days=90)
 ALLOWED: Final = "allowEndOfLife"
-TO_STAY: Final = f"To use this version anyway, set {NAMESPACE}:{ALLOWED} to true."
+OVERRIDE_HINT: Final = f"To use this version anyway, set {NAMESPACE}:{ALLOWED} to true."
 
 
 def today() -> date:
     return datetime.now(UTC).date()
 
 
-def ended(version: str, by: date) -> str | None:
+def end_of_life_message(version: str, by: date) -> str | None:
     """Return a message with the next step if the version is past its end of life on the date `by`, or None."""
     version_release = release(version)
     if by <= version_release.end_of_life:
@@ -38,9 +38,11 @@ def check(settings: Settings) -> str | None:
         SettingsError: The version is past its end of life and `allowEndOfLife` is not set.
     """
     version = settings.kubernetes_version
-    if settings.control_plane is Management.MANAGED or not (reason := ended(version, today() + NOTICE)):
+    if settings.control_plane is Management.MANAGED or not (
+        reason := end_of_life_message(version, today() + WARNING_PERIOD)
+    ):
         return None
     message = f"{NAMESPACE}:kubernetesVersion: got {reason}"
-    if ended(version, today()) and settings.cloud is not Cloud.LOCAL and not settings.allow_end_of_life:
-        raise SettingsError(f"{message} {TO_STAY}")
+    if end_of_life_message(version, today()) and settings.cloud is not Cloud.LOCAL and not settings.allow_end_of_life:
+        raise SettingsError(f"{message} {OVERRIDE_HINT}")
     return message

@@ -11,7 +11,7 @@ from pydantic.fields import FieldInfo
 from kube_ha.settings.group import Group
 
 
-def lines(error: ValidationError, settings: type[Group], namespace: str) -> list[str]:
+def format_errors(error: ValidationError, settings: type[Group], namespace: str) -> list[str]:
     """Return one line per problem, such as `kube-ha:etcd.members: got 'four'; input should be a valid integer.`
 
     Args:
@@ -19,32 +19,32 @@ def lines(error: ValidationError, settings: type[Group], namespace: str) -> list
         settings: The top-level group of settings.
         namespace: Configuration namespace of the stack's keys.
     """
-    return [line(problem, settings, namespace) for problem in error.errors()]
+    return [format_error(problem, settings, namespace) for problem in error.errors()]
 
 
-def line(problem: Any, settings: type[Group], namespace: str) -> str:
+def format_error(problem: Any, settings: type[Group], namespace: str) -> str:
     key = "".join(f"[{part}]" if isinstance(part, int) else f".{part}" for part in problem["loc"])[1:]
-    description = words(problem, settings)
+    description = describe_problem(problem, settings)
     # A validator that covers several keys puts the key in its own message.
     return f"{namespace}:{key}: {description}." if key else f"{namespace}:{description}."
 
 
-def words(problem: Any, settings: type[Group]) -> str:
+def describe_problem(problem: Any, settings: type[Group]) -> str:
     path = problem["loc"]
     message = str(problem["msg"]).removeprefix("Value error, ")
     match problem["type"]:
         case "missing":
-            return f"missing; {accepted(path, settings)}"
+            return f"missing; {describe_accepted(path, settings)}"
         case "extra_forbidden":
-            return nested(path, settings) or f"no such setting; accepted: {names(settings, path[:-1])}"
+            return dotted_key_hint(path, settings) or f"no such setting; accepted: {setting_names(settings, path[:-1])}"
         case "string_type" if not isinstance(problem["input"], dict | list):
-            return unquoted(problem["input"])
+            return describe_unquoted(problem["input"])
         case "tuple_type" if isinstance(problem["input"], dict):
             return "expected a list; write a dash before each entry"
         case _ if isinstance(problem["input"], dict | BaseModel):
             return message
         case "model_type":
-            message = f"expected a group of settings: {names(settings, path)}"
+            message = f"expected a group of settings: {setting_names(settings, path)}"
         case "dict_type":
             message = "expected a map of names to values"
         case "tuple_type":
@@ -57,14 +57,14 @@ def words(problem: Any, settings: type[Group]) -> str:
     return f"got {got}; {message[0].lower()}{message[1:]}"
 
 
-def unquoted(value: Any) -> str:
+def describe_unquoted(value: Any) -> str:
     """Describe a value that YAML did not read as a string: it reads 00420 as 272, 1.10 as 1.1 and yes as true."""
     if value is None:
         return 'got no value; write "" for an empty string'
     return f"without quotes YAML reads it as {json.dumps(value)}; put it in quotes"
 
 
-def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
+def dotted_key_hint(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
     """Return a hint if a nested setting was written as one dotted key, such as `etcd.members`, or None."""
     group, _, key = str(path[-1]).partition(".")
     if not key or group not in fields(group_at(settings, path[:-1])):
@@ -72,14 +72,14 @@ def nested(path: tuple[int | str, ...], settings: type[Group]) -> str | None:
     return f"write `{group}:` and, indented below it, `{key}:`; or use `pulumi config set --path`"
 
 
-def accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
+def describe_accepted(path: tuple[int | str, ...], settings: type[Group]) -> str:
     field = fields(group_at(settings, path[:-1])).get(str(path[-1]))
     if field is not None and isinstance(field.annotation, type) and issubclass(field.annotation, StrEnum):
         return f"accepted: {', '.join(field.annotation)}"
     return "it has no default"
 
 
-def names(settings: type[Group], path: tuple[int | str, ...]) -> str:
+def setting_names(settings: type[Group], path: tuple[int | str, ...]) -> str:
     return ", ".join(sorted(fields(group_at(settings, path))))
 
 

@@ -10,39 +10,39 @@ from kube_ha.settings.stack import Settings
 
 VERSION: Final = "etcd.version"
 """Key of the etcd version in the saved settings."""
-FORMER: Final = "3.7"
+LEGACY_VERSION: Final = "3.7"
 """etcd version of stacks created by kube-ha releases that did not save the version."""
 
-Said = Mapping[str, Any]
+SavedSettings = Mapping[str, Any]
 
 
-def kept(settings: Settings, before: Said) -> Settings:
+def keep_running_version(settings: Settings, before: SavedSettings) -> Settings:
     """Return the settings with the running etcd version, unless the stack sets a version.
 
     This prevents a newer kube-ha from upgrading etcd implicitly.
     """
-    running = before.get(VERSION, FORMER)
+    running = before.get(VERSION, LEGACY_VERSION)
     is_set = "version" in settings.etcd.model_fields_set
     if not before or settings.control_plane is Management.MANAGED or is_set or running not in ETCD:
         return settings
     return settings.model_copy(update={"etcd": settings.etcd.model_copy(update={"version": running})})
 
 
-def out_of_reach(wanted: str, before: Said) -> str | None:
+def version_change_error(target: str, before: SavedSettings) -> str | None:
     """Return the reason why etcd cannot change to the target version, or None if it can.
 
     etcd upgrades and downgrades by one minor version at a time. A downgrade must be enabled on the members first. The
     agents do that (`node/agent/etcd/downgrade`), but agents of older kube-ha releases do not.
     """
-    running = before.get(VERSION, FORMER)
-    (major, new), (_, old) = minor(wanted), minor(running)
-    mismatch = f"{wanted}, but the running stack has {running}"
+    running = before.get(VERSION, LEGACY_VERSION)
+    (major, new), (_, old) = minor(target), minor(running)
+    mismatch = f"{target}, but the running stack has {running}"
     if abs(new - old) > 1:
         intermediate = f"{major}.{old + 1 if new > old else old - 1}"
         return f"{mismatch}. etcd changes by one minor version at a time: deploy {intermediate} first"
     if new < old and VERSION not in before:
         return (
             f"{mismatch}. Its machines run an older kube-ha that cannot downgrade etcd. Deploy with {running}"
-            f" first, then with {wanted} after all machines are replaced"
+            f" first, then with {target} after all machines are replaced"
         )
     return None

@@ -24,14 +24,14 @@ VPC: Final[Mapping[Cloud, tuple[re.Pattern[str], str]]] = {
 SUBNET: Final = re.compile(r"[\w.-]+")
 """A subnet name or ID. Paths are not accepted."""
 
-FOREIGN: Final[Mapping[Cloud, tuple[str, ...]]] = {
+UNSUPPORTED_KEYS: Final[Mapping[Cloud, tuple[str, ...]]] = {
     Cloud.AWS: ("pod_range", "service_range"),
     Cloud.AZURE: ("public_subnets", "pod_range", "service_range"),
     Cloud.GCP: ("public_subnets",),
 }
 
 
-def refusals(
+def validation_errors(
     network: NetworkSettings, cloud: Cloud, management: Management, zones: Sequence[str], *, public: bool
 ) -> Iterator[str]:
     """Yield an error for each problem with the existing network. Each error starts with a key below `network`.
@@ -51,7 +51,7 @@ def refusals(
     pattern, example = VPC[cloud]
     if not pattern.fullmatch(existing.vpc):
         yield f"existing.vpc: got {existing.vpc!r}; expected the ID of a network on {cloud}, such as {example}"
-    for name in ("public_subnets", *FOREIGN[cloud]) if on_eks else FOREIGN.get(cloud, ()):
+    for name in ("public_subnets", *UNSUPPORTED_KEYS[cloud]) if on_eks else UNSUPPORTED_KEYS.get(cloud, ()):
         if name in existing.model_fields_set:
             yield f"existing.{to_camel(name)}: does not apply to {'EKS' if on_eks else f'cloud {cloud}'}; remove it"
     fixed_ranges = ("cidr", "pod_cidr", "service_cidr") if cloud is Cloud.GCP else ("cidr",)
@@ -59,19 +59,22 @@ def refusals(
         if name in network.model_fields_set:
             yield f"{to_camel(name)}: network.existing already has an address range; remove it"
     if cloud is Cloud.AWS:
-        yield from by_zone(existing, zones, public=public and not on_eks)
+        yield from zone_subnet_errors(existing, zones, public=public and not on_eks)
     else:
-        yield from by_use(existing.private_subnets, cloud)
+        yield from purpose_subnet_errors(existing.private_subnets, cloud)
 
 
-def by_zone(given: ExistingNetworkSettings, zones: Sequence[str], *, public: bool) -> Iterator[str]:
-    needed = {"privateSubnets": given.private_subnets, **({"publicSubnets": given.public_subnets} if public else {})}
+def zone_subnet_errors(existing: ExistingNetworkSettings, zones: Sequence[str], *, public: bool) -> Iterator[str]:
+    needed = {
+        "privateSubnets": existing.private_subnets,
+        **({"publicSubnets": existing.public_subnets} if public else {}),
+    }
     for name, subnets in needed.items():
         if missing := [zone for zone in zones if zone not in subnets]:
             yield f"existing.{name}: no subnet for {', '.join(missing)}; add a subnet for each zone, or set other zones"
 
 
-def by_use(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[str]:
+def purpose_subnet_errors(subnets: Mapping[str, str], cloud: Cloud) -> Iterator[str]:
     """Check the subnets for nodes and for the API. Without an API subnet, GKE puts its endpoint in the node subnet."""
     key = "existing.privateSubnets"
     needed = (NODES, CONTROL_PLANE) if cloud is Cloud.AZURE else (NODES,)

@@ -13,7 +13,7 @@ class Group(BaseModel):
 
     @field_validator("*", mode="before")
     @classmethod
-    def a_number_is_no_switch(cls, value: Any, info: ValidationInfo) -> Any:
+    def reject_boolean_as_number(cls, value: Any, info: ValidationInfo) -> Any:
         """Reject a boolean for an integer setting, because Python would treat true as 1."""
         if isinstance(value, bool) and cls.model_fields[str(info.field_name)].annotation in (int, int | None):
             raise ValueError("expected a number")

@@ -15,9 +15,9 @@ HIGHEST: Final = "highestVersion"
 SKEW: Final = 3
 """Maximum number of minor versions that a kubelet may be older than an API server."""
 CHECKS: Final = "KUBE_HA_UPGRADE_CHECKS"
-UNCHECKED: Final = f"set the environment variable {CHECKS}=no for `up`"
+SKIP_CHECKS_HINT: Final = f"set the environment variable {CHECKS}=no for `up`"
 
-Said = Mapping[str, Any]
+SavedSettings = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class Versions:
     workers: str
 
 
-def kept(settings: Settings, before: Said) -> Settings:
+def keep_running_version(settings: Settings, before: SavedSettings) -> Settings:
     """Return the settings with the running Kubernetes minor version, unless the stack sets a version.
 
     This prevents a newer kube-ha from upgrading Kubernetes implicitly.
@@ -34,24 +34,24 @@ def kept(settings: Settings, before: Said) -> Settings:
     running = before.get(VERSION)
     if not running or settings.control_plane is Management.MANAGED or "kubernetes_version" in settings.model_fields_set:
         return settings
-    return settings.model_copy(update={"kubernetes_version": releases.following(running)})
+    return settings.model_copy(update={"kubernetes_version": releases.default_version(running)})
 
 
-def named(settings: Settings) -> str:
+def configured_version(settings: Settings) -> str:
     """Return the Kubernetes version in the settings, or an empty string if the cloud chooses it."""
     managed = settings.control_plane is Management.MANAGED
     return (settings.managed_version or "") if managed else settings.kubernetes_version
 
 
-def asked_for(settings: Settings, before: Said) -> str | None:
+def requested_change(settings: Settings, before: SavedSettings) -> str | None:
     """Return the stack file's version if the control plane or the workers run another version, or else None."""
     if VERSION not in before or "kubernetes_version" not in settings.model_fields_set:
         return None
-    target = named(settings)
+    target = configured_version(settings)
     return None if target == before[VERSION] == before.get(WORKERS, target) else target
 
 
-def given(settings: Settings, before: Said) -> Versions:
+def versions_to_deploy(settings: Settings, before: SavedSettings) -> Versions:
     """Return the versions to deploy in this update.
 
     A kubelet must not be newer than an API server. A minor upgrade therefore changes the control plane first, and a
@@ -60,7 +60,7 @@ def given(settings: Settings, before: Said) -> Versions:
     """
     target = settings.kubernetes_version
     running = before.get(VERSION) or target
-    current_patch = same(running)
+    current_patch = supported_patch(running)
     if current_patch and settings.workers and minor(target) < minor(before.get(WORKERS) or running):
         return Versions(control_plane=current_patch, workers=target)
     if current_patch and settings.cloud is not Cloud.LOCAL and minor(target) > minor(running):
@@ -68,22 +68,24 @@ def given(settings: Settings, before: Said) -> Versions:
     return Versions(control_plane=target, workers=target)
 
 
-def remembered(now: Versions, before: Said) -> dict[str, str]:
-    highest = max(now.control_plane, before.get(HIGHEST) or before.get(VERSION) or now.control_plane, key=minor)
-    return {VERSION: now.control_plane, WORKERS: now.workers, HIGHEST: highest}
+def versions_to_save(versions: Versions, before: SavedSettings) -> dict[str, str]:
+    highest = max(
+        versions.control_plane, before.get(HIGHEST) or before.get(VERSION) or versions.control_plane, key=minor
+    )
+    return {VERSION: versions.control_plane, WORKERS: versions.workers, HIGHEST: highest}
 
 
-def out_of_reach(wanted: str, before: Said, *, managed: bool) -> str | None:
+def version_change_error(target: str, before: SavedSettings, *, managed: bool) -> str | None:
     """Return the reason why the stack cannot change to the target version, or None if it can.
 
     Only adjacent minor versions are compatible. An API server stores objects in a format that the previous minor
     version can read (`--min-compatibility-version`), so a control plane can be downgraded by only one minor version.
     """
     running = before[VERSION]
-    (major, new), (_, old), (_, highest) = map(minor, (wanted, running, before.get(HIGHEST) or running))
+    (major, new), (_, old), (_, highest) = map(minor, (target, running, before.get(HIGHEST) or running))
     if new in (old, old + 1) or (not managed and new == old - 1 == highest - 1):
         return None
-    mismatch = f"{wanted}, but the running stack has {running}"
+    mismatch = f"{target}, but the running stack has {running}"
     if new > old:
         return f"{mismatch}. Kubernetes upgrades by one minor version at a time: upgrade to {major}.{old + 1} first"
     if managed:
@@ -101,7 +103,7 @@ def minor(version: str) -> tuple[int, int]:
     return int(major), int(number)
 
 
-def same(running: str) -> str | None:
+def supported_patch(running: str) -> str | None:
     """Return the running version if it is still supported, or else the newest patch of its minor version, or None."""
     known = [release.kubernetes for release in releases.RELEASES if minor(release.kubernetes) == minor(running)]
     return running if running in known else next(iter(known), None)

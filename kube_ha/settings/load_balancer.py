@@ -12,12 +12,12 @@ from kube_ha.control_plane.scenarios import SHAPES, Scenario
 from kube_ha.node.boot.machine import Proxy
 from kube_ha.node.health import API_PORT
 from kube_ha.settings.group import Group
-from kube_ha.settings.network import NetworkSettings, usable
+from kube_ha.settings.network import NetworkSettings, validate_range
 
 HOST_ON_LOCAL: Final = 255 * 256 + 2
 """Index of the workstation's address in a local stack's network (`kube_ha/local/provider/addresses.py`)."""
 
-OWN_KINDS: Final = ("f5", "citrix")
+EXTERNAL_KINDS: Final = ("f5", "citrix")
 """Load balancers that kube-ha can generate a configuration for but does not run (`kube_ha/cli/balancer.py`)."""
 
 LABEL: Final = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
@@ -27,7 +27,7 @@ NAME: Final = re.compile(rf"(?=.{{1,253}}$)({LABEL}\.)*{LABEL}")
 ACM: Final = re.compile(r"arn:aws[a-z-]*:acm:(?P<region>[a-z0-9-]+):[0-9]{12}:certificate/[0-9a-f-]+")
 
 
-def numeric(host: str) -> bool:
+def is_ip_address(host: str) -> bool:
     try:
         IPv4Address(host)
     except AddressValueError:
@@ -41,14 +41,14 @@ def host_and_port(value: str) -> str:
     number = int(port) if re.fullmatch(r"[0-9]{1,5}", port) else 0
     if colon and not 0 < number < 2**16:
         raise ValueError("expected an IPv4 address or a DNS name with a valid port, such as api.example.com:443")
-    if numeric(host):
-        usable(IPv4Network(host))
+    if is_ip_address(host):
+        validate_range(IPv4Network(host))
     elif not NAME.fullmatch(host) or re.fullmatch(r"[0-9.]+", host):
         raise ValueError("expected an IPv4 address, or a DNS name in lower case, such as api.example.com")
     return f"{host}:{number or API_PORT}"
 
 
-def of_acm(value: str) -> str:
+def validate_acm_arn(value: str) -> str:
     if not ACM.fullmatch(value):
         raise ValueError(
             "expected the ARN of a certificate in ACM: arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd-…"
@@ -65,7 +65,7 @@ class LoadBalancerSettings(Group):
     """IPv4 address of the `endpoint` if it is a DNS name. Needed for F5 and NetScaler configurations."""
     kind: Proxy = Proxy.HAPROXY
     """Local clusters only: the proxy on the load balancer machines."""
-    certificate: Annotated[str, AfterValidator(of_acm)] | None = None
+    certificate: Annotated[str, AfterValidator(validate_acm_arn)] | None = None
     """Self-managed AWS only: ARN of an ACM certificate. Adds an Application Load Balancer for clients with tokens."""
     probe: str | None = None
     """Path of a script that must succeed before a control plane node receives traffic."""
@@ -76,18 +76,18 @@ class LoadBalancerSettings(Group):
 
     @field_validator("kind", mode="before")
     @classmethod
-    def others_are_a_teams_own(cls, value: Any) -> Any:
+    def validate_kind(cls, value: Any) -> Any:
         if value in tuple(Proxy):
             return value
         hint = (
             f"; to configure your own load balancer, run `kube-ha balancer --kind {value}`"
-            if value in OWN_KINDS
+            if value in EXTERNAL_KINDS
             else ""
         )
         raise ValueError(f"accepted: {', '.join(Proxy)}{hint}")
 
     @model_validator(mode="after")
-    def public_names_its_clients(self) -> Self:
+    def require_cidrs_if_public(self) -> Self:
         """Require `cidrs` for a public endpoint, so that an omitted setting never opens the API to everyone."""
         if self.public and not self.cidrs:
             raise ValueError(
@@ -97,73 +97,73 @@ class LoadBalancerSettings(Group):
         return self
 
     @model_validator(mode="after")
-    def an_address_belongs_to_a_name(self) -> Self:
-        if self.address and (self.endpoint is None or numeric(self.endpoint.partition(":")[0])):
+    def validate_address(self) -> Self:
+        if self.address and (self.endpoint is None or is_ip_address(self.endpoint.partition(":")[0])):
             raise ValueError(
                 "address: requires an endpoint that is a DNS name; set such an endpoint, or remove address"
             )
         return self
 
     @property
-    def own_address(self) -> str | None:
+    def external_address(self) -> str | None:
         """IP address of the user's own load balancer, if the settings contain it."""
         host = (self.endpoint or "").partition(":")[0]
-        return str(self.address) if self.address else host if numeric(host) else None
+        return str(self.address) if self.address else host if is_ip_address(host) else None
 
     @field_validator("cidrs")
     @classmethod
-    def every_range_is_there_once(cls, value: tuple[IPv4Network, ...]) -> tuple[IPv4Network, ...]:
+    def reject_duplicate_cidrs(cls, value: tuple[IPv4Network, ...]) -> tuple[IPv4Network, ...]:
         """Reject duplicate ranges, because AWS rejects duplicate security group rules."""
         if duplicates := [str(cidr) for cidr, times in Counter(value).items() if times > 1]:
             raise ValueError(f"{', '.join(duplicates)} is listed more than once; list each range once")
         return value
 
 
-def refusal(
-    given: LoadBalancerSettings, network: NetworkSettings, cloud: Cloud, management: Management, scenario: Scenario
+def endpoint_error(
+    settings: LoadBalancerSettings, network: NetworkSettings, cloud: Cloud, management: Management, scenario: Scenario
 ) -> str | None:
     """Return an error for an unsupported load balancer, or None. The error starts with a key below `loadBalancer`."""
     local = cloud is Cloud.LOCAL
-    if local and (unsupported := given.model_fields_set - {"endpoint", "address", "kind", "probe"}):
+    if local and (unsupported := settings.model_fields_set - {"endpoint", "address", "kind", "probe"}):
         return f"{min(unsupported)}: does not apply to cloud local; remove it"
-    if given.endpoint is None:
+    if settings.endpoint is None:
         return None
     if management is Management.MANAGED:
         return f"endpoint: {cloud} provides the endpoint of a managed control plane; remove it"
-    if given.public:
+    if settings.public:
         return "public: the stack creates no load balancer when endpoint is set; remove public or endpoint"
     if scenario is Scenario.CRITICAL and not local:
         return (
             "endpoint: not supported in the critical scenario on aws, where control plane nodes have no fixed"
             " addresses; remove it"
         )
-    return misplaced(given.endpoint.partition(":")[0], network, local=local)
+    return endpoint_address_error(settings.endpoint.partition(":")[0], network, local=local)
 
 
-def refusal_of_own(
-    given: LoadBalancerSettings, cloud: Cloud, management: Management, scenario: Scenario, region: str
+def options_error(
+    settings: LoadBalancerSettings, cloud: Cloud, management: Management, scenario: Scenario, region: str
 ) -> str | None:
     """Return an error if `certificate`, `kind` or `probe` does not apply to the stack's load balancer, or None."""
-    for name in sorted(given.model_fields_set & {"certificate", "kind", "probe"}):
+    for name in sorted(settings.model_fields_set & {"certificate", "kind", "probe"}):
         if management is Management.MANAGED or (name == "kind" and cloud is not Cloud.LOCAL):
             return f"{name}: not supported by the load balancer that {cloud} provides; remove it"
-        if given.endpoint is not None:
+        if settings.endpoint is not None:
             return f"{name}: the stack creates no load balancer when endpoint is set; remove {name} or endpoint"
         if not SHAPES[scenario].load_balancer:
             return f"{name}: the {scenario} scenario has no load balancer; set scenario to production, or remove it"
-    arn = ACM.fullmatch(given.certificate or "")
+    arn = ACM.fullmatch(settings.certificate or "")
     if arn and arn["region"] != region:
         return f"certificate: the certificate is in {arn['region']}; use a certificate in the stack's region, {region}"
     return None
 
 
-def misplaced(host: str, network: NetworkSettings, *, local: bool) -> str | None:
+def endpoint_address_error(host: str, network: NetworkSettings, *, local: bool) -> str | None:
     """Return an error if the endpoint is in a range reserved for the stack, or None.
 
     In a cloud, the endpoint may be in the machines' network.
     """
     workstation = network.cidr[HOST_ON_LOCAL]
-    if not numeric(host) or (local and host == str(workstation)):
+    if not is_ip_address(host) or (local and host == str(workstation)):
         return None
     ranges = {key: block for key, block in network.ranges.items() if local or key != "cidr"}
     range_key = next((key for key, block in ranges.items() if IPv4Address(host) in block), None)

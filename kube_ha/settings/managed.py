@@ -42,7 +42,7 @@ class FailoverSettings(Group):
     """Targets of a private load balancer. A CloudWatch alarm monitors them instead of an HTTPS health check."""
 
     @model_validator(mode="after")
-    def health_is_seen_in_one_way(self) -> Self:
+    def require_one_health_check(self) -> Self:
         """Require exactly one kind of health check, because a record without a health check never fails over."""
         if (self.health_path is None) is (self.watched is None):
             raise ValueError("set either healthPath for a public target or watched for a private target, but not both")

@@ -18,7 +18,7 @@ UNUSABLE: Final = {
 """Ranges that machines, pods and Services cannot use (RFC 6890). Cloud metadata services use link-local addresses."""
 
 
-def usable(value: IPv4Network) -> IPv4Network:
+def validate_range(value: IPv4Network) -> IPv4Network:
     """Return the range, or raise ValueError if it overlaps a special-purpose range."""
     for name, block in UNUSABLE.items():
         if value.overlaps(block):
@@ -26,7 +26,7 @@ def usable(value: IPv4Network) -> IPv4Network:
     return value
 
 
-Range = Annotated[IPv4Network, AfterValidator(usable)]
+Range = Annotated[IPv4Network, AfterValidator(validate_range)]
 
 
 class ExistingNetworkSettings(Group):
@@ -59,7 +59,7 @@ class NetworkSettings(Group):
 
     @field_validator("cidr")
     @classmethod
-    def machines_have_a_sixteen(cls, value: IPv4Network) -> IPv4Network:
+    def validate_cidr_size(cls, value: IPv4Network) -> IPv4Network:
         """Require a /16, because each cloud's subnet layout assumes that size (`addresses.py`)."""
         if value.prefixlen != 16:
             raise ValueError("expected a /16, such as 10.77.0.0/16; all subnets are taken from this range")
@@ -67,7 +67,7 @@ class NetworkSettings(Group):
 
     @field_validator("pod_cidr")
     @classmethod
-    def every_node_has_pods(cls, value: IPv4Network) -> IPv4Network:
+    def validate_pod_cidr_size(cls, value: IPv4Network) -> IPv4Network:
         """Require a size that the controller manager accepts.
 
         The controller manager gives each Node a /24 (`--node-cidr-mask-size-ipv4`). It does not start if the range is
@@ -79,14 +79,14 @@ class NetworkSettings(Group):
 
     @field_validator("service_cidr")
     @classmethod
-    def services_have_room(cls, value: IPv4Network) -> IPv4Network:
+    def validate_service_cidr_size(cls, value: IPv4Network) -> IPv4Network:
         """Require a size that EKS accepts for `serviceIpv4Cidr`. The other platforms accept the same sizes."""
         if not 12 <= value.prefixlen <= 24:
             raise ValueError("expected a range from /12 to /24, such as 10.96.0.0/16")
         return value
 
     @model_validator(mode="after")
-    def ranges_are_apart(self) -> Self:
+    def reject_overlapping_ranges(self) -> Self:
         """Reject overlapping ranges, which would misroute traffic without any error."""
         for (name, block), (other_name, other) in combinations(self.ranges.items(), 2):
             if block.overlaps(other):

@@ -6,7 +6,7 @@ from ipaddress import IPv4Network
 from kube_ha.components.registry import Cloud
 from kube_ha.settings.workers import WorkerGroup
 
-EKS_LONGEST = 63
+EKS_MAX_KEY_LENGTH = 63
 """Maximum length of a label or taint key, including its prefix (EKS service model, CreateNodegroup)."""
 EKS_DOMAIN = "eks.amazonaws.com/"
 """Label prefix reserved by EKS. CreateNodegroup fails with "Label cannot start with reserved prefixes"."""
@@ -14,19 +14,21 @@ AKS_DOMAIN = "kubernetes.azure.com/"
 """Label prefix reserved by AKS (see "Use labels in an AKS cluster")."""
 
 
-def refusal(group: WorkerGroup, cloud: Cloud, zones: Sequence[str]) -> str | None:
-    validators = {Cloud.AWS: of_eks, Cloud.AZURE: of_aks, Cloud.GCP: of_gke}
+def node_pool_error(group: WorkerGroup, cloud: Cloud, zones: Sequence[str]) -> str | None:
+    validators = {Cloud.AWS: eks_errors, Cloud.AZURE: aks_errors, Cloud.GCP: gke_errors}
     return next(validators[cloud](group, len(group.zones or zones)), None)
 
 
-def crowded(groups: Sequence[WorkerGroup], cloud: Cloud, zones: int, others: int, pods: IPv4Network) -> str | None:
+def pod_range_error(
+    groups: Sequence[WorkerGroup], cloud: Cloud, zones: int, other_nodes: int, pods: IPv4Network
+) -> str | None:
     """Return an error if the pod range is too small for the maximum number of nodes, or None.
 
     Args:
         other_nodes: Number of nodes outside these groups.
         pods: The pod range. AKS and GKE give each node a /24 of it. It cannot change after the cluster is created.
     """
-    max_nodes = others + sum(group.sizes(len(group.zones) or zones)[1] for group in groups)
+    max_nodes = other_nodes + sum(group.sizes(len(group.zones) or zones)[1] for group in groups)
     capacity = 2 ** (24 - pods.prefixlen)
     if cloud is Cloud.AWS or max_nodes <= capacity:
         return None
@@ -36,26 +38,26 @@ def crowded(groups: Sequence[WorkerGroup], cloud: Cloud, zones: int, others: int
     )
 
 
-def of_eks(group: WorkerGroup, zones: int) -> Iterator[str]:
+def eks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     for key, value in group.labels.items():
-        if len(key) > EKS_LONGEST:
-            yield f"labels: {key!r} has {len(key)} characters; EKS accepts up to {EKS_LONGEST}"
+        if len(key) > EKS_MAX_KEY_LENGTH:
+            yield f"labels: {key!r} has {len(key)} characters; EKS accepts up to {EKS_MAX_KEY_LENGTH}"
         if key.startswith(EKS_DOMAIN):
             yield f"labels: {key!r}: EKS reserves the prefix {EKS_DOMAIN}; choose another prefix"
         if not value:
             yield f"labels: {key!r} has no value; EKS requires a value, such as {key}: 'true'"
     for taint in group.taints:
-        if len(key := taint.partition(":")[0].partition("=")[0]) > EKS_LONGEST:
-            yield f"taints: {key!r} has {len(key)} characters; EKS accepts up to {EKS_LONGEST}"
+        if len(key := taint.partition(":")[0].partition("=")[0]) > EKS_MAX_KEY_LENGTH:
+            yield f"taints: {key!r} has {len(key)} characters; EKS accepts up to {EKS_MAX_KEY_LENGTH}"
 
 
-def of_aks(group: WorkerGroup, zones: int) -> Iterator[str]:
+def aks_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     for key in group.labels:
         if key.startswith(AKS_DOMAIN):
             yield f"labels: {key!r}: AKS reserves the prefix {AKS_DOMAIN}; choose another prefix"
 
 
-def of_gke(group: WorkerGroup, zones: int) -> Iterator[str]:
+def gke_errors(group: WorkerGroup, zones: int) -> Iterator[str]:
     """Require a node count that divides evenly by the number of zones, because GKE sets the count per zone."""
     count = group.count or 0
     if count % zones:

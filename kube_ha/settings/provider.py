@@ -21,12 +21,12 @@ class ProviderConfig:
     values: Mapping[str, Any]
     secrets: Collection[str] = ()
 
-    def arguments(self, arguments: type, ours: Collection[str]) -> dict[str, Any]:
+    def arguments(self, arguments: type, excluded: Collection[str]) -> dict[str, Any]:
         """Return the settings as `ProviderArgs` arguments, except those in `excluded`. Secrets stay secret."""
         parameters = inspect.signature(arguments).parameters
         result = {}
-        for argument in sorted(parameters.keys() - set(ours)):
-            key = spelt(argument)
+        for argument in sorted(parameters.keys() - set(excluded)):
+            key = config_key(argument)
             if (value := self.values.get(key)) is not None:
                 is_json = isinstance(value, str) and get_args(parameters[argument].annotation)[0] is not str
                 value = json.loads(value) if is_json else value
@@ -34,7 +34,7 @@ class ProviderConfig:
         return result
 
 
-def chosen(namespace: str, arguments: type, ours: Collection[str]) -> dict[str, Any]:
+def configured_arguments(namespace: str, arguments: type, excluded: Collection[str]) -> dict[str, Any]:
     """Return a provider's arguments from the stack's configuration.
 
     Args:
@@ -43,12 +43,12 @@ def chosen(namespace: str, arguments: type, ours: Collection[str]) -> dict[str, 
         excluded: Arguments that kube-ha sets itself.
     """
     config = pulumi.Config(namespace)
-    values = {key: config.get(key) for key in map(spelt, inspect.signature(arguments).parameters)}
+    values = {key: config.get(key) for key in map(config_key, inspect.signature(arguments).parameters)}
     secrets = {key for key in values if is_config_secret(f"{namespace}:{key}")}
-    return ProviderConfig(values, secrets).arguments(arguments, ours)
+    return ProviderConfig(values, secrets).arguments(arguments, excluded)
 
 
-def spelt(argument: str) -> str:
+def config_key(argument: str) -> str:
     """Return an argument's name in a stack file: `assume_roles` is `assumeRoles`."""
     first, *rest = argument.split("_")
     return first + "".join(word.capitalize() for word in rest)

@@ -27,14 +27,14 @@ class EtcdSettings(Group):
 
     @field_validator("version", mode="before")
     @classmethod
-    def version_is_in_the_table(cls, value: Any) -> str:
+    def validate_version(cls, value: Any) -> str:
         """Require a supported version. Accept a number too, because YAML reads an unquoted version as a number."""
         if str(value) not in ETCD:
             raise ValueError(f"accepted: {', '.join(ETCD)}")
         return str(value)
 
     @model_validator(mode="after")
-    def election_outlasts_heartbeats(self) -> Self:
+    def validate_election_timeout(self) -> Self:
         """Require at least five heartbeats per election timeout, as etcd does. etcd recommends ten."""
         if self.election_ms < 5 * self.heartbeat_ms:
             raise ValueError(

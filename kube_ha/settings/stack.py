@@ -17,8 +17,8 @@ from kube_ha.components.registry import OFFERS, REGIONS, Cloud, Management
 from kube_ha.control_plane import tagging
 from kube_ha.control_plane.managed import (
     CLIENT_RANGES,
+    MANAGED_PLANS,
     NODE_TYPES,
-    PLANES,
     PRIVATE_RANGES,
     RESERVED_RANGES,
     SECURITY_GROUP_RANGES,
@@ -42,7 +42,7 @@ from kube_ha.settings.self_managed import (
     MachineSettings,
     NetworkPlugin,
 )
-from kube_ha.settings.workers import WorkerGroup, refusal
+from kube_ha.settings.workers import WorkerGroup, worker_group_error
 
 NAMESPACE: Final = "kube-ha"
 
@@ -50,7 +50,7 @@ KUBERNETES_VERSIONS: Final = tuple(release.kubernetes for release in RELEASES)
 """Kubernetes versions that kube-ha can install, newest first."""
 
 
-SHORTENED: Final = re.compile(r"1\.[1-9]")
+TRUNCATED_VERSION: Final = re.compile(r"1\.[1-9]")
 """Matches a version such as 1.30 that YAML read as the number 1.3. The real 1.1 to 1.9 are from 2018 or earlier."""
 
 
@@ -136,7 +136,7 @@ class Settings(Group):
 
     @field_validator("control_plane")
     @classmethod
-    def cloud_has_it(cls, value: Management, info: ValidationInfo) -> Management:
+    def validate_control_plane(cls, value: Management, info: ValidationInfo) -> Management:
         offered = OFFERS.get(info.data.get("cloud", ""), tuple(Management))
         if value not in offered:
             raise ValueError(f"accepted on {info.data['cloud']}: {', '.join(offered)}")
@@ -144,10 +144,10 @@ class Settings(Group):
 
     @field_validator("kubernetes_version")
     @classmethod
-    def version_is_in_the_table(cls, value: str, info: ValidationInfo) -> str:
+    def validate_kubernetes_version(cls, value: str, info: ValidationInfo) -> str:
         """Accept only tested Kubernetes versions."""
         version = value.removeprefix("v")
-        if SHORTENED.fullmatch(version):
+        if TRUNCATED_VERSION.fullmatch(version):
             raise ValueError(
                 f'put the version in quotes: without quotes YAML reads "{version}0" as the number {version}'
             )
@@ -158,7 +158,7 @@ class Settings(Group):
         return version
 
     @model_validator(mode="after")
-    def zones_are_of_the_region(self) -> Self:
+    def validate_region_and_zones(self) -> Self:
         regions = REGIONS[self.cloud]
         if self.region not in regions:
             got = f"got {self.region!r}" if "region" in self.model_fields_set else "missing"
@@ -170,10 +170,10 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def nothing_is_left_out_in_silence(self) -> Self:
+    def reject_inapplicable_settings(self) -> Self:
         if self.control_plane not in OFFERS[self.cloud]:  # This cloud does not support the default value.
             raise ValueError(f"controlPlane: missing; accepted on {self.cloud}: {', '.join(OFFERS[self.cloud])}")
-        platform, inapplicable = self.foreign
+        platform, inapplicable = self.inapplicable_settings
         for name in inapplicable:
             value = getattr(self, name)
             if name in self.model_fields_set and (value.model_fields_set if isinstance(value, Group) else True):
@@ -181,7 +181,7 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def a_plugin_of_the_users_enforces_policies_itself(self) -> Self:
+    def validate_network_policies(self) -> Self:
         if self.network_plugin is NetworkPlugin.NONE and "network_policies" in self.model_fields_set:
             raise ValueError(
                 "networkPolicies: does not apply to networkPlugin none, where your own plugin enforces policies;"
@@ -190,21 +190,21 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def the_cloud_has_the_add_ons(self) -> Self:
+    def validate_add_ons(self) -> Self:
         for name in ("pod_identity", "load_balancers", "autoscaler"):
             if getattr(self.add_ons, name) and self.cloud is not Cloud.AWS:
                 raise ValueError(f"addOns.{to_camel(name)}: only supported on aws; remove it")
         return self
 
     @model_validator(mode="after")
-    def the_cloud_takes_the_tags(self) -> Self:
+    def validate_tags(self) -> Self:
         """Validate tags early, because a tag that one resource rejects would fail an update halfway."""
         if self.tags:
             tagging.check(self.cloud, self.tags)
         return self
 
     @model_validator(mode="after")
-    def nodes_are_machines_of_the_cloud(self) -> Self:
+    def validate_node_type(self) -> Self:
         """Validate the node type early. The cloud would reject it only after it has created the cluster."""
         if self.nodes.type is not None:
             pattern, example = NODE_TYPES[self.cloud]
@@ -215,30 +215,32 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def workers_are_machines_of_the_stack(self) -> Self:
+    def validate_worker_groups(self) -> Self:
         for index, group in enumerate(self.workers):
-            if error := refusal(group, self.workers[:index], self.cloud, self.used_zones):
+            if error := worker_group_error(group, self.workers[:index], self.cloud, self.used_zones):
                 raise ValueError(f"workers[{index}].{error}")
         return self
 
     @model_validator(mode="after")
-    def workers_are_pools_that_the_cloud_makes(self) -> Self:
+    def validate_node_pools(self) -> Self:
         if self.control_plane is Management.MANAGED and self.workers:
             for index, group in enumerate(self.workers):
-                if error := node_pools.refusal(group, self.cloud, self.used_zones):
+                if error := node_pools.node_pool_error(group, self.cloud, self.used_zones):
                     raise ValueError(f"workers[{index}].{error}")
             zones = len(self.used_zones)
             default_nodes = self.nodes.per_zone * zones
             # An existing Google Cloud subnetwork defines the pod range. That range is checked with the subnetwork.
             uses_pod_cidr = self.cloud is not Cloud.GCP or self.network.existing is None
             if uses_pod_cidr and (
-                error := node_pools.crowded(self.workers, self.cloud, zones, default_nodes, self.network.pod_cidr)
+                error := node_pools.pod_range_error(
+                    self.workers, self.cloud, zones, default_nodes, self.network.pod_cidr
+                )
             ):
                 raise ValueError(f"workers: {error}")
         return self
 
     @model_validator(mode="after")
-    def ranges_are_not_the_clouds_own(self) -> Self:
+    def reject_reserved_ranges(self) -> Self:
         if self.control_plane is Management.MANAGED:
             for key, cidr in self.network.ranges.items():
                 for block in RESERVED_RANGES.get(self.cloud, ()):
@@ -249,21 +251,21 @@ class Settings(Group):
         return self
 
     @property
-    def foreign(self) -> tuple[str, tuple[str, ...]]:
+    def inapplicable_settings(self) -> tuple[str, tuple[str, ...]]:
         return not_applicable(self.cloud, self.control_plane)
 
     @model_validator(mode="after")
-    def a_load_balancer_is_the_stacks_or_the_teams(self) -> Self:
+    def validate_load_balancer(self) -> Self:
         balancer = self.load_balancer
-        error = load_balancer.refusal(balancer, self.network, self.cloud, self.control_plane, self.scenario)
-        if error := error or load_balancer.refusal_of_own(
+        error = load_balancer.endpoint_error(balancer, self.network, self.cloud, self.control_plane, self.scenario)
+        if error := error or load_balancer.options_error(
             balancer, self.cloud, self.control_plane, self.scenario, self.region
         ):
             raise ValueError(f"loadBalancer.{error}")
         return self
 
     @model_validator(mode="after")
-    def a_public_endpoint_is_there(self) -> Self:
+    def validate_public_endpoint(self) -> Self:
         """Reject a public endpoint without a load balancer, because machines have no public addresses."""
         has_no_load_balancer = not SHAPES[self.scenario].load_balancer and self.control_plane is Management.SELF_MANAGED
         if self.load_balancer.public and has_no_load_balancer:
@@ -273,7 +275,7 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def a_private_endpoint_of_azure_has_no_list(self) -> Self:
+    def validate_aks_client_ranges(self) -> Self:
         """Reject `cidrs` for a private AKS endpoint. AKS filters clients only on a public endpoint."""
         if self.cloud is Cloud.AZURE and self.load_balancer.cidrs and not self.load_balancer.public:
             raise ValueError(
@@ -282,7 +284,7 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def an_endpoint_takes_as_many_clients(self) -> Self:
+    def validate_client_range_count(self) -> Self:
         """Limit the number of client ranges. On AWS they are security group rules, except for a public EKS endpoint."""
         uses_security_group = self.cloud is Cloud.AWS and not (self.on_eks and self.load_balancer.public)
         limit = SECURITY_GROUP_RANGES if uses_security_group else CLIENT_RANGES.get(self.cloud, 0)
@@ -295,7 +297,7 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def clients_are_not_the_machines(self) -> Self:
+    def reject_own_network_as_client(self) -> Self:
         """Reject the stack's own range in `cidrs`. The cloud would reject the duplicate after creating the network."""
         if self.network.existing is None and self.network.cidr in self.load_balancer.cidrs:
             raise ValueError(
@@ -305,7 +307,7 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def eks_takes_the_ranges(self) -> Self:
+    def validate_eks_ranges(self) -> Self:
         """On EKS, require a private range for Services, and public ranges for the clients of a public endpoint."""
         if not self.on_eks:
             return self
@@ -326,7 +328,7 @@ class Settings(Group):
         return (self.cloud, self.control_plane) == (Cloud.AWS, Management.MANAGED)
 
     @model_validator(mode="after")
-    def pods_have_a_range_of_their_own(self) -> Self:
+    def reject_pod_cidr_on_eks(self) -> Self:
         if self.on_eks and "pod_cidr" in self.network.model_fields_set:
             raise ValueError(
                 "network.podCidr: does not apply to EKS, which gives pods addresses from network.cidr; remove it"
@@ -334,9 +336,11 @@ class Settings(Group):
         return self
 
     @model_validator(mode="after")
-    def an_existing_network_has_what_is_needed(self) -> Self:
+    def validate_existing_network(self) -> Self:
         public = self.load_balancer.public
-        errors = existing_network.refusals(self.network, self.cloud, self.control_plane, self.used_zones, public=public)
+        errors = existing_network.validation_errors(
+            self.network, self.cloud, self.control_plane, self.used_zones, public=public
+        )
         if error := next(errors, None):
             raise ValueError(f"network.{error}")
         return self
@@ -351,7 +355,7 @@ class Settings(Group):
         """Zones of the stack, for both managed and self-managed control planes."""
         if self.control_plane is Management.SELF_MANAGED:
             return self.chosen_zones
-        return self.zones or REGIONS[self.cloud][self.region][: PLANES[self.cloud][self.scenario].zones]
+        return self.zones or REGIONS[self.cloud][self.region][: MANAGED_PLANS[self.cloud][self.scenario].zones]
 
     @property
     def managed_version(self) -> str | None:
@@ -366,7 +370,7 @@ class Settings(Group):
             TopologyError: The settings do not meet the scenario's requirements.
         """
         if self.control_plane is Management.MANAGED:
-            plane = PLANES[self.cloud][self.scenario]
+            plane = MANAGED_PLANS[self.cloud][self.scenario]
             return managed(self.scenario, self.used_zones, plane.zones, plane.survives)
         topology = plan(self.scenario, self.chosen_zones, masters=self.masters, members=self.etcd.members)
         return topology if self.load_balancer.endpoint is None else replace(topology, load_balancer=False)
@@ -385,17 +389,17 @@ def load(config: Mapping[str, str]) -> Settings:
     prefix = f"{NAMESPACE}:"
     # Pasted text may contain decomposed characters (é as two code points) or no-break spaces. Clouds reject both.
     raw = {
-        key.removeprefix(prefix): decoded(normalize("NFC", value).replace("\N{NO-BREAK SPACE}", " "))
+        key.removeprefix(prefix): decode_value(normalize("NFC", value).replace("\N{NO-BREAK SPACE}", " "))
         for key, value in config.items()
         if key.startswith(prefix)
     }
     try:
         return Settings.model_validate(raw)
     except ValidationError as error:
-        raise SettingsError("\n".join(setting_errors.lines(error, Settings, NAMESPACE))) from None
+        raise SettingsError("\n".join(setting_errors.format_errors(error, Settings, NAMESPACE))) from None
 
 
-def decoded(value: str) -> Any:
+def decode_value(value: str) -> Any:
     """Parse a JSON object, list or integer. Return any other string unchanged."""
     try:
         parsed = json.loads(value)

@@ -10,7 +10,7 @@ from typing import Final
 from kube_ha.components.registry import Cloud
 from kube_ha.settings.stack import SettingsError
 
-LONGEST: Final = 24
+MAX_LENGTH: Final = 24
 """Maximum length of a stack name: the lowest limit of all clouds.
 
 - AWS load balancers and target groups: 32 characters, of which Pulumi's suffix uses 8.
@@ -22,15 +22,15 @@ LONGEST: Final = 24
 NAME: Final = re.compile(r"[a-z](-?[a-z0-9])*")
 """Buckets and storage accounts reject upper case, and key vaults reject consecutive hyphens."""
 
-RESERVED: Final = "internal-"
+RESERVED_PREFIX: Final = "internal-"
 """Prefix that AWS reserves for the DNS names of internal load balancers."""
 
 
 def check(stack: str, cloud: Cloud) -> None:
     """Raise SettingsError if the stack name would produce a resource name that the cloud rejects."""
-    if len(stack) > LONGEST:
+    if len(stack) > MAX_LENGTH:
         raise SettingsError(
-            f"stack name: got {stack!r}, {len(stack)} characters; use up to {LONGEST}, because it is the"
+            f"stack name: got {stack!r}, {len(stack)} characters; use up to {MAX_LENGTH}, because it is the"
             " prefix of resource names."
         )
     if not NAME.fullmatch(stack):
@@ -38,7 +38,8 @@ def check(stack: str, cloud: Cloud) -> None:
             f"stack name: got {stack!r}; use lower-case letters, digits and single hyphens between them,"
             " starting with a letter, such as prod-aws."
         )
-    if cloud is Cloud.AWS and stack.startswith(RESERVED):
+    if cloud is Cloud.AWS and stack.startswith(RESERVED_PREFIX):
         raise SettingsError(
-            f"stack name: got {stack!r}; AWS load balancer names cannot start with {RESERVED}, so choose another name."
+            f"stack name: got {stack!r}; AWS load balancer names cannot start with {RESERVED_PREFIX}, so choose"
+            " another name."
         )

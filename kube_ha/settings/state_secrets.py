@@ -8,7 +8,7 @@ from kube_ha.components.registry import Cloud, Management
 from kube_ha.settings import text_files
 from kube_ha.settings.stack import NAMESPACE, SettingsError
 
-KNOWN: Final = {"": "an empty passphrase", "local": "the publicly known passphrase `local`"}
+KNOWN_PASSPHRASES: Final = {"": "an empty passphrase", "local": "the publicly known passphrase `local`"}
 """`make env` sets the passphrase `local` for local stacks (kube_ha/toolchain/environment.py)."""
 
 NO_ORGANIZATION: Final = "organization"
@@ -38,7 +38,7 @@ def check(stack: str, config: Mapping[str, Any], file: Path, environ: Mapping[st
     if provider not in {"default", "passphrase"} or (provider == "default" and service and not exists):
         return
     phrase = passphrase(environ)
-    if phrase not in KNOWN:
+    if phrase not in KNOWN_PASSPHRASES:
         return
     if exists:
         kms_command = f"pulumi stack change-secrets-provider '{PROVIDER}' --stack {stack}"
@@ -47,7 +47,8 @@ def check(stack: str, config: Mapping[str, Any], file: Path, environ: Mapping[st
         kms_command = f"pulumi stack init {stack} --secrets-provider '{PROVIDER}'"
         alternative = "export PULUMI_CONFIG_PASSPHRASE=<a secret>"
     raise SettingsError(
-        f"secrets: the cluster's CA keys would be stored in Pulumi's state with {KNOWN[phrase]}. Encrypt them"
+        f"secrets: the cluster's CA keys would be stored in Pulumi's state with {KNOWN_PASSPHRASES[phrase]}."
+        " Encrypt them"
         f" with KMS:\n  {kms_command}\nor with your own passphrase:\n  {alternative}"
     )
 

@@ -6,10 +6,10 @@ from typing import Any, Final
 
 import yaml
 
-MARKS: Final = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
+BYTE_ORDER_MARKS: Final = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
 """Encodings by byte order mark. A file without a mark is UTF-8."""
 
-MOST_VALUES: Final = 100_000
+MAX_VALUES: Final = 100_000
 """Maximum number of values after alias expansion. A stack file has dozens, and a kubeconfig of 100 clusters 3,000."""
 
 MERGE: Final = "tag:yaml.org,2002:merge"
@@ -47,7 +47,7 @@ def read(path: Path) -> str:
         OSError: The file cannot be read.
     """
     content = path.read_bytes()
-    encoding = next((name for mark, name in MARKS.items() if content.startswith(mark)), "utf-8")
+    encoding = next((name for mark, name in BYTE_ORDER_MARKS.items() if content.startswith(mark)), "utf-8")
     try:
         return content.decode(encoding)
     except UnicodeDecodeError as error:
@@ -63,13 +63,13 @@ def read_yaml(path: Path) -> Any:
         node = loader.get_single_node()
         if node is None:
             return None
-        if values(node, {}) > MOST_VALUES:
-            raise yaml.YAMLError(f"aliases expand to more than {MOST_VALUES} values: remove the aliases")
+        if count_values(node, {}) > MAX_VALUES:
+            raise yaml.YAMLError(f"aliases expand to more than {MAX_VALUES} values: remove the aliases")
         return loader.construct_document(node)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
         position = f"line {mark.line + 1}, column {mark.column + 1}: " if mark else ""
-        raise UnreadableError(f"{path}: {position}{error.problem}{unseen(text)}") from None
+        raise UnreadableError(f"{path}: {position}{error.problem}{no_break_space_hint(text)}") from None
     except yaml.YAMLError as error:
         raise UnreadableError(f"{path}: {' '.join(str(error).split())}") from None
     except RecursionError:
@@ -78,17 +78,17 @@ def read_yaml(path: Path) -> Any:
         raise UnreadableError(f"{path}: a value is invalid for its YAML type ({error}): put it in quotes") from None
 
 
-def unseen(text: str) -> str:
+def no_break_space_hint(text: str) -> str:
     """Return a hint if the text has a no-break space, as text pasted from web pages often does. Otherwise return ""."""
     before, separator, _ = text.partition("\N{NO-BREAK SPACE}")
     line = before.count("\n") + 1
     return f"; line {line} has a no-break space: replace it with a normal space" if separator else ""
 
 
-def values(node: yaml.Node, known: dict[int, int]) -> int:
+def count_values(node: yaml.Node, counts: dict[int, int]) -> int:
     """Count a node's values after alias expansion, visiting each node only once."""
-    if id(node) not in known:
+    if id(node) not in counts:
         parts = node.value if isinstance(node, yaml.CollectionNode) else []
         flat = (part for item in parts for part in (item if isinstance(item, tuple) else (item,)))
-        known[id(node)] = 1 + sum(values(part, known) for part in flat)
-    return known[id(node)]
+        counts[id(node)] = 1 + sum(count_values(part, counts) for part in flat)
+    return counts[id(node)]

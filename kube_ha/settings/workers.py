@@ -14,7 +14,7 @@ from kube_ha.settings.group import Group
 
 NAME: Final = r"^[a-z][a-z0-9]{0,11}$"
 """Pattern of a group name that all clouds accept. AKS has the strictest rule."""
-LARGEST: Final = 1000
+MAX_GROUP_SIZE: Final = 1000
 """Maximum size of a group: the node pool limit of AKS and GKE."""
 LOCAL_WORKERS: Final = 100
 """Maximum number of workers in a local stack, limited by the addresses in a zone."""
@@ -38,11 +38,11 @@ class WorkerGroup(Group):
     """Name of the group: up to 12 lower-case letters and digits."""
     types: tuple[str, ...] = ()
     """Machine types, in order of preference. Only AWS accepts more than one. Default: depends on the scenario."""
-    count: int | None = Field(default=None, ge=0, le=LARGEST)
+    count: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
     """Number of machines. Default: one in each of the group's zones."""
-    min: int | None = Field(default=None, ge=0, le=LARGEST)
+    min: int | None = Field(default=None, ge=0, le=MAX_GROUP_SIZE)
     """Minimum number of machines, for an autoscaler. Set it with `max`, instead of `count`."""
-    max: int | None = Field(default=None, ge=1, le=LARGEST)
+    max: int | None = Field(default=None, ge=1, le=MAX_GROUP_SIZE)
     """Maximum number of machines, for an autoscaler."""
     zones: tuple[str, ...] = ()
     """Zones of the group. Default: all of the cluster's zones."""
@@ -55,14 +55,14 @@ class WorkerGroup(Group):
 
     @field_validator("types", "zones")
     @classmethod
-    def each_is_there_once(cls, names: tuple[str, ...]) -> tuple[str, ...]:
+    def reject_duplicates(cls, names: tuple[str, ...]) -> tuple[str, ...]:
         """Reject duplicates. A repeated zone would count twice towards the group's size."""
-        _once(names)
+        _reject_duplicates(names)
         return names
 
     @field_validator("labels")
     @classmethod
-    def a_node_takes_the_labels(cls, labels: Mapping[str, str]) -> Mapping[str, str]:
+    def validate_labels(cls, labels: Mapping[str, str]) -> Mapping[str, str]:
         """Validate labels early, because a kubelet with an invalid label never registers its Node."""
         for key, value in labels.items():
             match = LABEL.fullmatch(key)
@@ -81,7 +81,7 @@ class WorkerGroup(Group):
 
     @field_validator("taints")
     @classmethod
-    def kubernetes_knows_the_taints(cls, taints: tuple[str, ...]) -> tuple[str, ...]:
+    def validate_taints(cls, taints: tuple[str, ...]) -> tuple[str, ...]:
         """Validate taints, because a typo would let any pod run on dedicated machines."""
         for taint in taints:
             match = TAINT.fullmatch(taint)
@@ -90,11 +90,11 @@ class WorkerGroup(Group):
             if match["effect"] not in EFFECTS:
                 raise ValueError(f"{taint!r}: unknown effect {match['effect']!r}; accepted: {', '.join(EFFECTS)}")
         # The API server rejects a Node that has two taints with the same key and effect.
-        _once([re.sub(r"=[^:]*", "", taint) for taint in taints])
+        _reject_duplicates([re.sub(r"=[^:]*", "", taint) for taint in taints])
         return taints
 
     @model_validator(mode="after")
-    def the_size_is_one_number_or_a_range(self) -> Self:
+    def validate_size(self) -> Self:
         if (self.min is None) is not (self.max is None):
             raise ValueError("min and max: set both, or set count instead")
         if self.min is not None and self.max is not None:
@@ -112,17 +112,19 @@ class WorkerGroup(Group):
         return count, count
 
 
-def refusal(group: WorkerGroup, others: Sequence[WorkerGroup], cloud: Cloud, zones: Sequence[str]) -> str | None:
+def worker_group_error(
+    group: WorkerGroup, others: Sequence[WorkerGroup], cloud: Cloud, zones: Sequence[str]
+) -> str | None:
     if group.name in {other.name for other in others}:
         return f"name: {group.name!r} is used more than once; give each group a unique name"
     if unknown := [zone for zone in group.zones if zone not in zones]:
         return f"zones: the stack does not use {', '.join(unknown)}; accepted: {', '.join(zones)}"
     if cloud is Cloud.LOCAL:
-        return local_refusal(group, others, zones)
-    return types_refusal(group, cloud)
+        return local_group_error(group, others, zones)
+    return machine_types_error(group, cloud)
 
 
-def types_refusal(group: WorkerGroup, cloud: Cloud) -> str | None:
+def machine_types_error(group: WorkerGroup, cloud: Cloud) -> str | None:
     if cloud not in NODE_TYPES:
         return f"types: does not apply to cloud {cloud}; remove it" if group.types else None
     pattern, example = NODE_TYPES[cloud]
@@ -133,7 +135,7 @@ def types_refusal(group: WorkerGroup, cloud: Cloud) -> str | None:
     return None
 
 
-def local_refusal(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequence[str]) -> str | None:
+def local_group_error(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequence[str]) -> str | None:
     unsupported = [name for name in ("types", "min", "max", "spot") if name in group.model_fields_set]
     if unsupported:
         return f"{unsupported[0]}: does not apply to cloud local; remove it"
@@ -145,7 +147,7 @@ def local_refusal(group: WorkerGroup, others: Sequence[WorkerGroup], zones: Sequ
     )
 
 
-def _once(names: Sequence[str]) -> None:
+def _reject_duplicates(names: Sequence[str]) -> None:
     if duplicates := [name for name, times in Counter(names).items() if times > 1]:
         raise ValueError(f"{duplicates[0]} is listed more than once; remove the duplicate")
 

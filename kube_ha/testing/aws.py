@@ -41,7 +41,7 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     return (f"{prefix}-{name.replace('-', '_')}" if prefix else f"{name}-id"), outputs
 
 
-def instance_type(args: Properties, provider: Properties, known: Inventory) -> Properties:
+def instance_type(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
     """Describe every instance type as large enough. Graviton families, such as m7g and t4g, are arm64."""
     family = args["instanceType"].partition(".")[0]
     is_arm = family.lstrip("abcdefghijklmnopqrstuvwxyz").lstrip("0123456789").startswith("g")
@@ -52,23 +52,23 @@ def instance_type(args: Properties, provider: Properties, known: Inventory) -> P
     }
 
 
-def offerings(args: Properties, provider: Properties, known: Inventory) -> Properties:
+def offerings(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
     """Report every instance type as available in every zone."""
     filters = {entry["name"]: entry["values"] for entry in args["filters"]}
     offers = [(name, zone) for name in filters["instance-type"] for zone in filters["location"]]
     return {"instanceTypes": [name for name, _ in offers], "locations": [zone for _, zone in offers]}
 
 
-def vpc(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    return {**known.find("aws:ec2/vpc:Vpc", id_ends=args["id"]).outputs, "id": args["id"]}
+def vpc(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
+    return {**inventory.find("aws:ec2/vpc:Vpc", id_ends=args["id"]).outputs, "id": args["id"]}
 
 
-def subnet(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    resource = known.find("aws:ec2/subnet:Subnet", id_ends=args["id"])
+def subnet(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
+    resource = inventory.find("aws:ec2/subnet:Subnet", id_ends=args["id"])
     return {"availableIpAddressCount": 250, **resource.outputs, "id": args["id"]}
 
 
-def route_table(args: Properties, provider: Properties, known: Inventory) -> Properties:
+def route_table(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
     """Return a separate route table for every subnet."""
     table = args["subnetId"].replace("subnet", "rtb", 1)
     return {

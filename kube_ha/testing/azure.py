@@ -49,12 +49,12 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     return resource_id, outputs
 
 
-def client(args: Properties, provider: Properties, known: Inventory) -> Properties:
+def client(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
     identities = {key: guid(key) for key in ("clientId", "objectId", "tenantId")}
     return {**identities, "subscriptionId": provider.get("subscriptionId", SUBSCRIPTION)}
 
 
-def credentials(args: Properties, provider: Properties, known: Inventory) -> Properties:
+def credentials(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
     name = args["resourceName"]
     kubeconfig = {
         "clusters": [{"name": name, "cluster": {"server": f"https://{name}.azmk8s.io:443"}}],
@@ -63,15 +63,15 @@ def credentials(args: Properties, provider: Properties, known: Inventory) -> Pro
     return {"kubeconfigs": [{"name": "clusterUser", "value": b64encode(json.dumps(kubeconfig).encode()).decode()}]}
 
 
-def virtual_network(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    network = known.find(f"{NETWORK}:VirtualNetwork", id_ends=f"/{args['virtualNetworkName']}")
-    subnets = [subnet for subnet in known.of_type(f"{NETWORK}:Subnet") if subnet.id.startswith(f"{network.id}/")]
+def virtual_network(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
+    network = inventory.find(f"{NETWORK}:VirtualNetwork", id_ends=f"/{args['virtualNetworkName']}")
+    subnets = [subnet for subnet in inventory.of_type(f"{NETWORK}:Subnet") if subnet.id.startswith(f"{network.id}/")]
     subnet_outputs = [{**subnet.outputs, "id": subnet.id, "name": subnet.id.rpartition("/")[2]} for subnet in subnets]
     return {"subnets": subnet_outputs, **network.outputs, "id": network.id, "name": args["virtualNetworkName"]}
 
 
-def route_table(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    return known.find(f"{NETWORK}:RouteTable", id_ends=f"/{args['routeTableName']}").outputs
+def route_table(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
+    return inventory.find(f"{NETWORK}:RouteTable", id_ends=f"/{args['routeTableName']}").outputs
 
 
 LOOKUPS: Final[dict[str, Lookup]] = {

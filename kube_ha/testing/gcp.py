@@ -28,8 +28,8 @@ def create(type_: str, name: str, inputs: Properties, provider: Properties) -> t
     return resource_id, outputs
 
 
-def subnetwork(args: Properties, provider: Properties, known: Inventory) -> Properties:
-    resource = known.find("gcp:compute/subnetwork:Subnetwork", id_ends=f"/{args['name']}")
+def subnetwork(args: Properties, provider: Properties, inventory: Inventory) -> Properties:
+    resource = inventory.find("gcp:compute/subnetwork:Subnetwork", id_ends=f"/{args['name']}")
     return {**resource.outputs, "name": args["name"]}
 
 

@@ -46,7 +46,9 @@ class Mocks(pulumi.runtime.Mocks):
         provider = self._provider(args.provider, args.typ)
         resource_id, added = create(args.typ, args.name, args.inputs, provider) if create else (f"{args.name}-id", {})
         resource_id, outputs = args.resource_id or resource_id, {**args.inputs, **added}
-        self.resources.append(Resource(args.typ, args.name, resource_id, args.inputs, outputs, name_in(args.provider)))
+        self.resources.append(
+            Resource(args.typ, args.name, resource_id, args.inputs, outputs, provider_name(args.provider))
+        )
         return resource_id, outputs
 
     def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]]]:
@@ -62,9 +64,9 @@ class Mocks(pulumi.runtime.Mocks):
     def _provider(self, reference: str | None, token: str) -> Properties:
         """Return the settings of the provider that a request names."""
         providers = self.resources.of_type(f"pulumi:providers:{token.partition(':')[0]}")
-        return next((provider.inputs for provider in providers if provider.name == name_in(reference)), {})
+        return next((provider.inputs for provider in providers if provider.name == provider_name(reference)), {})
 
 
-def name_in(reference: str | None) -> str:
+def provider_name(reference: str | None) -> str:
     """Return the provider's name from a provider reference, which has the form `URN::ID`."""
     return reference.split("::")[-2] if reference else ""

@@ -7,14 +7,14 @@ import sys
 from collections.abc import Sequence
 
 from kube_ha.local.host_check import report
-from kube_ha.toolchain import desk, environment
+from kube_ha.toolchain import environment, workstation
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.image import __main__ as image
 from kube_ha.toolchain.image import build
-from kube_ha.toolchain.progress import complain, console
-from kube_ha.toolchain.provisioning import provide
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.progress import console, print_error
+from kube_ha.toolchain.provisioning import install_tools
 from kube_ha.toolchain.versions import tool
-from kube_ha.toolchain.way_error import WayError
 
 INTERRUPTED = 130
 IMAGE = "machine image"
@@ -25,8 +25,8 @@ def main(arguments: Sequence[str]) -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         return run(parser().parse_args(arguments))
-    except (WayError, MissingToolError) as error:
-        complain(error)
+    except (InstallMethodError, MissingToolError) as error:
+        print_error(error)
         return 1
 
 
@@ -52,37 +52,39 @@ def run(options: argparse.Namespace) -> int:
     if options.command == "all":
         if os.geteuid() != 0:
             console.print("installing only the tools: building the machine image needs root")
-        provide(desk.everything(), quiet=False, then=[IMAGE])
+        install_tools(workstation.all_tools(), quiet=False, then=[IMAGE])
         return image.main()
     if options.command == "ready":
-        return ready(options.stack, emulated=options.emulated)
+        return prepare_stack(options.stack, emulated=options.emulated)
     try:
-        chosen = [tool(name) for name in options.names] or desk.everything()
+        chosen = [tool(name) for name in options.names] or workstation.all_tools()
     except KeyError as error:
-        complain(error.args[0])
+        print_error(error.args[0])
         return 2
-    provide(chosen, quiet=options.quiet)
+    install_tools(chosen, quiet=options.quiet)
     return 0
 
 
 def exports(*, emulated: bool) -> str:
     if emulated:
-        from kube_ha.offline.rehearsal import __main__ as rehearsal  # noqa: PLC0415 - needs the test libraries
+        from tests.emulation.runs import __main__ as rehearsal  # noqa: PLC0415 - needs the test libraries
 
         return rehearsal.exports()
     return environment.exports(environment.variables())
 
 
-def ready(stack: str, *, emulated: bool = False) -> int:
+def prepare_stack(stack: str, *, emulated: bool = False) -> int:
     """Install only the tools that a stack needs, and return the exit status."""
-    if not desk.is_local(stack):
+    if not workstation.is_local(stack):
         # A misspelled stack name must not start a download. The next command lists the valid stacks.
-        if (desk.STACKS / f"Pulumi.{stack}.yaml").exists():
-            provide(desk.tools(stack), quiet=True, substitutes=emulated or desk.allows_substitutes(stack))
+        if (workstation.STACKS / f"Pulumi.{stack}.yaml").exists():
+            install_tools(
+                workstation.tools(stack), quiet=True, substitutes=emulated or workstation.allows_substitutes(stack)
+            )
         return 0
-    if not report.passes(stack):
+    if not report.check_host(stack):
         return 1
-    provide(desk.tools(stack), quiet=True, then=[IMAGE])
+    install_tools(workstation.tools(stack), quiet=True, then=[IMAGE])
     build.build()
     return 0
 

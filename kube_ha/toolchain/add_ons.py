@@ -6,7 +6,7 @@ internet access, they are built in Kubernetes' Go module, so that shared librari
 
 from typing import Final
 
-from kube_ha.toolchain.tool import DOCKER_HUB, GoModules, ImageFile, ImageFiles, Match, Tool, flat
+from kube_ha.toolchain.tool import DOCKER_HUB, GoModules, ImageFile, ImageFiles, Match, Tool, top_level_binaries
 
 NETWORK_POLICIES: Final = "0.8.0"
 METRICS_SERVER: Final = "0.9.0"
@@ -39,7 +39,7 @@ def add_on(
     ldflags = f"-s -w -X {stamp}=v{version}" if stamp else GoModules.ldflags
     build = GoModules(module="kubernetes", packages={name: package}, ldflags=ldflags, patched=patched)
     ways = (ImageFiles(url=registry, files={name: file}), build)
-    return Tool(name=name, version=version, binaries=flat(name), match=Match.NEVER, ways=ways)
+    return Tool(name=name, version=version, binaries=top_level_binaries(name), match=Match.NEVER, install_methods=ways)
 
 
 TOOLS: Final = (

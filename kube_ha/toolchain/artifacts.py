@@ -86,8 +86,8 @@ def planned(name: str, path: str, roles: tuple[str, ...], *, executable: bool = 
     )
 
 
-def file() -> Path:
-    chosen = versions.chosen.get()
+def manifest_path() -> Path:
+    chosen = versions.selected_release.get()
     return cache.root() / ("artifacts.json" if chosen == NEWEST else f"artifacts-{chosen.label}.json")
 
 
@@ -98,18 +98,18 @@ def load() -> Artifacts:
         MissingArtifactsError: The artifacts are missing. The message names the command that builds them.
     """
     try:
-        content = json.loads(file().read_text())
+        content = json.loads(manifest_path().read_text())
     except (FileNotFoundError, json.JSONDecodeError) as error:
-        raise MissingArtifactsError(f"{file()} is missing or corrupt. Run `kube-ha tools` first") from error
+        raise MissingArtifactsError(f"{manifest_path()} is missing or corrupt. Run `kube-ha tools` first") from error
     if content.get("format") != FORMAT:
         raise MissingArtifactsError(
-            f"{file()} has format {content.get('format')}, but this version of kube-ha reads format {FORMAT}."
+            f"{manifest_path()} has format {content.get('format')}, but this version of kube-ha reads format {FORMAT}."
             " Run `kube-ha tools`"
         )
     loaded = Artifacts(
-        image=Path(content["image"]), artifacts=tuple(parsed(artifact) for artifact in content["artifacts"])
+        image=Path(content["image"]), artifacts=tuple(parse_artifact(artifact) for artifact in content["artifacts"])
     )
-    if absent := missing(loaded):
+    if absent := missing_files(loaded):
         raise MissingArtifactsError(
             f"{', '.join(map(str, absent))}: missing since the last build. Run `kube-ha tools` again"
         )
@@ -117,16 +117,16 @@ def load() -> Artifacts:
 
 
 def save(artifacts: Artifacts) -> None:
-    write(file(), artifacts.artifacts, format=FORMAT, image=str(artifacts.image))
+    write(manifest_path(), artifacts.artifacts, format=FORMAT, image=str(artifacts.image))
 
 
-def write(path: Path, found: Iterable[Artifact], **beside: object) -> None:
-    listed = [{**asdict(artifact), "source": str(artifact.source)} for artifact in found]
-    with cache.writing(path) as temp_file:
-        temp_file.write_text(json.dumps({**beside, "artifacts": listed}, indent=2) + "\n")
+def write(path: Path, entries: Iterable[Artifact], **extra_fields: object) -> None:
+    listed = [{**asdict(artifact), "source": str(artifact.source)} for artifact in entries]
+    with cache.atomic_write(path) as temp_file:
+        temp_file.write_text(json.dumps({**extra_fields, "artifacts": listed}, indent=2) + "\n")
 
 
-def forget() -> None:
+def prune_manifests() -> None:
     """Delete the manifests of versions that are no longer supported."""
     kept = {f"artifacts-{release(supported.kubernetes, etcd).label}.json" for supported in RELEASES for etcd in ETCD}
     for old in cache.root().glob("artifacts-*.json"):
@@ -134,10 +134,10 @@ def forget() -> None:
             old.unlink()
 
 
-def missing(artifacts: Artifacts) -> list[Path]:
+def missing_files(artifacts: Artifacts) -> list[Path]:
     paths: Iterable[Path] = (artifacts.image / "root", artifacts.image / "containerd")
     return [path for path in (*paths, *(artifact.source for artifact in artifacts.artifacts)) if not path.exists()]
 
 
-def parsed(content: dict[str, Any]) -> Artifact:
+def parse_artifact(content: dict[str, Any]) -> Artifact:
     return Artifact(**{**content, "source": Path(content["source"]), "roles": tuple(content["roles"])})

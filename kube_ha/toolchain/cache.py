@@ -14,8 +14,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from kube_ha.toolchain import versions
-from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.release_tools import of_release
+from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.release_tools import tools_for_release
 from kube_ha.toolchain.tool import Tool
 
 
@@ -38,12 +38,12 @@ def bin_dir() -> Path:
 def folder(tool: Tool) -> Path:
     revision = f"-r{tool.revision}" if tool.revision > 1 else ""
     # Machines with the workstation's platform share the workstation's binaries.
-    platform_suffix = "" if tool.target == here() else f"-{tool.target}"
+    platform_suffix = "" if tool.target == host_platform() else f"-{tool.target}"
     return root() / "tools" / f"{tool.name}-{tool.version}{revision}{platform_suffix}"
 
 
 @contextmanager
-def writing(path: Path) -> Iterator[Path]:
+def atomic_write(path: Path) -> Iterator[Path]:
     path.parent.mkdir(parents=True, exist_ok=True)
     temp_file = path.with_suffix(".new")
     yield temp_file
@@ -57,7 +57,9 @@ def binary(name: str) -> Path:
         MissingToolError: The executable is not installed. The message names the command that installs it.
     """
     candidates = [bin_dir() / name, root() / "cni" / name]
-    release_tool = next((tool for tool in of_release(versions.chosen.get()) if name in tool.binaries), None)
+    release_tool = next(
+        (tool for tool in tools_for_release(versions.selected_release.get()) if name in tool.binaries), None
+    )
     if (
         release_tool is not None and release_tool.machines is not None
     ):  # The machines' version differs from the workstation's.
@@ -65,7 +67,7 @@ def binary(name: str) -> Path:
     for candidate in candidates:
         if candidate.exists():
             return candidate.resolve()
-    raise MissingToolError(f"{name} not found in {candidates[0].parent}. Run `{versions.command(name)}` first")
+    raise MissingToolError(f"{name} not found in {candidates[0].parent}. Run `{versions.install_command(name)}` first")
 
 
 def pinned(name: str) -> Path:

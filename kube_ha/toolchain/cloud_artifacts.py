@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.offline.images import cloud_controller
-from kube_ha.offline.images.plain_images import name_of
+from kube_ha.offline.images.plain_images import short_name
 from kube_ha.releases import NEWEST
 from kube_ha.toolchain import (
     artifacts,
@@ -26,12 +26,12 @@ from kube_ha.toolchain import (
 )
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.image import catalogue
-from kube_ha.toolchain.image.stage import identity
+from kube_ha.toolchain.image.stage import file_identity
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.progress import complain, console, say
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.progress import console, print_error, print_info
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.way_error import WayError
 
 FORMAT: Final = 2
 """Increment this when the same tool versions produce different files."""
@@ -46,16 +46,16 @@ def provide(cloud: str, architecture: str, *, substitutes: bool = False, downloa
     `download=False`, return `planned()` unless the cache has all files.
 
     Raises:
-        WayError: A download failed, or its host is unreachable and substitutes are not allowed.
+        InstallMethodError: A download failed, or its host is unreachable and substitutes are not allowed.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
-    files = described(cloud, architecture, installer)
+    files = read_manifest(cloud, architecture, installer)
     if files is None and not download:
         return planned(cloud)
     if files is None:
-        with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
+        with store.lock(lambda holder: print_info(f"waiting for {holder}, which is installing tools …")):
             # The previous holder of the lock may have fetched the files already.
-            files = described(cloud, architecture, installer) or get(cloud, architecture, installer)
+            files = read_manifest(cloud, architecture, installer) or fetch_all(cloud, architecture, installer)
     installer.substitutes.announce()
     return files
 
@@ -64,7 +64,7 @@ def planned(cloud: str) -> tuple[Artifact, ...]:
     """Return placeholders, without sources or checksums, for the files that `fetch_all` returns, in the same order."""
     pulled = [
         image_ref
-        for image_ref in cloud_images.of_release(versions.chosen.get())
+        for image_ref in cloud_images.release_images(versions.selected_release.get())
         if cloud_images.CONTROLLERS not in image_ref
     ]
     images = [
@@ -85,37 +85,39 @@ def planned(cloud: str) -> tuple[Artifact, ...]:
             artifacts.planned(f"cni-{name}", f"{catalogue.CNI_PLUGINS}/{name}", catalogue.MASTER, executable=True)
             for name in versions.tool("cni-plugins").binaries
         ),
-        *(image(name_of(reference)) for reference in images),
+        *(image(short_name(reference)) for reference in images),
         artifacts.planned(debian_packages.NAME, debian_packages.PATH, debian_packages.ROLES),
         image(cloud_controller.TOOLS[cloud]),
         artifacts.planned(f"agent-libraries-{cloud}", catalogue.LIBRARIES, cloud_libraries.ROLES),
     )
 
 
-def get(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
+def fetch_all(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...]:
     """Fetch the missing files and write their manifest. The caller must hold the cache's lock."""
     binary = installer.for_machines(architecture)
     # Some workstations cannot build runc. Get it first, so that a failure comes before the long builds.
     binary("runc")
     files = (
-        *catalogue.binaries(binary),
+        *catalogue.binary_artifacts(binary),
         *cloud_images.build(architecture, installer),
         debian_packages.build(architecture, installer.fetcher, installer.substitutes),
         cloud_controller.build(cloud, architecture, installer),
         cloud_libraries.build(cloud, architecture),
     )
-    describe(cloud, architecture, files, installer.substitutes.origins)
+    write_manifest(cloud, architecture, files, installer.substitutes.origins)
     return files
 
 
-def described(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
+def read_manifest(cloud: str, architecture: str, installer: Installer) -> tuple[Artifact, ...] | None:
     """Return the artifacts from an earlier run's manifest, or None if they cannot be reused. This avoids hashing a
     gigabyte of files again.
     """
     try:
-        content = json.loads(place(cloud, architecture).read_text())
-        files = tuple(artifacts.parsed(item) for item in content["artifacts"])
-        is_current = content["inputs"] == inputs(cloud, architecture) and content["files"] == identities(files)
+        content = json.loads(manifest_path(cloud, architecture).read_text())
+        files = tuple(artifacts.parse_artifact(item) for item in content["artifacts"])
+        is_current = content["inputs"] == inputs_hash(cloud, architecture) and content["files"] == file_identities(
+            files
+        )
         unreachable = content["unreachable"]
     except (OSError, ValueError, KeyError, TypeError):
         return None
@@ -127,35 +129,36 @@ def described(cloud: str, architecture: str, installer: Installer) -> tuple[Arti
     return files
 
 
-def describe(cloud: str, architecture: str, found: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
+def write_manifest(cloud: str, architecture: str, files: Sequence[Artifact], unreachable: Iterable[str] = ()) -> None:
     """Write the manifest, including the unreachable official hosts whose files were substituted."""
     artifacts.write(
-        place(cloud, architecture),
-        found,
-        inputs=inputs(cloud, architecture),
-        files=identities(found),
+        manifest_path(cloud, architecture),
+        files,
+        inputs=inputs_hash(cloud, architecture),
+        files=file_identities(files),
         unreachable=sorted(unreachable),
     )
 
 
-def identities(found: Iterable[Artifact]) -> list[list[str | int]]:
+def file_identities(files: Iterable[Artifact]) -> list[list[str | int]]:
     """Return file metadata that detects changes without reading the files."""
-    return [list(identity(artifact.source)) for artifact in found]
+    return [list(file_identity(artifact.source)) for artifact in files]
 
 
-def place(cloud: str, architecture: str) -> Path:
-    release = versions.chosen.get()
+def manifest_path(cloud: str, architecture: str) -> Path:
+    release = versions.selected_release.get()
     suffix = "" if release == NEWEST else f"-{release.label}"
     return cache.root() / "machines" / f"{cloud}-{architecture}{suffix}.json"
 
 
-def inputs(cloud: str, architecture: str) -> str:
+def inputs_hash(cloud: str, architecture: str) -> str:
     tools = [versions.tool(name) for name in (*catalogue.ROLES, "cni-plugins", cloud_controller.TOOLS[cloud])]
     hashed_inputs = (
         FORMAT,
         [(tool.name, tool.version, tool.revision) for tool in tools],
         sorted(
-            (reference, cloud_images.DIGESTS[reference]) for reference in cloud_images.of_release(versions.chosen.get())
+            (reference, cloud_images.DIGESTS[reference])
+            for reference in cloud_images.release_images(versions.selected_release.get())
         ),
         cloud_images.NEVER_BUILT,
         (debian_lock.FOLDER / architecture).read_text(),
@@ -170,15 +173,15 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--architecture",
         choices=ARCHITECTURES,
-        default=here().architecture,
+        default=host_platform().architecture,
         help="CPU architecture of the machines (default: %(default)s)",
     )
     options = parser.parse_args(arguments)
     try:
         # This only fills the cache. A stack uses cached substitutes only if its settings allow them.
         files = provide(options.cloud, options.architecture, substitutes=True)
-    except WayError as error:
-        complain(error)
+    except InstallMethodError as error:
+        print_error(error)
         return 1
     size = sum(artifact.source.stat().st_size for artifact in files) >> 20
     print(f"{options.cloud}, {options.architecture}: {len(files)} files, {size} MiB, in {cache.root()}")

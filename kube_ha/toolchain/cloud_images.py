@@ -10,7 +10,7 @@ from typing import Final
 
 from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import container_images, plain_images
-from kube_ha.offline.images.plain_images import folder, name_of, version_of
+from kube_ha.offline.images.plain_images import folder, image_version, short_name
 from kube_ha.releases import Release
 from kube_ha.toolchain import add_ons, cache, versions
 from kube_ha.toolchain.artifacts import Artifact
@@ -62,50 +62,56 @@ def build(architecture: str, installer: Installer) -> list[Artifact]:
     """Return the images for control plane nodes.
 
     Raises:
-        WayError: A pull failed, or the registry is unreachable and substitutes are not allowed.
+        InstallMethodError: A pull failed, or the registry is unreachable and substitutes are not allowed.
     """
     fetcher, substitutes = installer.fetcher, installer.substitutes
     references = [
-        image for image in of_release(versions.chosen.get()) if CONTROLLERS not in image and image not in NEVER_BUILT
+        image
+        for image in release_images(versions.selected_release.get())
+        if CONTROLLERS not in image and image not in NEVER_BUILT
     ]
     try:
-        archives = {reference: official(reference, architecture, fetcher) for reference in references}
+        archives = {reference: pull_official(reference, architecture, fetcher) for reference in references}
     except UnreachableError as error:
         substitutes.permit("the control plane's images", error)
         archives = plain_images.build(references, architecture, installer)
     for reference in NEVER_BUILT:
         try:
-            archives[reference] = official(reference, architecture, fetcher)
+            archives[reference] = pull_official(reference, architecture, fetcher)
         except UnreachableError as error:
             # Machines then pull the image themselves.
             substitutes.permit(f"the image {reference}", error)
     return [artifact(reference, archive) for reference, archive in archives.items()]
 
 
-def of_release(release: Release) -> list[str]:
+def release_images(release: Release) -> list[str]:
     release_versions = {
         **dict.fromkeys(container_images.CONTROL_PLANE, release.kubernetes),
         "kube-proxy": release.kubernetes,
         "coredns": release.coredns,
         CONTROLLERS: release.aws_cloud_controller_manager,
     }
-    return [image for image in DIGESTS if release_versions.get(name_of(image), version_of(image)) == version_of(image)]
+    return [
+        image
+        for image in DIGESTS
+        if release_versions.get(short_name(image), image_version(image)) == image_version(image)
+    ]
 
 
-def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
+def pull_official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
     """Return the archive of an official image. Pull it if needed, by digest, or by tag if it has no pinned digest.
 
     Raises:
-        WayError: The registry is unreachable or served different content.
+        InstallMethodError: The registry is unreachable or served different content.
     """
     host, tag = reference.partition("/")[0], reference.rpartition(":")[2]
     digest = None if host == ebs.REGISTRY else DIGESTS[reference]
-    archive = folder() / f"{name_of(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
+    archive = folder() / f"{short_name(reference)}-{architecture}-{digest[:16] if digest else tag}.tar"
     if not archive.exists():
         fetcher.reach_official(f"https://{host}")
         with (
             step(f"image {reference.removeprefix(f'{host}/')} for {architecture}"),
-            cache.writing(archive) as temp_file,
+            cache.atomic_write(archive) as temp_file,
         ):
             digest_or_tag = f"sha256:{digest}" if digest else tag
             Registry(f"https://{host}", fetcher).pull(reference, digest_or_tag, architecture, temp_file)
@@ -114,10 +120,10 @@ def official(reference: str, architecture: str, fetcher: Fetcher) -> Path:
 
 def artifact(reference: str, archive: Path, name: str = "") -> Artifact:
     """Return the artifact for an image archive. `name` defaults to the image's short name."""
-    name = name or name_of(reference)
+    name = name or short_name(reference)
     return Artifact(
         name=f"image-{name}",
-        version=version_of(reference),
+        version=image_version(reference),
         source=archive,
         sha256=catalogue.sha256(archive),
         path=f"{catalogue.IMAGES}/{name}.tar",

@@ -9,15 +9,15 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from kube_ha.places import shipped
+from kube_ha.places import shipped_path
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.image import libraries
-from kube_ha.toolchain.packages import wheels_for
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.packages import wheel_platform
+from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.progress import step
 
-LOCK_FILE: Final = shipped("requirements.lock")
+LOCK_FILE: Final = shipped_path("requirements.lock")
 
 SDKS: Final[Mapping[str, tuple[str, ...]]] = {"aws": ("boto3",)}
 """Additional packages that the agent needs on each cloud."""
@@ -29,13 +29,13 @@ def build(cloud: str, architecture: str = "") -> Artifact:
     """Return the libraries for an architecture (default: this host's), and build the archive if it is missing.
 
     Raises:
-        WayError: The packages could not be installed.
+        InstallMethodError: The packages could not be installed.
     """
-    architecture = architecture or here().architecture
-    archive = place(cloud, architecture)
+    architecture = architecture or host_platform().architecture
+    archive = archive_path(cloud, architecture)
     if not archive.exists():
-        with step(f"Python libraries of the agent for {architecture}"), cache.writing(archive) as temp_file:
-            libraries.write(requirements(cloud), temp_file, wheels_for(architecture))
+        with step(f"Python libraries of the agent for {architecture}"), cache.atomic_write(archive) as temp_file:
+            libraries.write(requirements(cloud), temp_file, wheel_platform(architecture))
     digest = libraries.fingerprint(archive)
     return Artifact(
         name=f"agent-libraries-{cloud}",
@@ -48,14 +48,14 @@ def build(cloud: str, architecture: str = "") -> Artifact:
     )
 
 
-def place(cloud: str, architecture: str) -> Path:
-    inputs = hashlib.sha256(f"{requirements(cloud)}{wheels_for(architecture)}".encode()).hexdigest()
+def archive_path(cloud: str, architecture: str) -> Path:
+    inputs = hashlib.sha256(f"{requirements(cloud)}{wheel_platform(architecture)}".encode()).hexdigest()
     return cache.root() / "libraries" / f"{cloud}-{inputs[:16]}.tar"
 
 
 def requirements(cloud: str) -> str:
     """Return the entries of the lock file that the agent needs on this cloud."""
-    return libraries.locked(LOCK_FILE.read_text(), (*libraries.REQUIRED, *SDKS[cloud]))
+    return libraries.locked_requirements(LOCK_FILE.read_text(), (*libraries.REQUIRED, *SDKS[cloud]))
 
 
 if __name__ == "__main__":

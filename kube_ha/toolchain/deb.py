@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 
 MAGIC: Final = b"!<arch>\n"
 HEADER: Final = 60
@@ -16,11 +16,11 @@ HEADER: Final = 60
 
 
 @contextmanager
-def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
+def open_member(package: Path, name: str) -> Iterator[tarfile.TarFile]:
     """Yield the `control` or `data` tar file of a package.
 
     Raises:
-        WayError: The member is missing, or this Python cannot decompress it.
+        InstallMethodError: The member is missing, or this Python cannot decompress it.
     """
     with package.open("rb") as opened:
         has_magic = opened.read(len(MAGIC)) == MAGIC
@@ -31,22 +31,22 @@ def part(package: Path, name: str) -> Iterator[tarfile.TarFile]:
                     with tarfile.open(fileobj=io.BytesIO(opened.read(size))) as tar:
                         yield tar
                 except (tarfile.ReadError, EOFError, lzma.LZMAError) as error:
-                    raise WayError(f"{package.name}: this Python cannot read its {name}: {error}") from error
+                    raise InstallMethodError(f"{package.name}: this Python cannot read its {name}: {error}") from error
                 return
             # Members start at even offsets.
             opened.seek(size + size % 2, io.SEEK_CUR)
-    raise WayError(f"{package.name} is not a Debian package: it has no {name}")
+    raise InstallMethodError(f"{package.name} is not a Debian package: it has no {name}")
 
 
-def description(package: Path) -> str:
-    with part(package, "control") as tar:
+def control_fields(package: Path) -> str:
+    with open_member(package, "control") as tar:
         opened = tar.extractfile("./control")
         return opened.read().decode().strip() if opened else ""
 
 
 def unpack(package: Path, root: Path) -> None:
     """Extract a package's files and links under `root`, in the merged /usr layout. No package scripts are run."""
-    with part(package, "data") as tar:
+    with open_member(package, "data") as tar:
         for member in tar:
             parts = Path(member.name).parts
             if ".." in parts or not parts:

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain.way_error import WayError, run
+from kube_ha.toolchain.install_method import InstallMethodError, run
 
 FOLDER: Final = Path(__file__).parent / "debian"
 
@@ -31,13 +31,13 @@ PURPOSES: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """Directly requested packages by purpose."""
 
-ALONE: Final = "nginx"
+STANDALONE_PURPOSE: Final = "nginx"
 """The purpose whose dependencies are all in the machine image already."""
 
-EVERYWHERE: Final = "required"
+REQUIRED_PRIORITY: Final = "required"
 """Priority of the packages that every Debian system has."""
 
-KEPT: Final = (
+INDEX_FIELDS: Final = (
     "Package", "Version", "Architecture", "Multi-Arch", "Essential", "Priority", "Pre-Depends", "Depends", "Conflicts",
     "Breaks", "Replaces", "Provides", "Filename", "Size", "SHA256",
 )  # fmt: skip
@@ -75,7 +75,7 @@ class Package:
 
 
 def locked(architecture: str, purpose: str) -> list[Package]:
-    all_packages = packages((FOLDER / architecture).read_text())
+    all_packages = parse_index((FOLDER / architecture).read_text())
     return [package for package in all_packages if purpose in package.fields[PURPOSE].split()]
 
 
@@ -84,7 +84,7 @@ def date(architecture: str) -> str:
     return (FOLDER / architecture).read_text().partition("\n")[0].removeprefix(HEAD)
 
 
-def packages(index: str) -> Iterator[Package]:
+def parse_index(index: str) -> Iterator[Package]:
     for block in re.split(r"\n\n+", index):
         fields = re.findall(r"^([\w-]+): (.*)$", block, re.MULTILINE)
         if fields:
@@ -113,35 +113,40 @@ class Apt:
         self.options = [f"-o{name}={value}" for name, value in settings.items()]
         run(["apt-get", *self.options, "--quiet=2", "update"])
 
-    def needs(self, names: Sequence[str]) -> list[Package]:
+    def resolve(self, names: Sequence[str]) -> list[Package]:
         """Return the named packages and all their dependencies."""
         planned = run(["apt-get", *self.options, "--simulate", "install", MERGED, *names])
         to_install = re.findall(r"^Inst (\S+) \((\S+) ", planned, re.MULTILINE)
         chosen = [f"{name}={version}" for name, version in to_install if name != MERGED]
-        return list(packages(run(["apt-cache", *self.options, "show", *chosen])))
+        return list(parse_index(run(["apt-cache", *self.options, "show", *chosen])))
 
 
-def resolved(architecture: str) -> list[Package]:
+def resolve_latest(architecture: str) -> list[Package]:
     """Resolve the packages of all purposes against the current Debian archive. apt verifies the signatures.
 
     Raises:
-        WayError: apt is not installed, or failed.
+        InstallMethodError: apt is not installed, or failed.
     """
     purposes: dict[str, list[str]] = {}
     by_name: dict[str, Package] = {}
     with tempfile.TemporaryDirectory() as folder:
         apt = Apt(Path(folder), architecture)
         for purpose, names in PURPOSES.items():
-            for package in apt.needs(names):
+            for package in apt.resolve(names):
                 name = package.fields["Package"]
-                if purpose == "machines" and package.fields["Priority"] == EVERYWHERE:
+                if purpose == "machines" and package.fields["Priority"] == REQUIRED_PRIORITY:
                     continue
-                if purpose == ALONE and name not in names:
+                if purpose == STANDALONE_PURPOSE and name not in names:
                     continue
                 by_name[name] = package
                 purposes.setdefault(name, []).append(purpose)
     return [
-        Package({**{key: entry.fields[key] for key in KEPT if key in entry.fields}, PURPOSE: " ".join(purposes[name])})
+        Package(
+            {
+                **{key: entry.fields[key] for key in INDEX_FIELDS if key in entry.fields},
+                PURPOSE: " ".join(purposes[name]),
+            }
+        )
         for name, entry in sorted(by_name.items())
     ]
 
@@ -150,11 +155,11 @@ def main() -> int:
     now = datetime.now(UTC).strftime("%Y%m%dT%H%M%SZ")
     try:
         for architecture in ("amd64", "arm64"):
-            entries = resolved(architecture)
+            entries = resolve_latest(architecture)
             text = "\n".join([f"{HEAD}{now}\n", *map(str, entries)])
             (FOLDER / architecture).write_text(text)
             print(f"{FOLDER / architecture}: {len(entries)} packages")
-    except WayError as error:
+    except InstallMethodError as error:
         print(f"error: {error}", file=sys.stderr)
         return 1
     return 0

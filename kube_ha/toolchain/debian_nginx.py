@@ -14,7 +14,7 @@ from kube_ha.toolchain import cache, deb, debian_lock, debian_packages
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image.catalogue import sha256
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.platforms import host_platform
 
 PURPOSE: Final = "nginx"
 
@@ -26,9 +26,9 @@ def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
     """Return the Nginx artifacts, and download them if they are missing.
 
     Raises:
-        WayError: No mirror has one of the packages.
+        InstallMethodError: No mirror has one of the packages.
     """
-    architecture = here().architecture
+    architecture = host_platform().architecture
     locked = debian_lock.locked(architecture, PURPOSE)
     folder = cache.root() / "packages" / f"nginx-{hashlib.sha256(''.join(map(str, locked)).encode()).hexdigest()[:16]}"
     if not folder.exists():

@@ -16,13 +16,13 @@ from typing import Final
 
 from kube_ha.toolchain import cache, deb, debian_lock
 from kube_ha.toolchain.artifacts import Artifact
-from kube_ha.toolchain.debian_lock import EVERYWHERE, PURPOSE, PURPOSES, Package
+from kube_ha.toolchain.debian_lock import PURPOSE, PURPOSES, REQUIRED_PRIORITY, Package
 from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, RefusedError, UnreachableError
 from kube_ha.toolchain.image.libraries import fingerprint
-from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.progress import far, step
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.progress import step, update_progress
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.way_error import WayError
 
 PACKAGES: Final = PURPOSES["machines"]
 
@@ -48,10 +48,10 @@ def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: S
     """Return the archive for an architecture (default: this host's), and create the archive if it is missing.
 
     Raises:
-        WayError: A package could not be downloaded.
+        InstallMethodError: A package could not be downloaded.
     """
-    architecture = architecture or here().architecture
-    archive = place(architecture)
+    architecture = architecture or host_platform().architecture
+    archive = archive_path(architecture)
     if not archive.exists():
         with tempfile.TemporaryDirectory() as folder:
             files = fetch(architecture, "machines", Path(folder), fetcher or Fetcher(), substitutes)
@@ -60,7 +60,7 @@ def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: S
             ]:
                 # Use another file name, so that a later run does not mistake these versions for the locked versions.
                 archive = archive.with_suffix(".substitute.tar")
-            with cache.writing(archive) as temp_file:
+            with cache.atomic_write(archive) as temp_file:
                 write(files, temp_file)
     digest = fingerprint(archive)
     return Artifact(
@@ -68,7 +68,7 @@ def build(architecture: str = "", fetcher: Fetcher | None = None, substitutes: S
     )
 
 
-def place(architecture: str) -> Path:
+def archive_path(architecture: str) -> Path:
     locked_index = "".join(map(str, debian_lock.locked(architecture, "machines")))
     return (
         cache.root()
@@ -83,9 +83,9 @@ def fetch(
     """Download all packages of a purpose. If `substitutes` is None, as for a local stack, newer versions are allowed.
 
     Raises:
-        WayError: A package could not be downloaded.
+        InstallMethodError: A package could not be downloaded.
     """
-    mirrors = [*own_mirrors(), *OFFICIAL]
+    mirrors = [*host_mirrors(), *OFFICIAL]
     date = debian_lock.date(architecture)
     with step(f"Debian packages for {architecture}"):
         try:
@@ -98,7 +98,9 @@ def fetch(
             substitutes.permit("the locked versions of Debian's packages", error)
             substitutes.announce()
             newer = [
-                package for package in debian_lock.resolved(architecture) if purpose in package.fields[PURPOSE].split()
+                package
+                for package in debian_lock.resolve_latest(architecture)
+                if purpose in package.fields[PURPOSE].split()
             ]
             return download(newer, into, mirrors, date, fetcher)
 
@@ -111,23 +113,23 @@ def download(
     Raises:
         ChecksumError: A mirror served different content.
         UnreachableError: No reachable mirror has the package, and the last mirror is unreachable.
-        WayError: A download failed for another reason.
+        InstallMethodError: A download failed for another reason.
     """
     files = []
     for number, package in enumerate(packages, 1):
         archive = "debian-security" if package.fields["Filename"].startswith(SECURITY) else "debian"
         urls = [f"{mirror.format(archive=archive, date=date)}/{package.fields['Filename']}" for mirror in mirrors]
         files.append(from_first_mirror(package, urls, into / package.name, fetcher))
-        far(f"{number} of {len(packages)}")
+        update_progress(f"{number} of {len(packages)}")
     return files
 
 
 def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher: Fetcher) -> Path:
-    errors: list[WayError] = []
+    errors: list[InstallMethodError] = []
     for url in urls:
         try:
             digest = fetcher.save(url, path)
-        except WayError as error:
+        except InstallMethodError as error:
             errors.append(error)
             continue
         if digest != package.fields["SHA256"]:
@@ -139,10 +141,10 @@ def from_first_mirror(package: Package, urls: Sequence[str], path: Path, fetcher
         isinstance(failure, UnreachableError | RefusedError) for failure in errors
     ):
         raise last
-    raise WayError(f"{package.name}: {'; '.join(dict.fromkeys(map(str, errors)))}")
+    raise InstallMethodError(f"{package.name}: {'; '.join(dict.fromkeys(map(str, errors)))}")
 
 
-def own_mirrors() -> list[str]:
+def host_mirrors() -> list[str]:
     """Return this host's Debian mirrors in the format of `OFFICIAL`, or an empty list on another distribution."""
     if not shutil.which("apt-get"):
         return []
@@ -159,21 +161,21 @@ def write(packages: Iterable[Path], archive: Path) -> None:
     entries = []
     with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:
         for package in packages:
-            description = deb.description(package)
-            if f"\nPriority: {EVERYWHERE}\n" in f"\n{description}\n":
+            description = deb.control_fields(package)
+            if f"\nPriority: {REQUIRED_PRIORITY}\n" in f"\n{description}\n":
                 continue
             content = package.read_bytes()
-            entries.append(f"{description}\n{described(package.name, content)}")
-            add(tar, package.name, content)
-        add(tar, INDEX, "\n".join(entries).encode())
-        add(tar, WANTED, "\n".join(PACKAGES).encode())
+            entries.append(f"{description}\n{file_fields(package.name, content)}")
+            add_file(tar, package.name, content)
+        add_file(tar, INDEX, "\n".join(entries).encode())
+        add_file(tar, WANTED, "\n".join(PACKAGES).encode())
 
 
-def described(name: str, content: bytes) -> str:
+def file_fields(name: str, content: bytes) -> str:
     return f"Filename: ./{name}\nSize: {len(content)}\nSHA256: {hashlib.sha256(content).hexdigest()}\n"
 
 
-def add(tar: tarfile.TarFile, name: str, content: bytes) -> None:
+def add_file(tar: tarfile.TarFile, name: str, content: bytes) -> None:
     """Add a file with fixed metadata, so that the archive is reproducible."""
     member = tarfile.TarInfo(name)
     member.size = len(content)

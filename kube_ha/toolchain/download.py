@@ -8,8 +8,8 @@ from pathlib import Path, PurePosixPath
 
 from kube_ha.toolchain import checksums
 from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, host_of
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.tool import Download, Tool
-from kube_ha.toolchain.way_error import WayError
 
 ARCHIVES = (".tar.gz", ".tgz")
 
@@ -18,11 +18,11 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
     """Download, verify and unpack a tool into a directory. Return its origin for the tool list.
 
     Raises:
-        WayError: The download, the verification or the unpacking failed.
+        InstallMethodError: The download, the verification or the unpacking failed.
     """
-    url = expanded(way.url, tool)
+    url = expand_url(way.url, tool)
     name = url.rsplit("/", 1)[-1]
-    expected, saved = pinned(url), into / name
+    expected, saved = pinned_sha256(url), into / name
     if (actual := fetcher.save(url, saved)) != expected:
         raise ChecksumError(url, actual, expected)
     if name.endswith(ARCHIVES):
@@ -33,15 +33,15 @@ def obtain(way: Download, tool: Tool, into: Path, fetcher: Fetcher) -> str:
         saved.rename(into / next(iter(tool.binaries.values())))
     for path in tool.binaries.values():
         if not (into / path).is_file():
-            raise WayError(f"{url} does not contain {path}")
+            raise InstallMethodError(f"{url} does not contain {path}")
         (into / path).chmod(0o755)
     return f"downloaded from {host_of(url)}, sha256 as pinned"
 
 
-def pinned(url: str) -> str:
-    """Return the pinned SHA-256 of a download. Raise `WayError` if the URL has no pinned checksum."""
+def pinned_sha256(url: str) -> str:
+    """Return the pinned SHA-256 of a download. Raise `InstallMethodError` if the URL has no pinned checksum."""
     if url not in checksums.PINNED:
-        raise WayError(f"kube_ha/toolchain/checksums.py has no sha256 for {url}")
+        raise InstallMethodError(f"kube_ha/toolchain/checksums.py has no sha256 for {url}")
     return checksums.PINNED[url]
 
 
@@ -49,22 +49,22 @@ def verify_copy(path: Path, tool: Tool) -> None:
     """Raise `ChecksumError` unless a binary from another source is identical to the tool's official download."""
     with path.open("rb") as opened:
         actual = hashlib.file_digest(opened, "sha256").hexdigest()
-    if actual != (expected := pinned(expanded(tool.official_url, tool))):
+    if actual != (expected := pinned_sha256(expand_url(tool.official_url, tool))):
         raise ChecksumError(path.name, actual, expected)
 
 
-def expanded(text: str, tool: Tool) -> str:
+def expand_url(template: str, tool: Tool) -> str:
     """Fill in the placeholders of a URL template.
 
     Raises:
-        WayError: The target architecture is not supported.
+        InstallMethodError: The target architecture is not supported.
     """
     target = tool.target
     x64 = {"amd64": "x64", "arm64": "arm64"}.get(target.architecture)
     if x64 is None:
-        raise WayError(f"no download for {target.architecture}: only x86_64 and aarch64 are supported")
+        raise InstallMethodError(f"no download for {target.architecture}: only x86_64 and aarch64 are supported")
     x86_64 = {"amd64": "x86_64", "arm64": "aarch_64"}[target.architecture]
-    return text.format(
+    return template.format(
         name=tool.name, version=tool.version, os=target.system, arch=target.architecture, x64=x64, x86_64=x86_64
     )
 
@@ -77,11 +77,11 @@ def unpack(archive: tarfile.TarFile, way: Download, into: Path) -> None:
             continue
         target = into.joinpath(*path.parts[way.strip :])
         if ".." in path.parts or path.is_absolute():
-            raise WayError(f"the archive has an unsafe path: {member.name}")
+            raise InstallMethodError(f"the archive has an unsafe path: {member.name}")
         target.parent.mkdir(parents=True, exist_ok=True)
         source = archive.extractfile(member)
         if source is None:
-            raise WayError(f"cannot read {member.name} from the archive")
+            raise InstallMethodError(f"cannot read {member.name} from the archive")
         with source, target.open("wb") as file:
             shutil.copyfileobj(source, file)
         target.chmod(member.mode & 0o755)

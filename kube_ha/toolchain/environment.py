@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 
 from kube_ha import sudo
-from kube_ha.places import installed, project
-from kube_ha.toolchain import cache, desk, plugins
+from kube_ha.places import find_project, is_installed
+from kube_ha.toolchain import cache, plugins, workstation
 
-REPOSITORY = project()
+REPOSITORY = find_project()
 LOCAL_PASSPHRASE = "local"  # noqa: S105 - see variables()
 NO_DOWNLOADS = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"
 DEFAULT_CIDR = "10.77.0.0/16"
@@ -31,20 +31,20 @@ def variables(
     """
     state(repository).mkdir(mode=0o700, exist_ok=True)
     # A clone's Pulumi.yaml gives the path of the local provider. An installed package needs the provider on PATH.
-    tool_dirs = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if installed() else [])]
+    tool_dirs = [str(cache.bin_dir()), *([str(Path(sys.prefix) / "bin")] if is_installed() else [])]
     if (user_tools_dir := sudo.user_tools(repository)).is_dir():
         tool_dirs.append(str(user_tools_dir))
     other_dirs = [folder for folder in environ.get("PATH", "").split(os.pathsep) if folder and folder not in tool_dirs]
-    mocks = mocks and plugins.standing_in(repository)
+    mocks = mocks and plugins.has_mocks(repository)
     result = {
         "PATH": os.pathsep.join([*tool_dirs, *other_dirs]),
-        "PULUMI_HOME": str(plugins.own_home(repository) if mocks else plugins.shared_home()),
+        "PULUMI_HOME": str(plugins.mock_home(repository) if mocks else plugins.shared_home()),
         "PULUMI_SKIP_UPDATE_CHECK": "true",
         # Otherwise the engine downloads the provider of every installed SDK, which means three clouds for any stack.
         "PULUMI_OPTION_SKIP_PLUGIN_PRE_INSTALL": "true",
-        **without_proxy(environ, local_networks()),
+        **no_proxy_variables(environ, local_networks()),
     }
-    if own_backend(environ.get("PULUMI_BACKEND_URL", "")):
+    if is_managed_backend(environ.get("PULUMI_BACKEND_URL", "")):
         result["PULUMI_BACKEND_URL"] = f"file://{state(repository)}"
     # A known passphrase gives no protection, which is acceptable only for local stacks. Their keys open only a cluster
     # on this host, and are stored in the owner's directory next to a kubeconfig with the same access. A stack on a real
@@ -53,12 +53,12 @@ def variables(
         result["PULUMI_CONFIG_PASSPHRASE"] = LOCAL_PASSPHRASE
     if mocks:
         result[NO_DOWNLOADS] = "true"
-    elif environ.get("PULUMI_HOME") == str(plugins.own_home(repository)):  # Undo an earlier `kube-ha env`.
+    elif environ.get("PULUMI_HOME") == str(plugins.mock_home(repository)):  # Undo an earlier `kube-ha env`.
         result[NO_DOWNLOADS] = "false"
     return result
 
 
-def without_proxy(environ: Mapping[str, str], networks: Iterable[str]) -> dict[str, str]:
+def no_proxy_variables(environ: Mapping[str, str], networks: Iterable[str]) -> dict[str, str]:
     """Return `NO_PROXY` and `no_proxy`, extended with loopback and `networks`. Return nothing if no proxy is set."""
     if not any(environ.get(name) or environ.get(name.lower()) for name in ("HTTPS_PROXY", "HTTP_PROXY")):
         return {}
@@ -71,14 +71,14 @@ def without_proxy(environ: Mapping[str, str], networks: Iterable[str]) -> dict[s
 
 def local_networks() -> Iterator[str]:
     """Yield the address range of every local stack file. A proxy cannot reach these addresses."""
-    for file in sorted(desk.STACKS.glob("Pulumi.*.yaml")):
+    for file in sorted(workstation.STACKS.glob("Pulumi.*.yaml")):
         stack = file.name.removeprefix("Pulumi.").removesuffix(".yaml")
-        if desk.is_local(stack):
-            network = desk.setting(stack, "network")
+        if workstation.is_local(stack):
+            network = workstation.setting(stack, "network")
             yield str(network.get("cidr", DEFAULT_CIDR)) if isinstance(network, dict) else DEFAULT_CIDR
 
 
-def own_backend(url: str) -> bool:
+def is_managed_backend(url: str) -> bool:
     """Return whether kube-ha may set the backend: no backend is set, or it is the state directory of any clone."""
     return not url or (url.startswith("file://") and url.rstrip("/").endswith("/.state"))
 

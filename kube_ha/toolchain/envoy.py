@@ -6,25 +6,25 @@ from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image.catalogue import sha256
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import say
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.progress import print_info
 
 
 def build(fetcher: Fetcher | None = None) -> tuple[Artifact, ...]:
     """Return the Envoy artifact, and download it if it is missing.
 
     Raises:
-        WayError: Envoy could not be installed, or the binary differs from the official release.
+        InstallMethodError: Envoy could not be installed, or the binary differs from the official release.
     """
     tool, installer = versions.tool("envoy"), Installer(fetcher=fetcher)
     installed = installer.present(tool)
     if installed is None:
-        with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
+        with store.lock(lambda holder: print_info(f"waiting for {holder}, which is installing tools …")):
             installed = installer.install(tool)
     source = installed.binaries["envoy"]
-    actual, expected = sha256(source), download.pinned(download.expanded(tool.official_url, tool))
+    actual, expected = sha256(source), download.pinned_sha256(download.expand_url(tool.official_url, tool))
     if actual != expected:
-        raise WayError(
+        raise InstallMethodError(
             f"{source} rejected: its sha256 is {actual}, but Envoy's release has {expected}. Delete its directory and"
             " try again"
         )

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import BinaryIO, Final, TypeVar
 
 from kube_ha.toolchain import progress
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 
 T = TypeVar("T")
 
@@ -38,7 +38,7 @@ RETRIED: Final = (HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_MANY_REQUESTS)
 """Client errors that are retried, in addition to all server errors."""
 
 
-class UnreachableError(WayError):
+class UnreachableError(InstallMethodError):
     """All attempts to connect to a host failed in this run."""
 
     def __init__(self, url: str, reason: str) -> None:
@@ -46,7 +46,7 @@ class UnreachableError(WayError):
         self.origin = origin_of(url)
 
 
-class ChecksumError(WayError):
+class ChecksumError(InstallMethodError):
     """A download does not match its pinned checksum or digest."""
 
     def __init__(self, url: str, got: str, pinned: str) -> None:
@@ -56,11 +56,11 @@ class ChecksumError(WayError):
         )
 
 
-class TransferError(WayError):
+class TransferError(InstallMethodError):
     """A connection failed or closed before the end of the file."""
 
 
-class RefusedError(WayError):
+class RefusedError(InstallMethodError):
     """A host returned an HTTP error."""
 
     def __init__(self, error: urllib.error.HTTPError) -> None:
@@ -76,7 +76,7 @@ class Fetcher:
     def __init__(self) -> None:
         self._probed: dict[str, str] = {}
         """Reason why each origin is unreachable. Empty if the origin responded."""
-        self._glanced: dict[str, bool] = {}
+        self._quick_probes: dict[str, bool] = {}
 
     def read(self, url: str) -> bytes:
 
@@ -84,7 +84,7 @@ class Fetcher:
             with self.open(url) as response:
                 return response.read()
 
-        return self._retried(url, attempt)
+        return self._with_retries(url, attempt)
 
     def save(self, url: str, path: Path, headers: Mapping[str, str] | None = None) -> str:
         """Stream a file to `path` and return its SHA-256.
@@ -92,9 +92,9 @@ class Fetcher:
         Raises:
             UnreachableError: The host never responded.
             RefusedError: The host returned a permanent error, such as 404.
-            WayError: Every attempt failed.
+            InstallMethodError: Every attempt failed.
         """
-        return self._retried(url, lambda: self._transfer(url, path, headers))
+        return self._with_retries(url, lambda: self._transfer(url, path, headers))
 
     def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
         """Start one request. The `Authorization` header is not forwarded on a redirect."""
@@ -136,9 +136,9 @@ class Fetcher:
         Use this when a substitute is already installed, so that offline runs do not wait for retries.
         """
         origin = origin_of(url)
-        if origin not in self._glanced:
-            self._glanced[origin] = not declared_offline() and not probe(origin, PROBE_SECONDS[0])
-        return self._glanced[origin]
+        if origin not in self._quick_probes:
+            self._quick_probes[origin] = not declared_offline() and not probe(origin, PROBE_SECONDS[0])
+        return self._quick_probes[origin]
 
     def _transfer(self, url: str, path: Path, headers: Mapping[str, str] | None) -> str:
         digest = hashlib.sha256()
@@ -147,12 +147,14 @@ class Fetcher:
             while chunk := response.read(CHUNK):
                 digest.update(chunk)
                 file.write(chunk)
-                progress.far(f"{file.tell() >> 20} of {size >> 20} MiB" if size else f"{file.tell() >> 20} MiB")
+                progress.update_progress(
+                    f"{file.tell() >> 20} of {size >> 20} MiB" if size else f"{file.tell() >> 20} MiB"
+                )
             if size and file.tell() != size:
                 raise TransferError(f"the transfer stopped after {file.tell()} of {size} bytes")
         return digest.hexdigest()
 
-    def _retried(self, url: str, attempt: Callable[[], T]) -> T:
+    def _with_retries(self, url: str, attempt: Callable[[], T]) -> T:
         pauses = iter(PAUSES)
         while True:
             try:
@@ -165,16 +167,16 @@ class Fetcher:
                 failure = error
             reason = getattr(failure, "reason", failure)
             if isinstance(reason, ssl.SSLCertVerificationError):
-                raise WayError(
+                raise InstallMethodError(
                     f"{url}: {reason.verify_message}. If a proxy inspects TLS, set SSL_CERT_FILE to a bundle that"
                     " contains its CA"
                 ) from failure
             pause = next(pauses, None)
             if pause is None:
-                raise WayError(
+                raise InstallMethodError(
                     f"download of {url} failed {len(PAUSES) + 1} times: {reason}. Run the command again later"
                 ) from failure
-            progress.far(f"{reason}; retrying")
+            progress.update_progress(f"{reason}; retrying")
             time.sleep(pause)
 
 

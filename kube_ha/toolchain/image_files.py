@@ -9,9 +9,9 @@ from typing import IO
 
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image import oci
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.registry import Registry
 from kube_ha.toolchain.tool import ImageFiles, Tool
-from kube_ha.toolchain.way_error import WayError
 
 
 def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
@@ -21,7 +21,7 @@ def obtain(way: ImageFiles, tool: Tool, into: Path, fetcher: Fetcher) -> str:
             archive = Path(folder) / "image.tar"
             Registry(way.url, fetcher).pull(file.image, f"sha256:{file.digest}", tool.target.architecture, archive)
             if not extract(archive, file.path, into / tool.binaries[name]):
-                raise WayError(f"the image {file.image} has no file {file.path}")
+                raise InstallMethodError(f"the image {file.image} has no file {file.path}")
     return f"extracted from {', '.join(file.image for file in way.files.values())}, digest as pinned"
 
 
@@ -31,9 +31,9 @@ def extract(archive: Path, path: str, target: Path) -> bool:
     candidates = {PurePosixPath(path), PurePosixPath(f"/usr{path}")}
     with tarfile.open(archive) as image:
         (descriptor,) = json.load(member(image, "index.json"))["manifests"]
-        manifest = json.load(member(image, oci.blob(descriptor["digest"])))
+        manifest = json.load(member(image, oci.blob_path(descriptor["digest"])))
         for layer in reversed(manifest["layers"]):
-            with tarfile.open(fileobj=member(image, oci.blob(layer["digest"])), mode="r|*") as files:
+            with tarfile.open(fileobj=member(image, oci.blob_path(layer["digest"])), mode="r|*") as files:
                 for entry in files:
                     if entry.isfile() and PurePosixPath("/", entry.name) in candidates:
                         with target.open("wb") as output:
@@ -46,5 +46,5 @@ def extract(archive: Path, path: str, target: Path) -> bool:
 def member(archive: tarfile.TarFile, entry: str | tarfile.TarInfo) -> IO[bytes]:
     opened = archive.extractfile(entry)
     if opened is None:
-        raise WayError(f"the image is damaged: {entry} is not a regular file")
+        raise InstallMethodError(f"the image is damaged: {entry} is not a regular file")
     return opened

@@ -9,11 +9,11 @@ from pathlib import Path
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain import cache, download, image_files, on_path, packages, store, versions
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError, origin_of
-from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, ImageFiles, PythonPackage, Tool, Way
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, ImageFiles, InstallMethod, PythonPackage, Tool
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,7 +32,7 @@ class Installer:
 
     def __init__(
         self,
-        find: Callable[[Tool], on_path.Found] = on_path.find,
+        find: Callable[[Tool], on_path.FoundTool] = on_path.find,
         fetcher: Fetcher | None = None,
         substitutes: Substitutes | None = None,
     ) -> None:
@@ -40,30 +40,30 @@ class Installer:
         self.fetcher = fetcher or Fetcher()
         self.substitutes = substitutes or Substitutes(allowed=True)
         self.apt = packages.Apt()
-        self.found: dict[str, on_path.Found] = {}
+        self.found: dict[str, on_path.FoundTool] = {}
         """Cache of the tools found on PATH, because running each tool to get its version is slow."""
 
     def install(self, tool: Tool, position: str = "") -> Installed:
         """Install a tool unless it is present. `position` is shown in the progress line.
 
         Raises:
-            WayError: The installation failed. A failed official download never falls back to a substitute.
+            InstallMethodError: The installation failed. A failed official download never falls back to a substitute.
         """
         if present := self.present(tool):
             return present
         way = self.choose(tool)
         self.substitutes.announce()
         try:
-            return self.by(way, tool, position)
-        except (WayError, on_path.NotGoodEnoughError) as error:
-            raise WayError(f"{tool.name} {tool.version}: {way.label} failed: {error}") from error
+            return self.install_with(way, tool, position)
+        except (InstallMethodError, on_path.UnsuitableToolError) as error:
+            raise InstallMethodError(f"{tool.name} {tool.version}: {way.label} failed: {error}") from error
 
     def present(self, tool: Tool) -> Installed | None:
         """Return the tool if PATH or the cache has a copy that this run may use, otherwise None. This needs no lock."""
         if tool.machines is None:
-            with suppress(on_path.NotGoodEnoughError):
+            with suppress(on_path.UnsuitableToolError):
                 return self.from_path(tool)
-        receipt = store.receipt(tool)
+        receipt = store.read_receipt(tool)
         if receipt is None:
             return None
         if is_substitute(tool, receipt):
@@ -73,30 +73,30 @@ class Installer:
             self.substitutes.origins.add(origin_of(url))
         return from_cache(tool, receipt, new=False)
 
-    def choose(self, tool: Tool) -> Way:
+    def choose(self, tool: Tool) -> InstallMethod:
         """Choose the installation method for a tool.
 
         Raises:
-            WayError: The official host is unreachable, and substitutes are not allowed.
+            InstallMethodError: The official host is unreachable, and substitutes are not allowed.
         """
         if tool.official_url:
             try:
                 self.fetcher.reach_official(tool.official_url)
             except UnreachableError as error:
-                if not is_mirror(tool.ways[-1]):
+                if not is_mirror(tool.install_methods[-1]):
                     self.substitutes.permit(f"{tool.name} {tool.version}", error)
-                return tool.ways[-1]
-        return tool.ways[0]
+                return tool.install_methods[-1]
+        return tool.install_methods[0]
 
     def from_path(self, tool: Tool) -> Installed:
         found = self.found[tool.name] = self.found.get(tool.name) or self.find(tool)
         # Do not link system packages, because a link would hide a later upgrade.
-        if not any(isinstance(way, DebianPackage) for way in tool.ways):
+        if not any(isinstance(way, DebianPackage) for way in tool.install_methods):
             store.link(tool, found.binaries)
         first = next(iter(found.binaries.values()))
         return Installed(tool=tool, version=found.version, source=f"PATH: {first}", binaries=found.binaries, new=False)
 
-    def by(self, way: Way, tool: Tool, position: str = "") -> Installed:
+    def install_with(self, way: InstallMethod, tool: Tool, position: str = "") -> Installed:
         # Install Go first, because its installation has its own progress line.
         go = self.go() if isinstance(way, GoModules) else None
         started = time.monotonic()
@@ -104,7 +104,7 @@ class Installer:
             if isinstance(way, DebianPackage):
                 self.apt.obtain(way)
                 return replace(self.from_path(tool), source=f"Debian package {way.package}", new=True)
-            with store.partial(tool) as partial_dir:
+            with store.staging_directory(tool) as partial_dir:
                 source = self.obtain(way, tool, partial_dir, go)
                 receipt = store.Receipt(source=source, seconds=round(time.monotonic() - started, 1))
                 store.publish(tool, partial_dir, receipt)
@@ -122,7 +122,7 @@ class Installer:
             return packages.obtain_python(way, tool, into)
         assert go is not None, "Go must be installed before a source build"  # noqa: S101
         # C code cannot be cross-compiled here, so install the C toolchain only for native builds.
-        if way.headers and tool.target == here():
+        if way.headers and tool.target == host_platform():
             for package in ("gcc", "libc6-dev", "pkg-config", way.headers):
                 self.apt.obtain(DebianPackage(package=package))
         return go_build.obtain(way, into, go, tool.target)
@@ -131,8 +131,8 @@ class Installer:
         """Return the Go compiler, and install it if it is missing."""
         try:
             return self.install(versions.tool("go")).binaries["go"]
-        except WayError as error:
-            raise WayError(f"needs Go; {error}") from error
+        except InstallMethodError as error:
+            raise InstallMethodError(f"needs Go; {error}") from error
 
     def for_machines(self, architecture: str) -> Callable[[str], Path]:
         """Return a function that looks up a program for Linux machines, and installs the program on first use."""
@@ -145,14 +145,14 @@ class Installer:
         return binary
 
 
-def is_mirror(way: Way) -> bool:
+def is_mirror(way: InstallMethod) -> bool:
     """Return whether a fallback provides the same bytes as the official download, and so is not a substitute."""
     return isinstance(way, PythonPackage) and way.identical
 
 
 def is_substitute(tool: Tool, receipt: store.Receipt) -> bool:
     fallback = receipt.source.startswith((go_build.SOURCE, packages.SOURCE))
-    return fallback and bool(tool.official_url) and not is_mirror(tool.ways[-1])
+    return fallback and bool(tool.official_url) and not is_mirror(tool.install_methods[-1])
 
 
 def from_cache(tool: Tool, receipt: store.Receipt, *, new: bool) -> Installed:

@@ -4,7 +4,7 @@ import sys
 from types import TracebackType
 
 
-def end_in_one_line() -> None:
+def install_interrupt_hook() -> None:
     """Install an exception hook that prints `interrupted` for KeyboardInterrupt. Call this first in a program."""
     previous_hook = sys.excepthook
 

@@ -8,21 +8,21 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.tool import Match, Tool, good_enough, version_in
+from kube_ha.toolchain.tool import Match, Tool, extract_version, is_acceptable_version
 
 # Debian leaves these out of an ordinary user's PATH.
 SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 
 
 @dataclass(frozen=True)
-class Found:
+class FoundTool:
     """A suitable tool on PATH. `version` is empty if any version is accepted."""
 
     binaries: Mapping[str, Path]
     version: str
 
 
-class NotGoodEnoughError(Exception):
+class UnsuitableToolError(Exception):
     """The tool is not on PATH, or its version is not suitable."""
 
 
@@ -41,41 +41,43 @@ def printed_version(command: list[str]) -> str | None:
         result = subprocess.run(command, capture_output=True, text=True, timeout=10, check=False, errors="replace")
     except (OSError, subprocess.TimeoutExpired):
         return None
-    return version_in(result.stdout) or version_in(result.stderr)
+    return extract_version(result.stdout) or extract_version(result.stderr)
 
 
-def find(tool: Tool, ask: Callable[[list[str]], str | None] = printed_version) -> Found:
+def find(tool: Tool, get_version: Callable[[list[str]], str | None] = printed_version) -> FoundTool:
     """Find a tool on PATH.
 
     Raises:
         UnsuitableToolError: The tool is missing, or its version is not suitable.
     """
     if tool.match is Match.NEVER:
-        raise NotGoodEnoughError("only the pinned build is used")
+        raise UnsuitableToolError("only the pinned build is used")
     first = next(iter(tool.binaries))
-    paths = {first: located(first)}
-    for name in [*tool.binaries, *tool.beside]:
-        paths[name] = located(name) if tool.match is Match.ANY else neighbour(paths[first], name)
-    version = None if tool.match is Match.ANY else ask([str(paths[first]), *tool.asks])
-    if not good_enough(tool, version):
-        raise NotGoodEnoughError(f"{paths[first]} is {version or 'an unknown version'}, expected {wanted(tool)}")
-    return Found(binaries={name: paths[name] for name in tool.binaries}, version=version or "")
+    paths = {first: find_executable(first)}
+    for name in [*tool.binaries, *tool.required_siblings]:
+        paths[name] = find_executable(name) if tool.match is Match.ANY else find_sibling(paths[first], name)
+    version = None if tool.match is Match.ANY else get_version([str(paths[first]), *tool.version_args])
+    if not is_acceptable_version(tool, version):
+        raise UnsuitableToolError(
+            f"{paths[first]} is {version or 'an unknown version'}, expected {acceptable_versions(tool)}"
+        )
+    return FoundTool(binaries={name: paths[name] for name in tool.binaries}, version=version or "")
 
 
-def wanted(tool: Tool) -> str:
+def acceptable_versions(tool: Tool) -> str:
     return f"{tool.match} {tool.version}" if tool.match is not Match.ANY else Match.ANY.value
 
 
-def located(name: str) -> Path:
+def find_executable(name: str) -> Path:
     path = shutil.which(name, path=search_path())
     if path is None:
-        raise NotGoodEnoughError(f"{name} not found on PATH")
+        raise UnsuitableToolError(f"{name} not found on PATH")
     return Path(path)
 
 
-def neighbour(first: Path, name: str) -> Path:
+def find_sibling(first: Path, name: str) -> Path:
     """Return the executable `name` from the same installation as `first`: next to `first` or to its link target."""
     for folder in (first.parent, first.resolve().parent):
         if os.access(folder / name, os.X_OK):
             return folder / name
-    raise NotGoodEnoughError(f"{name} not found next to {first}")
+    raise UnsuitableToolError(f"{name} not found next to {first}")

@@ -16,17 +16,17 @@ from typing import Any, Final
 
 from kube_ha.toolchain import debian_lock
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import complain, print_table, step
+from kube_ha.toolchain.install_method import InstallMethodError, run
+from kube_ha.toolchain.progress import print_error, print_table, step
 from kube_ha.toolchain.tool import GoModules, Tool
 from kube_ha.toolchain.versions import TOOLS
-from kube_ha.toolchain.way_error import WayError, run
 
 REPOSITORY: Final = Path(__file__).parents[2]
 RELEASED: Final = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 ARCHITECTURE: Final = "amd64"
 """Only one architecture is checked, because both Debian lock files are generated together."""
 
-HOW: Final = """\
+UPGRADE_HELP: Final = """\
 To upgrade:
 - A tool: change its version in kube_ha/toolchain/versions.py (Kubernetes and etcd: kube_ha/releases.py), its module
   under kube_ha/offline/tools/go and its checksums in kube_ha/toolchain/checksums.py. The tests list what is missing.
@@ -36,7 +36,7 @@ Then run `kube-ha up`, which updates the machines one at a time."""
 
 
 @dataclass(frozen=True)
-class Newer:
+class Upgrade:
     name: str
     pinned: str
     fix: str
@@ -45,31 +45,33 @@ class Newer:
     newest: str
 
 
-def newer(name: str, pinned: str, released: Iterable[str]) -> Newer | None:
+def find_upgrade(name: str, pinned: str, released: Iterable[str]) -> Upgrade | None:
     """Return the releases newer than `pinned`, or None if there are none. Pre-releases are ignored."""
-    numbers = sorted(numbered(match) for version in released if (match := RELEASED.fullmatch(version)))
+    numbers = sorted(version_tuple(match) for version in released if (match := RELEASED.fullmatch(version)))
     pinned_match = RELEASED.fullmatch(pinned)
-    if pinned_match is None or not numbers or numbers[-1] <= numbered(pinned_match):
+    if pinned_match is None or not numbers or numbers[-1] <= version_tuple(pinned_match):
         return None
     patches = [
-        number for number in numbers if number[:2] == numbered(pinned_match)[:2] and number > numbered(pinned_match)
+        number
+        for number in numbers
+        if number[:2] == version_tuple(pinned_match)[:2] and number > version_tuple(pinned_match)
     ]
-    return Newer(name, pinned, dotted(patches[-1]) if patches else "", dotted(numbers[-1]))
+    return Upgrade(name, pinned, format_version(patches[-1]) if patches else "", format_version(numbers[-1]))
 
 
-def numbered(found: re.Match[str]) -> tuple[int, ...]:
-    return tuple(map(int, found.groups()))
+def version_tuple(match: re.Match[str]) -> tuple[int, ...]:
+    return tuple(map(int, match.groups()))
 
 
-def dotted(number: Sequence[int]) -> str:
+def format_version(number: Sequence[int]) -> str:
     return ".".join(map(str, number))
 
 
-def module(tool: Tool) -> str | None:
+def go_module(tool: Tool) -> str | None:
     """Return the Go module that a tool's versions come from, or None if the tool is not built with Go."""
     if tool.name == "go":
         return "go"
-    go_build = next((way for way in tool.ways if isinstance(way, GoModules)), None)
+    go_build = next((way for way in tool.install_methods if isinstance(way, GoModules)), None)
     if go_build is None:
         return None
     package = next(iter(go_build.packages.values()))
@@ -83,19 +85,19 @@ def module(tool: Tool) -> str | None:
     return max((candidate for candidate in required if f"{package}/".startswith(f"{candidate}/")), key=len)
 
 
-def tools(go: Path) -> Iterator[Newer | None]:
-    """Yield the newer versions of the Go tools. Raise `WayError` if the module proxy does not respond."""
-    modules = {tool.name: path for tool in TOOLS if (path := module(tool))}
+def outdated_tools(go: Path) -> Iterator[Upgrade | None]:
+    """Yield the newer versions of the Go tools. Raise `InstallMethodError` if the module proxy does not respond."""
+    modules = {tool.name: path for tool in TOOLS if (path := go_module(tool))}
     with tempfile.TemporaryDirectory() as empty_dir:
         queries = [f"{item}@latest" for item in sorted(set(modules.values()))]
         output = run([go, "list", "-m", "-versions", "-json", *queries], cwd=Path(empty_dir))
-    released = {item["Path"]: item.get("Versions", []) for item in documents(output)}
+    released = {item["Path"]: item.get("Versions", []) for item in json_documents(output)}
     for tool in TOOLS:
         if tool.name in modules:
-            yield newer(tool.name, tool.version, released[modules[tool.name]])
+            yield find_upgrade(tool.name, tool.version, released[modules[tool.name]])
 
 
-def documents(text: str) -> Iterator[dict[str, Any]]:
+def json_documents(text: str) -> Iterator[dict[str, Any]]:
     decoder, offset = json.JSONDecoder(), 0
     while offset < len(text.rstrip()):
         document, offset = decoder.raw_decode(text, offset)
@@ -103,7 +105,7 @@ def documents(text: str) -> Iterator[dict[str, Any]]:
         offset += len(text[offset:]) - len(text[offset:].lstrip())
 
 
-def libraries() -> Iterator[Newer]:
+def outdated_libraries() -> Iterator[Upgrade]:
     """Yield the outdated libraries that pyproject.toml lists. Indirect dependencies are upgraded with them."""
     project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())
     requirements = [
@@ -114,40 +116,40 @@ def libraries() -> Iterator[Newer]:
     output = run([sys.executable, "-m", "uv", "pip", "list", "--outdated", "--format=json", "--python", sys.executable])
     for item in json.loads(output[output.index("[") :]):
         if item["name"].lower() in direct:
-            yield Newer(item["name"], item["version"], "", item["latest_version"])
+            yield Upgrade(item["name"], item["version"], "", item["latest_version"])
 
 
-def packages() -> Iterator[Newer]:
+def outdated_packages() -> Iterator[Upgrade]:
     """Yield the outdated Debian packages. Within a Debian release, every update is a fix."""
     pinned = {
         package.fields["Package"]: package.fields["Version"]
-        for package in debian_lock.packages((debian_lock.FOLDER / ARCHITECTURE).read_text())
+        for package in debian_lock.parse_index((debian_lock.FOLDER / ARCHITECTURE).read_text())
     }
-    for package in debian_lock.resolved(ARCHITECTURE):
+    for package in debian_lock.resolve_latest(ARCHITECTURE):
         name, version = package.fields["Package"], package.fields["Version"]
         if pinned.get(name) != version:
-            yield Newer(f"{name} (Debian)", pinned.get(name, "none"), version, version)
+            yield Upgrade(f"{name} (Debian)", pinned.get(name, "none"), version, version)
 
 
 def main() -> int:
     """Print the outdated dependencies. Return 1 if a registry could not be queried, otherwise 0."""
-    upgrades: list[Newer] = []
+    upgrades: list[Upgrade] = []
     status = 0
     checks = {
-        "tools": lambda: tools(Installer().go()),
-        "Python libraries": libraries,
-        "Debian's packages": packages,
+        "tools": lambda: outdated_tools(Installer().go()),
+        "Python libraries": outdated_libraries,
+        "Debian's packages": outdated_packages,
     }
     for label, check in checks.items():
         try:
             with step(label):
                 upgrades += filter(None, check())
-        except WayError as error:
-            complain(f"{label}: {error}")
+        except InstallMethodError as error:
+            print_error(f"{label}: {error}")
             status = 1
     if upgrades:
         print_table(("", "pinned", "newest fix", "newest"), map(astuple, upgrades), log_width=None)
-    print(f"\n{HOW}" if upgrades else "nothing is outdated")
+    print(f"\n{UPGRADE_HELP}" if upgrades else "nothing is outdated")
     return status
 
 

@@ -19,6 +19,6 @@ class Platform:
         return f"{self.system}-{self.architecture}"
 
 
-def here() -> Platform:
+def host_platform() -> Platform:
     machine = platform.machine()
     return Platform(platform.system().lower(), ARCHITECTURES.get(machine, machine))

@@ -15,9 +15,9 @@ from pathlib import Path
 from kube_ha.places import PACKAGE
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.fetcher import Fetcher, UnreachableError
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import step, warn
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.way_error import WayError
 
 NAMES = ("random", "tls")
 SOURCES = PACKAGE / "offline" / "plugins"
@@ -43,13 +43,13 @@ def shared_home() -> Path:
     return cache.root() / "pulumi"
 
 
-def own_home(repository: Path) -> Path:
+def mock_home(repository: Path) -> Path:
     """Return the `PULUMI_HOME` for a clone's mock providers. They run that clone's code, so they are not shared."""
     return repository / ".state" / "pulumi"
 
 
-def standing_in(repository: Path) -> bool:
-    return any(is_mock(own_home(repository), name) for name in NAMES)
+def has_mocks(repository: Path) -> bool:
+    return any(is_mock(mock_home(repository), name) for name in NAMES)
 
 
 def is_mock(pulumi_home: Path, name: str) -> bool:
@@ -63,7 +63,7 @@ def is_mock(pulumi_home: Path, name: str) -> bool:
 
 def home(repository: Path) -> Path:
     """Return the `PULUMI_HOME` of local stacks."""
-    return own_home(repository) if standing_in(repository) else shared_home()
+    return mock_home(repository) if has_mocks(repository) else shared_home()
 
 
 def stacks_with_keys(repository: Path) -> list[str]:
@@ -72,8 +72,8 @@ def stacks_with_keys(repository: Path) -> list[str]:
     return sorted(file.stem for file in files if b'"tls:index/' in file.read_bytes())
 
 
-def wants_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) -> bool:
-    if standing_in(repository):
+def should_use_mocks(repository: Path, fetcher: Fetcher, substitutes: Substitutes) -> bool:
+    if has_mocks(repository):
         if not fetcher.is_online(PLUGIN_HOST):
             substitutes.origins.add(PLUGIN_HOST)
             return True
@@ -99,15 +99,15 @@ def ensure(repository: Path, *, mocks: bool) -> list[Plugin]:
     """Install the mock providers, or install the official plugins and remove the mock providers.
 
     Raises:
-        WayError: An official plugin could not be installed.
+        InstallMethodError: An official plugin could not be installed.
     """
     for name, version in versions().items():
         if mocks:
-            stand_in(repository, name, version)
+            install_mock(repository, name, version)
         else:
             install(name, version)
     if not mocks:
-        shutil.rmtree(own_home(repository) / "plugins", ignore_errors=True)
+        shutil.rmtree(mock_home(repository) / "plugins", ignore_errors=True)
     return [Plugin(*entry, "mock provider" if mocks else "official plugin") for entry in versions().items()]
 
 
@@ -122,29 +122,31 @@ def install(name: str, version: str) -> None:
         try:
             subprocess.run(command, env=env, capture_output=True, text=True, check=True, timeout=INSTALL_SECONDS)
         except subprocess.CalledProcessError as error:
-            raise WayError(f"{label} failed: {error.stderr.strip() or f'exit code {error.returncode}'}") from error
+            raise InstallMethodError(
+                f"{label} failed: {error.stderr.strip() or f'exit code {error.returncode}'}"
+            ) from error
         except subprocess.TimeoutExpired as error:
-            raise WayError(f"{label} took more than {INSTALL_SECONDS} s. Run the command again") from error
+            raise InstallMethodError(f"{label} took more than {INSTALL_SECONDS} s. Run the command again") from error
 
 
 def folder(pulumi_home: Path, name: str, version: str) -> Path:
     return pulumi_home / "plugins" / f"resource-{name}-v{version}"
 
 
-def stand_in(repository: Path, name: str, version: str) -> None:
+def install_mock(repository: Path, name: str, version: str) -> None:
     """Install a mock provider in the plugin directory. A plugin on PATH would cause a warning in every run."""
     path = launcher(repository, name, version)
     for other in path.parents[1].glob(f"resource-{name}-v*/"):
         if other != path.parent:
             shutil.rmtree(other)
     if not path.is_file() or path.read_text() != script(name):
-        with cache.writing(path) as temp_file:
+        with cache.atomic_write(path) as temp_file:
             temp_file.write_text(script(name))
             temp_file.chmod(0o755)
 
 
 def launcher(repository: Path, name: str, version: str) -> Path:
-    return folder(own_home(repository), name, version) / f"pulumi-resource-{name}"
+    return folder(mock_home(repository), name, version) / f"pulumi-resource-{name}"
 
 
 def script(name: str, sources: Path = SOURCES) -> str:

@@ -12,7 +12,7 @@ from rich.console import Console
 from rich.table import Column, Table
 from rich.text import Text
 
-from kube_ha.places import typed
+from kube_ha.places import adapt_commands
 
 HEARTBEAT_SECONDS = 30.0
 """Seconds between progress lines when there is no terminal. CI systems stop jobs that are silent for too long."""
@@ -24,37 +24,37 @@ NAMED_STEPS = 3
 """Number of remaining steps that a progress line lists by name."""
 
 
-class Messages(Console):
+class MessageConsole(Console):
     """Console that adapts commands in messages to the way kube-ha is installed."""
 
     def print(self, *objects: Any, **options: Any) -> None:
-        super().print(*(typed(item) if isinstance(item, str) else item for item in objects), **options)
+        super().print(*(adapt_commands(item) if isinstance(item, str) else item for item in objects), **options)
 
 
 # Messages contain external text. Brackets in lists, URNs and paths must not be parsed as markup.
-console = Messages(stderr=True, highlight=False, markup=False)
+console = MessageConsole(stderr=True, highlight=False, markup=False)
 
-Tell = Callable[[str], None]
+MessageSink = Callable[[str], None]
 
 
-class Running:
+class ProgressState:
     """Progress state of this process, which runs one step at a time."""
 
     def __init__(self) -> None:
-        self.display: Tell | None = None
-        self.warn: Tell | None = None
-        self.far = ""
-        self.show: Tell = lambda _: None
+        self.display: MessageSink | None = None
+        self.warn: MessageSink | None = None
+        self.progress_text = ""
+        self.show: MessageSink = lambda _: None
 
 
-running = Running()
+running = ProgressState()
 
 
-def complain(message: object, head: str = "error:") -> None:
+def print_error(message: object, head: str = "error:") -> None:
     console.print(Text(head, "red"), str(message), soft_wrap=True)
 
 
-def say(message: str) -> None:
+def print_info(message: str) -> None:
     if running.display:
         running.display(message)
     else:
@@ -66,7 +66,7 @@ def warn(message: str) -> None:
     if running.warn:
         running.warn(message)
     else:
-        complain(message, "warning:")
+        print_error(message, "warning:")
 
 
 def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], log_width: int | None = 240) -> None:
@@ -77,13 +77,13 @@ def print_table(columns: Sequence[str | Column], rows: Iterable[Sequence[str]], 
     Console(width=None if sys.stdout.isatty() else log_width, highlight=False, markup=False).print(table)
 
 
-def far(how: str) -> None:
-    running.far = f" {how}"
-    running.show(running.far)
+def update_progress(progress_text: str) -> None:
+    running.progress_text = f" {progress_text}"
+    running.show(running.progress_text)
 
 
 @contextmanager
-def shown_by(display: Tell, warnings: Tell | None = None) -> Iterator[None]:
+def redirect_to(display: MessageSink, warnings: MessageSink | None = None) -> Iterator[None]:
     """Send progress and warnings to a program's own display instead of the console."""
     running.display, running.warn = display, warnings
     try:
@@ -101,15 +101,15 @@ def position(names: Sequence[str], index: int) -> str:
 
 
 @contextmanager
-def step(what: str, position: str = "") -> Iterator[None]:
+def step(description: str, position: str = "") -> Iterator[None]:
     """Show `description` and `position` while the block runs, and the duration when the block succeeds."""
     started = time.monotonic()
-    running.far = ""
-    label = f"{what} ({position})" if position else what
+    running.progress_text = ""
+    label = f"{description} ({position})" if position else description
     if running.display:
         display = running.display
         display(f"{label} …")
-        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{label} …{running.far}")):
+        with heartbeat(DISPLAY_SECONDS, lambda: display(f"{label} …{running.progress_text}")):
             yield
         return
     if console.is_terminal:
@@ -121,13 +121,13 @@ def step(what: str, position: str = "") -> Iterator[None]:
                 running.show = lambda _: None
     else:
         console.print(f"{label} …", soft_wrap=True)
-        with heartbeat(HEARTBEAT_SECONDS, lambda: console.print(still(what, started), soft_wrap=True)):
+        with heartbeat(HEARTBEAT_SECONDS, lambda: console.print(heartbeat_line(description, started), soft_wrap=True)):
             yield
-    console.print(f"{what}: {time.monotonic() - started:.0f} s", soft_wrap=True)
+    console.print(f"{description}: {time.monotonic() - started:.0f} s", soft_wrap=True)
 
 
-def still(what: str, started: float) -> str:
-    return f"{what} …{running.far} {time.monotonic() - started:.0f} s so far"
+def heartbeat_line(description: str, started: float) -> str:
+    return f"{description} …{running.progress_text} {time.monotonic() - started:.0f} s so far"
 
 
 @contextmanager

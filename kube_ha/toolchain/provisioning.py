@@ -9,10 +9,10 @@ from kube_ha.offline.plugins import python_host
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain import cache, environment, plugins, store
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import console, position, print_table, say
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.progress import console, position, print_info, print_table
 from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.tool import GoModules, Tool
-from kube_ha.toolchain.way_error import WayError
 
 LOG_WIDTH: Final = 200
 GIB: Final = 1 << 30
@@ -20,7 +20,7 @@ BUILD_GIB: Final = 14
 """Free disk space that the first source build needs for Go's caches, the programs and the machine image."""
 
 
-def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
+def install_tools(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, then: Sequence[str] = ()) -> None:
     """Install the missing tools. If no tool is missing, do not wait for another installing process.
 
     Args:
@@ -30,22 +30,22 @@ def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, the
         then: Names of the caller's later steps, for the progress line.
 
     Raises:
-        WayError: A tool could not be installed. The next run resumes at that tool.
+        InstallMethodError: A tool could not be installed. The next run resumes at that tool.
     """
     installer = Installer(substitutes=Substitutes(allowed=substitutes))
     plan = {item.name: installer.choose(item) for item in tools if not installer.present(item)}
     with_engine = any(item.name == "pulumi" for item in tools)
     # If substitutes are not allowed, the engine downloads the plugins itself.
     with_plugins = with_engine and substitutes
-    mocks = with_plugins and plugins.wants_mocks(environment.REPOSITORY, installer.fetcher, installer.substitutes)
+    mocks = with_plugins and plugins.should_use_mocks(environment.REPOSITORY, installer.fetcher, installer.substitutes)
     installer.substitutes.announce()
     builds = any(isinstance(way, GoModules) for way in plan.values())
     if builds:
-        check_room_for_builds()
+        check_disk_space()
 
     steps = [*plan, *then]
     positions = {name: position(steps, index) for index, name in enumerate(steps)}
-    with store.lock(waiting) if plan or not python_host.ready() else nullcontext():
+    with store.lock(print_waiting) if plan or not python_host.is_ready() else nullcontext():
         installed = [installer.install(item, positions.get(item.name, "")) for item in tools]
         if with_engine:
             python_host.ensure()
@@ -56,18 +56,18 @@ def provide(tools: Sequence[Tool], *, quiet: bool, substitutes: bool = True, the
     if plan or not quiet:
         print_table(("tool", "version", "from"), dict.fromkeys(rows), LOG_WIDTH)
     if builds:
-        say(f"Go's caches only speed up later builds. To free their disk space: rm -rf {go_build.caches()}")
+        print_info(f"Go's caches only speed up later builds. To free their disk space: rm -rf {go_build.caches()}")
 
 
-def waiting(holder: str) -> None:
+def print_waiting(holder: str) -> None:
     console.print(f"waiting for {holder}, which is installing tools …")
 
 
-def check_room_for_builds() -> None:
+def check_disk_space() -> None:
     cache.root().mkdir(parents=True, exist_ok=True)
     free = shutil.disk_usage(cache.root()).free / GIB
     if free < BUILD_GIB and not go_build.caches().exists():
-        raise WayError(
+        raise InstallMethodError(
             f"building the tools from source needs {BUILD_GIB} GiB in {cache.root()}, but only {free:.1f} GiB"
             " are free. Free some space, or set XDG_CACHE_HOME to a folder on a larger disk"
         )

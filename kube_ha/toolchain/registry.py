@@ -16,15 +16,20 @@ from typing import Any, Final
 
 from kube_ha.toolchain.fetcher import ChecksumError, Fetcher, RefusedError
 from kube_ha.toolchain.image import oci
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 
-DOCKER: Final = "application/vnd.docker.distribution.manifest"
-MANIFESTS: Final = ", ".join(
-    ("application/vnd.oci.image.index.v1+json", f"{DOCKER}.list.v2+json", oci.MANIFEST, f"{DOCKER}.v2+json")
+DOCKER_MANIFEST: Final = "application/vnd.docker.distribution.manifest"
+ACCEPTED_MANIFEST_TYPES: Final = ", ".join(
+    (
+        "application/vnd.oci.image.index.v1+json",
+        f"{DOCKER_MANIFEST}.list.v2+json",
+        oci.MANIFEST,
+        f"{DOCKER_MANIFEST}.v2+json",
+    )
 )
 UNAUTHORIZED: Final = 401
 
-Described = Mapping[str, Any]
+Descriptor = Mapping[str, Any]
 """An OCI descriptor: the media type, digest and size of a blob."""
 
 
@@ -46,40 +51,40 @@ class Registry:
         self.fetcher.reach_official(self.address)
         repository = reference.partition("/")[2].rpartition(":")[0]
         with tempfile.TemporaryDirectory(dir=archive.parent) as folder:
-            manifest_descriptor = self.manifest(repository, {"digest": digest}, architecture, Path(folder))
+            manifest_descriptor = self.fetch_manifest(repository, {"digest": digest}, architecture, Path(folder))
             content = (Path(folder) / "manifest").read_bytes()
             manifest = json.loads(content)
             with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:
                 media_type = manifest.get("mediaType") or manifest_descriptor.get("mediaType", oci.MANIFEST)
-                oci.add(tar, "oci-layout", oci.encoded({"imageLayoutVersion": "1.0.0"}))
-                oci.add(tar, "index.json", oci.encoded(oci.index(reference, content, media_type)))
-                oci.add(tar, oci.blob(oci.digest(content)), content)
+                oci.add_file(tar, "oci-layout", oci.encode_json({"imageLayoutVersion": "1.0.0"}))
+                oci.add_file(tar, "index.json", oci.encode_json(oci.index(reference, content, media_type)))
+                oci.add_file(tar, oci.blob_path(oci.digest(content)), content)
                 for blob in {
                     descriptor["digest"]: descriptor for descriptor in (manifest["config"], *manifest["layers"])
                 }.values():
                     path = self.fetch(repository, "blobs", blob, Path(folder) / "blob")
-                    entry = tarfile.TarInfo(oci.blob(blob["digest"]))
+                    entry = tarfile.TarInfo(oci.blob_path(blob["digest"]))
                     entry.size = path.stat().st_size
                     with path.open("rb") as file:
                         tar.addfile(entry, file)
 
-    def manifest(self, repository: str, described: Described, architecture: str, folder: Path) -> Described:
+    def fetch_manifest(self, repository: str, descriptor: Descriptor, architecture: str, folder: Path) -> Descriptor:
         """Download the manifest for `architecture`, following the index if there is one. Return its descriptor."""
-        path = self.fetch(repository, "manifests", described, folder / "manifest")
+        path = self.fetch(repository, "manifests", descriptor, folder / "manifest")
         entries = json.loads(path.read_bytes()).get("manifests")
         if entries is None:
-            return described
+            return descriptor
         platform = {"os": "linux", "architecture": architecture}
         for entry in entries:
             if platform.items() <= entry.get("platform", {}).items():
-                return self.manifest(repository, entry, architecture, folder)
-        raise WayError(f"{self.address}/{repository} has no image for linux/{architecture}")
+                return self.fetch_manifest(repository, entry, architecture, folder)
+        raise InstallMethodError(f"{self.address}/{repository} has no image for linux/{architecture}")
 
-    def fetch(self, repository: str, kind: str, described: Described, path: Path) -> Path:
+    def fetch(self, repository: str, kind: str, descriptor: Descriptor, path: Path) -> Path:
         """Download a blob or manifest to `path` and verify its digest."""
-        digest = described["digest"]
+        digest = descriptor["digest"]
         url = f"{self.address}/v2/{repository}/{kind}/{digest}"
-        headers = {"Accept": MANIFESTS} if kind == "manifests" else {}
+        headers = {"Accept": ACCEPTED_MANIFEST_TYPES} if kind == "manifests" else {}
         checksum = self.save(url, path, headers)
         # A tag has no colon and cannot be used to verify the content.
         if ":" in digest and f"sha256:{checksum}" != digest:
@@ -94,10 +99,10 @@ class Registry:
             if error.status != UNAUTHORIZED:
                 raise
             # Anonymous clients need a token too.
-            token = {"Authorization": f"Bearer {self.token(error)}"}
+            token = {"Authorization": f"Bearer {self.request_token(error)}"}
             return self.fetcher.save(error.url, path, {**headers, **token})
 
-    def token(self, refusal: RefusedError) -> str:
+    def request_token(self, refusal: RefusedError) -> str:
         """Request an anonymous token from the URL in the registry's authentication challenge.
 
         Raises:

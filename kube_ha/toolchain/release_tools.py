@@ -5,8 +5,8 @@ from functools import cache
 from typing import Final
 
 from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, Release
-from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, cloud_tools, flat
+from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.tool import GITHUB, Download, GoModules, Match, Tool, cloud_tools_command, top_level_binaries
 
 KUBERNETES_BINARIES: Final = (
     "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy",
@@ -14,7 +14,7 @@ KUBERNETES_BINARIES: Final = (
 KUBERNETES_DOWNLOAD: Final = Download(url="https://dl.k8s.io/release/v{version}/bin/{os}/{arch}/{name}")
 
 
-def kubernetes(name: str, release: Release) -> Tool:
+def kubernetes_tool(name: str, release: Release) -> Tool:
     minor = release.minor.removeprefix("1.")
     # Without these flags, kubeadm reports its version as v0.0.0-master and refuses to run.
     version_fields = {
@@ -29,9 +29,9 @@ def kubernetes(name: str, release: Release) -> Tool:
     return Tool(
         name=name,
         version=release.kubernetes,
-        binaries=flat(name),
+        binaries=top_level_binaries(name),
         match=Match.NEVER,
-        ways=(
+        install_methods=(
             KUBERNETES_DOWNLOAD,
             GoModules(
                 module=f"kubernetes{release.modules}",
@@ -42,13 +42,13 @@ def kubernetes(name: str, release: Release) -> Tool:
     )
 
 
-def coredns(release: Release) -> Tool:
+def coredns_tool(release: Release) -> Tool:
     return Tool(
         name="coredns",
         version=release.coredns,
-        binaries=flat("coredns"),
+        binaries=top_level_binaries("coredns"),
         match=Match.NEVER,
-        ways=(
+        install_methods=(
             Download(
                 url=GITHUB + "/coredns/coredns/releases/download/v{version}/coredns_{version}_linux_{arch}.tgz",
                 members=("coredns",),
@@ -71,21 +71,21 @@ def aws_cloud_controller_manager(release: Release) -> Tool:
     return Tool(
         name=name,
         version=version,
-        binaries=flat(name),
+        binaries=top_level_binaries(name),
         match=Match.NEVER,
-        ways=(build,),
+        install_methods=(build,),
         on_demand=True,
-        command=cloud_tools("aws"),
+        command=cloud_tools_command("aws"),
     )
 
 
-def etcd(release: Release) -> Tool:
+def etcd_tool(release: Release) -> Tool:
     return Tool(
         name="etcd",
         version=ETCD[release.etcd],
-        binaries=flat("etcd", "etcdctl", "etcdutl"),
+        binaries=top_level_binaries("etcd", "etcdctl", "etcdutl"),
         match=Match.NEVER,
-        ways=(
+        install_methods=(
             Download(
                 url=GITHUB + "/etcd-io/etcd/releases/download/v{version}/etcd-v{version}-linux-{arch}.tar.gz",
                 members=("*/etcd", "*/etcdctl", "*/etcdutl"),
@@ -104,15 +104,15 @@ def etcd(release: Release) -> Tool:
 
 
 @cache
-def of_release(release: Release) -> tuple[Tool, ...]:
+def tools_for_release(release: Release) -> tuple[Tool, ...]:
     tools = (
-        *(kubernetes(name, release) for name in KUBERNETES_BINARIES),
-        coredns(release),
+        *(kubernetes_tool(name, release) for name in KUBERNETES_BINARIES),
+        coredns_tool(release),
         aws_cloud_controller_manager(release),
-        etcd(release),
+        etcd_tool(release),
     )
     if release == NEWEST:
         return tools
     # The newest version is on PATH. Other versions are installed only for machines.
-    workstation_tools = of_release(NEWEST)
-    return tuple(tool if tool in workstation_tools else replace(tool, machines=here()) for tool in tools)
+    workstation_tools = tools_for_release(NEWEST)
+    return tuple(tool if tool in workstation_tools else replace(tool, machines=host_platform()) for tool in tools)

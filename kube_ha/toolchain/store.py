@@ -24,7 +24,7 @@ class Receipt:
     """Duration of the installation."""
 
 
-def receipt(tool: Tool) -> Receipt | None:
+def read_receipt(tool: Tool) -> Receipt | None:
     """Return the tool's receipt, or None if the tool is not cached."""
     try:
         return Receipt(**json.loads((cache.folder(tool) / RECEIPT).read_text()))
@@ -33,7 +33,7 @@ def receipt(tool: Tool) -> Receipt | None:
 
 
 @contextmanager
-def partial(tool: Tool) -> Iterator[Path]:
+def staging_directory(tool: Tool) -> Iterator[Path]:
     """Yield an empty directory to install a tool in. Delete the directory afterwards unless it was published."""
     path = cache.folder(tool).with_name(f".{tool.name}-{tool.version}.partial")
     # Delete files left by an interrupted run. This process holds the lock, so no other process is using them.
@@ -45,11 +45,11 @@ def partial(tool: Tool) -> Iterator[Path]:
         shutil.rmtree(path, ignore_errors=True)
 
 
-def publish(tool: Tool, made: Path, what: Receipt) -> None:
+def publish(tool: Tool, directory: Path, tool_receipt: Receipt) -> None:
     """Write the receipt, then move the finished directory into the cache with an atomic rename."""
-    (made / RECEIPT).write_text(json.dumps(asdict(what)))
+    (directory / RECEIPT).write_text(json.dumps(asdict(tool_receipt)))
     shutil.rmtree(cache.folder(tool), ignore_errors=True)
-    made.rename(cache.folder(tool))
+    directory.rename(cache.folder(tool))
 
 
 def link(tool: Tool, binaries: Mapping[str, Path]) -> None:
@@ -71,7 +71,7 @@ def replace_link(path: Path, target: Path) -> None:
 
 
 @contextmanager
-def lock(waiting: Callable[[str], None]) -> Iterator[None]:
+def lock(on_wait: Callable[[str], None]) -> Iterator[None]:
     """Lock the cache. If another process holds the lock, call `on_wait` with a description of that process.
 
     The kernel releases the lock when the process exits, even after a crash.
@@ -82,7 +82,7 @@ def lock(waiting: Callable[[str], None]) -> Iterator[None]:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             file.seek(0)
-            waiting(file.read().strip() or "another run")
+            on_wait(file.read().strip() or "another run")
             fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         file.truncate()

@@ -7,8 +7,8 @@ stack that sets `allowSubstitutes`. The run then prints a one-line warning.
 from typing import Final
 
 from kube_ha.toolchain.fetcher import UnreachableError, host_of
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import warn
-from kube_ha.toolchain.way_error import WayError
 
 SETTING: Final = "allowSubstitutes"
 
@@ -22,11 +22,11 @@ class Substitutes:
         """Official hosts, as URLs, whose files are substituted."""
         self._announced = False
 
-    def permit(self, what: str, error: UnreachableError) -> None:
+    def permit(self, download: str, error: UnreachableError) -> None:
         """Record that `download` is substituted. Raise `InstallMethodError` if this run does not allow substitutes."""
         if not self.allowed:
-            raise WayError(
-                f"cannot download {what}: {error}. Check your connection and HTTPS_PROXY. A cloud stack uses only"
+            raise InstallMethodError(
+                f"cannot download {download}: {error}. Check your connection and HTTPS_PROXY. A cloud stack uses only"
                 f" official downloads, unless its stack file sets `kube-ha:{SETTING}: true`"
             ) from error
         self.origins.add(error.origin)

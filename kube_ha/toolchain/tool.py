@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
-from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.platforms import Platform, host_platform
 
 GITHUB: Final = "https://github.com"
 DOCKER_HUB: Final = "https://registry-1.docker.io"
@@ -109,7 +109,7 @@ class DebianPackage:
     label = "Debian package"
 
 
-Way = Download | ImageFiles | GoModules | PythonPackage | DebianPackage
+InstallMethod = Download | ImageFiles | GoModules | PythonPackage | DebianPackage
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,11 +123,11 @@ class Tool:
     binaries: Mapping[str, str]
     """Path of each executable in the tool's cache directory, by name."""
     match: Match
-    asks: tuple[str, ...] = ("--version",)
+    version_args: tuple[str, ...] = ("--version",)
     """Arguments that make the first binary print its version."""
-    beside: tuple[str, ...] = ()
+    required_siblings: tuple[str, ...] = ()
     """Executables that must be in the same directory as the binary found on PATH."""
-    ways: tuple[Way, ...] = field(default=())
+    install_methods: tuple[InstallMethod, ...] = field(default=())
     """The preferred installation method, and an optional fallback for when its host is unreachable."""
     links: str = "bin"
     """Cache subdirectory that holds the symbolic links to the binaries."""
@@ -141,20 +141,20 @@ class Tool:
     @property
     def target(self) -> Platform:
         """Platform that the tool runs on."""
-        return self.machines or here()
+        return self.machines or host_platform()
 
     @property
     def official_url(self) -> str:
         """A URL on the host of the official download, or an empty string if the tool has no official download."""
-        return next((method.url for method in self.ways if isinstance(method, Download | ImageFiles)), "")
+        return next((method.url for method in self.install_methods if isinstance(method, Download | ImageFiles)), "")
 
 
-def cloud_tools(cloud: str) -> str:
+def cloud_tools_command(cloud: str) -> str:
     """Return the command that installs the additional tools for a cloud's machines."""
     return f"kube-ha cloud-tools --cloud {cloud}"
 
 
-def version_in(text: str) -> str | None:
+def extract_version(text: str) -> str | None:
     """Return the first dotted version in a program's output, without a leading "v"."""
     match = re.search(r"(?<![\w.])v?(\d+(?:\.\d+)+)", text)
     # Go is the only tool that joins its name to the number, as in "go1.26.6".
@@ -162,20 +162,20 @@ def version_in(text: str) -> str | None:
     return match.group(1) if match else None
 
 
-def good_enough(tool: Tool, found: str | None) -> bool:
+def is_acceptable_version(tool: Tool, version: str | None) -> bool:
     """Return whether a version found on PATH is acceptable for `tool`. None means that the version is unknown."""
     if tool.match is Match.ANY:
         return True
-    if tool.match is Match.NEVER or found is None:
+    if tool.match is Match.NEVER or version is None:
         return False
-    actual, required = numbers(found), numbers(tool.version)
+    actual, required = version_tuple(version), version_tuple(tool.version)
     return actual[0] == required[0] and actual >= required
 
 
-def flat(*binaries: str) -> dict[str, str]:
+def top_level_binaries(*binaries: str) -> dict[str, str]:
     """Return a `Tool.binaries` mapping for executables at the top level of the tool's directory."""
     return {binary: binary for binary in binaries}
 
 
-def numbers(version: str) -> tuple[int, ...]:
+def version_tuple(version: str) -> tuple[int, ...]:
     return tuple(int(part) for part in version.split("."))

@@ -43,11 +43,11 @@ def keeps_snapshots(bucket: Resource) -> bool:
         }
     },
 )
-def snapshots_keep_the_pace(plane: Resource, config: Config) -> Iterator[str]:
+def snapshots_keep_the_pace(control_plane: Resource, config: Config) -> Iterator[str]:
     """A snapshot restore loses all writes since the last snapshot, so snapshots must be frequent."""
-    required = config["seconds"] or declared.shape(plane).snapshots.interval.total_seconds()
-    interval = plane.properties.number("snapshots.intervalSeconds")
-    if not declared.self_managed(plane):
+    required = config["seconds"] or declared.shape(control_plane).snapshots.interval.total_seconds()
+    interval = control_plane.properties.number("snapshots.intervalSeconds")
+    if not declared.self_managed(control_plane):
         return
     if not interval:
         yield f"declares no snapshots; this scenario requires an etcd snapshot every {required:g} s."
@@ -60,11 +60,11 @@ def snapshots_keep_the_pace(plane: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Keep the scenario's snapshot plan.",
 )
-def snapshots_are_kept(plane: Resource, config: Config) -> Iterator[str]:
+def snapshots_are_kept(control_plane: Resource, config: Config) -> Iterator[str]:
     """If data loss is noticed late, only a snapshot from before the loss can recover the data."""
-    required = max(tier.keep.total_seconds() for tier in declared.shape(plane).snapshots.tiers)
-    kept = plane.properties.number("snapshots.keptSeconds")
-    if declared.self_managed(plane) and kept is not None and kept < required:
+    required = max(tier.keep.total_seconds() for tier in declared.shape(control_plane).snapshots.tiers)
+    kept = control_plane.properties.number("snapshots.keptSeconds")
+    if declared.self_managed(control_plane) and kept is not None and kept < required:
         yield f"snapshots are kept for {kept / 86400:g} days; this scenario requires {required / 86400:g}."
 
 
@@ -73,10 +73,10 @@ def snapshots_are_kept(plane: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Keep the scenario's snapshot plan. The critical scenario locks snapshots.",
 )
-def snapshots_are_locked(plane: Resource, config: Config) -> Iterator[str]:
+def snapshots_are_locked(control_plane: Resource, config: Config) -> Iterator[str]:
     """An attacker who takes over a critical cluster must not be able to delete its backups."""
-    locked = plane.properties.flag("snapshots.locked")
-    if declared.self_managed(plane) and declared.shape(plane).snapshots.locked and locked is not True:
+    locked = control_plane.properties.flag("snapshots.locked")
+    if declared.self_managed(control_plane) and declared.shape(control_plane).snapshots.locked and locked is not True:
         yield "snapshots are not locked against deletion; set snapshots.locked."
 
 
@@ -111,11 +111,11 @@ def snapshot_buckets_keep_versions(bucket: Resource, stack: Stack, config: Confi
     separate = [
         *(
             config_resource.properties.text("versioningConfiguration.status") == "Enabled"
-            for config_resource in stack.about(bucket, "bucket", *VERSIONING)
+            for config_resource in stack.referring_to(bucket, "bucket", *VERSIONING)
         ),
         *(
             config_resource.properties.flag("isVersioningEnabled")
-            for config_resource in stack.about(bucket, "accountName", BLOB_SERVICE)
+            for config_resource in stack.referring_to(bucket, "accountName", BLOB_SERVICE)
         ),
     ]
     if not inline and not any(separate):
@@ -137,7 +137,7 @@ def snapshot_buckets_refuse_plain_http(bucket: Resource, stack: Stack, config: C
         if bucket.properties.flag("enableHttpsTrafficOnly") is False:
             yield "enableHttpsTrafficOnly is false; remove it or set it to true."
         return
-    policies = [document(policy) for policy in stack.about(bucket, "bucket", BUCKET_POLICY)]
+    policies = [document(policy) for policy in stack.referring_to(bucket, "bucket", BUCKET_POLICY)]
     if not any(denies_plain_http(policy) for policy in policies):
         yield "no bucket policy denies requests where aws:SecureTransport is false; add one."
 

@@ -39,7 +39,7 @@ def volumes_are_encrypted(resource: Resource, config: Config) -> Iterator[str]:
         disks = [properties.group("rootBlockDevice"), *properties.groups("ebsBlockDevices")]
     for disk in disks:
         if disk.flag("encrypted") is not True:
-            yield f"{disk.named('encrypted')} is not set; set it to true."
+            yield f"{disk.full_path('encrypted')} is not set; set it to true."
 
 
 @resource_rule(
@@ -99,13 +99,13 @@ def keys_rotate(key: Resource, config: Config) -> Iterator[str]:
         if symmetric and key.properties.flag("enableKeyRotation") is not True:
             yield "enableKeyRotation is not set; set it to true."
     elif key.properties.text("purpose") in ("", "ENCRYPT_DECRYPT"):
-        days = seconds(key.properties) / 86400
+        days = rotation_seconds(key.properties) / 86400
         if not 0 < days <= config["days"]:
             got = f"{days:g} days" if days else "not set"
             yield f"rotationPeriod is {got}; set {config['days']} days or less."
 
 
-def seconds(key: Properties) -> float:
+def rotation_seconds(key: Properties) -> float:
     """Return a GCP key's rotation period, such as `7776000s`, in seconds. Return 0 if it is not set."""
     text = key.text("rotationPeriod").removesuffix("s")
     return float(text) if text.isdigit() else 0.0

@@ -25,7 +25,7 @@ def open_ports(firewall: Resource, *ports: int) -> Iterator[str]:
     """Yield a finding for each of these ports that is open to the internet."""
     for port in ports:
         for opening in openings(firewall):
-            if opening.has(port) and (source := opening.world()):
+            if opening.includes_port(port) and (source := opening.public_source()):
                 yield f"port {port} is open to {source}; allow only the networks that need it, or close it."
                 break
 
@@ -148,9 +148,9 @@ def machines_have_no_public_address(resource: Resource, config: Config) -> Itera
         candidates = [(interface, "associatePublicIpAddress") for interface in properties.groups("networkInterfaces")]
     for group, path in candidates:
         if group.flag(path):
-            yield f"{group.named(path)} is true; remove it."
+            yield f"{group.full_path(path)} is true; remove it."
         elif resource.is_a(GCP_TEMPLATE) and group.any("accessConfigs"):
-            yield f"{group.named('accessConfigs')} assigns a public address; remove it."
+            yield f"{group.full_path('accessConfigs')} assigns a public address; remove it."
 
 
 @stack_rule(
@@ -174,7 +174,7 @@ def snapshot_buckets_are_private(bucket: Resource, stack: Stack, config: Config)
         if bucket.properties.flag("allowBlobPublicAccess") is not False:
             yield "allowBlobPublicAccess is not false; set it to false."
     else:
-        blocks = list(stack.about(bucket, "bucket", ACCESS_BLOCK))
+        blocks = list(stack.referring_to(bucket, "bucket", ACCESS_BLOCK))
         missing = [name for name in BLOCKS if not any(block.properties.flag(name) for block in blocks)]
         if missing:
             yield (

@@ -22,7 +22,7 @@ BASIC_ROLES: Final = ("roles/owner", "roles/editor")
 
 INSTANCES: Final = ("aws:ec2/launchTemplate:LaunchTemplate", "aws:ec2/instance:Instance")
 LOCAL_SECRET: Final = "local:index:Secret"  # noqa: S105 - a type token
-PEER_AUTHORITY: Final = "etcd-peer-ca"
+PEER_CA: Final = "etcd-peer-ca"
 
 
 @resource_rule(
@@ -44,12 +44,12 @@ def no_policy_allows_everything(resource: Resource, config: Config) -> Iterator[
                 yield "actions includes *; list only the actions that are needed."
     elif resource.is_a(IAM_ROLE):
         for inline in properties.groups("inlinePolicies"):
-            yield from everything(inline.any("policy"))
+            yield from wildcard_findings(inline.any("policy"))
     else:
-        yield from everything(document(resource))
+        yield from wildcard_findings(document(resource))
 
 
-def everything(policy: Any) -> Iterator[str]:
+def wildcard_findings(policy: Any) -> Iterator[str]:
     """Yield a finding for each statement that allows all actions of one service or of all services."""
     for statement in statements(policy):
         if statement.text("Effect") != "Allow":
@@ -101,9 +101,9 @@ def secrets_have_few_readers(secret: Resource, config: Config) -> Iterator[str]:
     readers = secret.properties.texts("readers")
     if "balancer" in readers:
         yield "load balancers may read this secret; remove them from readers."
-    if names(secret.properties, PEER_AUTHORITY) and len(set(readers)) > 1:
+    if has_name(secret.properties, PEER_CA) and len(set(readers)) > 1:
         yield f"{', '.join(sorted(set(readers)))} may read etcd's peer CA; only machines that run etcd need it."
 
 
-def names(properties: Properties, *accepted: str) -> bool:
+def has_name(properties: Properties, *accepted: str) -> bool:
     return properties.text("name") in accepted

@@ -18,7 +18,7 @@ AZURE_ADDRESS: Final = "azure-native:network:PublicIPAddress"
 GCP_CHECK: Final = "gcp:compute/healthCheck:HealthCheck"
 GCP_REGION_CHECK: Final = "gcp:compute/regionHealthCheck:RegionHealthCheck"
 LOCAL_GROUP: Final = "local:index:MachineGroup"
-CHECKED: Final = (CONTROL_PLANE, TARGET_GROUP, AZURE_BALANCER, GCP_CHECK, GCP_REGION_CHECK)
+HEALTH_CHECKED_TYPES: Final = (CONTROL_PLANE, TARGET_GROUP, AZURE_BALANCER, GCP_CHECK, GCP_REGION_CHECK)
 
 
 @dataclass(frozen=True)
@@ -43,21 +43,23 @@ def api_checks(resource: Resource) -> Iterator[HealthCheck]:
     properties = resource.properties
     if resource.is_a(CONTROL_PLANE):
         if properties.has("loadBalancer.healthCheck"):  # A load balancer that the user runs is not checked.
-            yield check(
+            yield parse_health_check(
                 properties.group("loadBalancer.healthCheck"), "protocol", "path", "intervalSeconds", "threshold"
             )
     elif resource.is_a(TARGET_GROUP):
         if properties.number("port") == API_PORT:
-            yield check(properties.group("healthCheck"), "protocol", "path", "interval", "unhealthyThreshold")
+            yield parse_health_check(
+                properties.group("healthCheck"), "protocol", "path", "interval", "unhealthyThreshold"
+            )
     elif resource.is_a(AZURE_BALANCER):
         for probe in properties.groups("probes"):
             if probe.number("port") == API_PORT:
-                yield check(probe, "protocol", "requestPath", "intervalInSeconds", "probeThreshold")
+                yield parse_health_check(probe, "protocol", "requestPath", "intervalInSeconds", "probeThreshold")
     else:
         yield from gcp_checks(properties)
 
 
-def check(group: Properties, protocol: str, path: str, interval: str, threshold: str) -> HealthCheck:
+def parse_health_check(group: Properties, protocol: str, path: str, interval: str, threshold: str) -> HealthCheck:
     return HealthCheck(
         group.text(protocol).upper(),
         group.text(path),
@@ -67,17 +69,17 @@ def check(group: Properties, protocol: str, path: str, interval: str, threshold:
     )
 
 
-def gcp_checks(given: Properties) -> Iterator[HealthCheck]:
+def gcp_checks(properties: Properties) -> Iterator[HealthCheck]:
     """Yield GCP health checks, which have one nested object with a port for each protocol."""
     for protocol in ("https", "http", "tcp", "ssl"):
-        group = given.group(f"{protocol}HealthCheck")
+        group = properties.group(f"{protocol}HealthCheck")
         if group.number("port") == API_PORT:
-            interval, threshold = given.number("checkIntervalSec"), given.number("unhealthyThreshold")
+            interval, threshold = properties.number("checkIntervalSec"), properties.number("unhealthyThreshold")
             yield HealthCheck(protocol.upper(), group.text("requestPath"), interval, threshold)
 
 
 @resource_rule(
-    types=CHECKED,
+    types=HEALTH_CHECKED_TYPES,
     severity=Severity.HIGH,
     satisfy=f"Check HTTPS {READINESS_PATH} on port {API_PORT}.",
 )
@@ -92,7 +94,7 @@ def health_checks_ask_for_readiness(resource: Resource, config: Config) -> Itera
 
 
 @resource_rule(
-    types=CHECKED,
+    types=HEALTH_CHECKED_TYPES,
     severity=Severity.HIGH,
     satisfy="Lower the check's interval or its threshold.",
     schema={
@@ -118,11 +120,11 @@ def dead_masters_leave_in_time(resource: Resource, config: Config) -> Iterator[s
     severity=Severity.HIGH,
     satisfy="Take the shutdown delay and the grace period from kube_ha.node.health.",
 )
-def shutdowns_outlast_health_checks(plane: Resource, config: Config) -> Iterator[str]:
+def shutdowns_outlast_health_checks(control_plane: Resource, config: Config) -> Iterator[str]:
     """A stopping API server must keep serving until load balancers stop sending it new connections."""
-    properties = plane.properties
+    properties = control_plane.properties
     delay, grace = properties.number("shutdownDelaySeconds"), properties.number("gracePeriodSeconds")
-    for health_check in api_checks(plane):
+    for health_check in api_checks(control_plane):
         seconds = health_check.detection_seconds or 0
         if delay is None or delay <= seconds:
             yield (
@@ -138,10 +140,10 @@ def shutdowns_outlast_health_checks(plane: Resource, config: Config) -> Iterator
     severity=Severity.CRITICAL,
     satisfy="Use the scenario's load balancer.",
 )
-def several_masters_have_a_balancer(plane: Resource, config: Config) -> Iterator[str]:
+def several_masters_have_a_balancer(control_plane: Resource, config: Config) -> Iterator[str]:
     """Clients use one address. Without a load balancer, only one control plane node receives their requests."""
-    count = len(declared.masters(plane))
-    if declared.self_managed(plane) and count > 1 and not plane.properties.has("loadBalancer"):
+    count = len(declared.masters(control_plane))
+    if declared.self_managed(control_plane) and count > 1 and not control_plane.properties.has("loadBalancer"):
         yield f"{count} control plane nodes and no load balancer; declare one."
 
 

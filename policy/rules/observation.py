@@ -44,11 +44,11 @@ def clusters_log_the_control_plane(cluster: Resource, stack: Stack, config: Conf
         if missing:
             yield f"enabledClusterLogTypes lacks {', '.join(missing)}; add them."
     elif cluster.is_a(AKS):
-        settings = stack.about(cluster, "resourceUri", *DIAGNOSTICS)
+        settings = stack.referring_to(cluster, "resourceUri", *DIAGNOSTICS)
         if not any(keeps_audit(setting.properties) for setting in settings):
             yield "no DiagnosticSetting keeps kube-audit or kube-audit-admin; add one."
     else:
-        yield from lacks(properties, "loggingConfig.enableComponents")
+        yield from missing_gke_components(properties, "loggingConfig.enableComponents")
 
 
 def keeps_audit(setting: Properties) -> bool:
@@ -60,7 +60,7 @@ def keeps_audit(setting: Properties) -> bool:
     )
 
 
-def lacks(cluster: Properties, path: str) -> Iterator[str]:
+def missing_gke_components(cluster: Properties, path: str) -> Iterator[str]:
     """Report missing GKE control plane components. By default, GKE includes only the system pods."""
     missing = [part for part in ("SYSTEM_COMPONENTS", "APISERVER") if part not in cluster.texts(path)]
     if missing:
@@ -79,7 +79,7 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
         if cluster.properties.flag("azureMonitorProfile.metrics.enabled") is not True:
             yield "azureMonitorProfile.metrics.enabled is not set; set it to true."
     else:
-        yield from lacks(cluster.properties, "monitoringConfig.enableComponents")
+        yield from missing_gke_components(cluster.properties, "monitoringConfig.enableComponents")
 
 
 @stack_rule(
@@ -87,7 +87,7 @@ def clusters_report_metrics(cluster: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Add a cloud alarm to the program, such as on healthy targets, API errors or etcd's leader.",
 )
-def somebody_is_told(plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
+def somebody_is_told(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
     """High availability hides the first failure. Without an alarm, it goes unnoticed until a second failure."""
-    if not plane.is_a(LOCAL_PLANE) and not any(stack.of(*ALARMS)):
+    if not control_plane.is_a(LOCAL_PLANE) and not any(stack.of_type(*ALARMS)):
         yield "the program has no alarm; add one."

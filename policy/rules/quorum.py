@@ -21,10 +21,10 @@ HEARTBEATS_PER_ELECTION: Final = 5
     satisfy="Create control planes through kube_ha, or pass kube_ha.control_plane.declaration.declaration() as inputs.",
     levels=ALWAYS,
 )
-def control_planes_declare_themselves(plane: Resource, config: Config) -> Iterator[str]:
+def control_planes_declare_themselves(control_plane: Resource, config: Config) -> Iterator[str]:
     """The rules for zones and members read a control plane's declaration. Without a declaration they cannot run."""
-    if declared.scenario(plane) is None:
-        got = plane.properties.text("scenario") or "none"
+    if declared.scenario(control_plane) is None:
+        got = control_plane.properties.text("scenario") or "none"
         yield f"declares scenario {got}; expected one of {', '.join(Scenario)}."
 
 
@@ -41,10 +41,10 @@ def control_planes_declare_themselves(plane: Resource, config: Config) -> Iterat
         }
     },
 )
-def members_are_odd(plane: Resource, config: Config) -> Iterator[str]:
+def members_are_odd(control_plane: Resource, config: Config) -> Iterator[str]:
     """An even number of members tolerates no more failures than one member fewer, and adds a member that can fail."""
-    count, maximum = len(declared.members(plane)), config["most"]
-    if not declared.self_managed(plane):
+    count, maximum = len(declared.members(control_plane)), config["most"]
+    if not declared.self_managed(control_plane):
         return
     if count % 2 == 0:
         yield f"{count} etcd members; set {max(count - 1, 1)} or {count + 1}."
@@ -57,14 +57,14 @@ def members_are_odd(plane: Resource, config: Config) -> Iterator[str]:
     severity=Severity.CRITICAL,
     satisfy="Add a zone to kube-ha:zones, or set fewer members.",
 )
-def no_zone_holds_a_majority(plane: Resource, config: Config) -> Iterator[str]:
+def no_zone_holds_a_majority(control_plane: Resource, config: Config) -> Iterator[str]:
     """If one zone holds a majority of the etcd members, a failure of that zone loses the quorum."""
-    members = declared.members(plane)
+    members = declared.members(control_plane)
     zones = Counter(member.zone for member in members)
-    if declared.shape(plane).min_zones < 2:  # This scenario does not promise to survive a zone failure.
+    if declared.shape(control_plane).min_zones < 2:  # This scenario does not promise to survive a zone failure.
         return
     for zone, count in sorted(zones.items()):
-        if count > len(members) // 2 and declared.self_managed(plane):
+        if count > len(members) // 2 and declared.self_managed(control_plane):
             yield f"{zone} holds {count} of {len(members)} etcd members, a majority; move some to other zones."
 
 
@@ -73,14 +73,14 @@ def no_zone_holds_a_majority(plane: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Do not set kube-ha:masters or kube-ha:etcd.members. The critical scenario defaults to 3 and 5.",
 )
-def critical_has_five_machines(plane: Resource, config: Config) -> Iterator[str]:
+def critical_has_five_machines(control_plane: Resource, config: Config) -> Iterator[str]:
     """A critical control plane must survive two simultaneous failures, so it needs external etcd and five machines."""
-    if not (declared.self_managed(plane) and declared.scenario(plane) is Scenario.CRITICAL):
+    if not (declared.self_managed(control_plane) and declared.scenario(control_plane) is Scenario.CRITICAL):
         return
-    machines = {machine.name for machine in (*declared.masters(plane), *declared.members(plane))}
+    machines = {machine.name for machine in (*declared.masters(control_plane), *declared.members(control_plane))}
     if len(machines) < CRITICAL_MACHINES:
         yield f"{len(machines)} machines; a critical control plane needs {CRITICAL_MACHINES} or more."
-    if plane.properties.flag("externalEtcd") is not True:
+    if control_plane.properties.flag("externalEtcd") is not True:
         yield "etcd is stacked on the control plane nodes; a critical control plane needs dedicated etcd machines."
 
 
@@ -89,9 +89,9 @@ def critical_has_five_machines(plane: Resource, config: Config) -> Iterator[str]
     severity=Severity.MEDIUM,
     satisfy="Set kube-ha:etcd.electionMs to ten times kube-ha:etcd.heartbeatMs.",
 )
-def elections_outlast_heartbeats(plane: Resource, config: Config) -> Iterator[str]:
+def elections_outlast_heartbeats(control_plane: Resource, config: Config) -> Iterator[str]:
     """If the election timeout is only a few heartbeats, a late packet starts an election, which blocks writes."""
-    heartbeat, election = (plane.properties.number(f"etcd.{name}") for name in ("heartbeatMs", "electionMs"))
+    heartbeat, election = (control_plane.properties.number(f"etcd.{name}") for name in ("heartbeatMs", "electionMs"))
     if heartbeat and election and election < HEARTBEATS_PER_ELECTION * heartbeat:
         yield (
             f"electionMs {election:g} is less than {HEARTBEATS_PER_ELECTION} heartbeats of {heartbeat:g} ms;"

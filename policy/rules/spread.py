@@ -33,11 +33,11 @@ ZONES_SCHEMA: Final = {
     severity=Severity.CRITICAL,
     satisfy="List three or more zones in kube-ha:zones, or do not set it.",
 )
-def masters_span_zones(plane: Resource, config: Config) -> Iterator[str]:
+def masters_span_zones(control_plane: Resource, config: Config) -> Iterator[str]:
     """The API must survive a zone failure, so control plane nodes must span as many zones as the scenario requires."""
-    needed = declared.shape(plane).min_zones
-    zones = {master.zone for master in declared.masters(plane)}
-    if declared.self_managed(plane) and len(zones) < needed:
+    needed = declared.shape(control_plane).min_zones
+    zones = {master.zone for master in declared.masters(control_plane)}
+    if declared.self_managed(control_plane) and len(zones) < needed:
         names = ", ".join(sorted(zones)) or "none"
         yield f"control plane nodes are in {len(zones)} zone(s) ({names}); this scenario needs {needed}."
 
@@ -47,13 +47,13 @@ def masters_span_zones(plane: Resource, config: Config) -> Iterator[str]:
     severity=Severity.HIGH,
     satisfy="Set kube-ha:masters to at least the number of zones.",
 )
-def every_member_zone_has_a_master(plane: Resource, config: Config) -> Iterator[str]:
+def every_member_zone_has_a_master(control_plane: Resource, config: Config) -> Iterator[str]:
     """An API server prefers the etcd member in its own zone, so each zone with a member needs a control plane node."""
-    node_zones = {master.zone for master in declared.masters(plane)}
-    uncovered = sorted({member.zone for member in declared.members(plane)} - node_zones)
-    if len(node_zones) < declared.shape(plane).min_zones:
+    node_zones = {master.zone for master in declared.masters(control_plane)}
+    uncovered = sorted({member.zone for member in declared.members(control_plane)} - node_zones)
+    if len(node_zones) < declared.shape(control_plane).min_zones:
         return  # masters_span_zones reports this case.
-    if declared.self_managed(plane) and uncovered:
+    if declared.self_managed(control_plane) and uncovered:
         yield f"{', '.join(uncovered)}: has an etcd member but no control plane node; add a node to that zone."
 
 
@@ -62,10 +62,10 @@ def every_member_zone_has_a_master(plane: Resource, config: Config) -> Iterator[
     severity=Severity.CRITICAL,
     satisfy="Let kube_ha.control_plane.topology place the machines; do not move a group's subnet or slot by hand.",
 )
-def machines_stand_where_declared(plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
+def machines_stand_where_declared(control_plane: Resource, stack: Stack, config: Config) -> Iterator[str]:
     """The declared zones give no protection unless the program's machine groups really run in them."""
-    expected = set(plane.properties.texts("zones"))
-    actual = {zone for zones in machine_zones(plane, stack) for zone in zones}
+    expected = set(control_plane.properties.texts("zones"))
+    actual = {zone for zones in machine_zones(control_plane, stack) for zone in zones}
     if not actual:
         return
     if missing := sorted(expected - actual):
@@ -74,11 +74,11 @@ def machines_stand_where_declared(plane: Resource, stack: Stack, config: Config)
         yield f"machine groups run in {', '.join(unexpected)}, which is not among the declared zones."
 
 
-def machine_zones(plane: Resource, stack: Stack) -> Iterator[set[str]]:
-    for group in stack.inside(plane, LOCAL_GROUP):
+def machine_zones(control_plane: Resource, stack: Stack) -> Iterator[set[str]]:
+    for group in stack.inside(control_plane, LOCAL_GROUP):
         if group.properties.text("role") != "balancer":
             yield {slot.text("zone") for slot in group.properties.groups("slots")} - {""}
-    for group in stack.inside(plane, AWS_GROUP):
+    for group in stack.inside(control_plane, AWS_GROUP):
         yield subnet_zones(group, "vpcZoneIdentifiers", stack)
 
 
@@ -117,14 +117,14 @@ def eks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
 def declared_zones(cluster: Resource, stack: Stack) -> set[str]:
     """Return the zones declared by a cluster's control plane component, which verifies existing subnets' zones."""
     control_planes = (
-        control_plane for control_plane in stack.of(CONTROL_PLANE) if cluster in stack.inside(control_plane, EKS)
+        control_plane for control_plane in stack.of_type(CONTROL_PLANE) if cluster in stack.inside(control_plane, EKS)
     )
     return {zone for control_plane in control_planes for zone in control_plane.component.texts("zones")}
 
 
 def aks_zones(cluster: Resource, stack: Stack, needed: int) -> Iterator[str]:
     pools = list(cluster.properties.groups("agentPoolProfiles"))
-    pools += [pool.properties for pool in stack.about(cluster, "resourceName", AKS_POOL)]
+    pools += [pool.properties for pool in stack.referring_to(cluster, "resourceName", AKS_POOL)]
     for pool in pools:
         zones = set(pool.texts("availabilityZones"))
         if pool.text("mode") == "System" and len(zones) < needed:

@@ -15,7 +15,7 @@ VOLUMES: Final = (EBS, GCP_DISK, AZURE_DISK, LOCAL_VOLUME)
 
 TYPE_PATH: Final = {EBS: "type", GCP_DISK: "type", AZURE_DISK: "sku.name"}
 IOPS_PATH: Final = {EBS: "iops", GCP_DISK: "provisionedIops", AZURE_DISK: "diskIOPSReadWrite"}
-FAST: Final = {
+FAST_DISK_TYPES: Final = {
     EBS: ("gp3", "io1", "io2"),
     GCP_DISK: ("hyperdisk-balanced", "hyperdisk-extreme", "pd-ssd"),
     AZURE_DISK: ("Premium_LRS", "Premium_ZRS", "PremiumV2_LRS", "UltraSSD_LRS"),
@@ -31,7 +31,7 @@ def token(volume: Resource) -> str:
     return next(kind for kind in VOLUMES if volume.is_a(kind))
 
 
-def carries_member(volume: Resource) -> bool:
+def holds_etcd_data(volume: Resource) -> bool:
     """Return whether a volume holds etcd data: it belongs to a control plane, or its name or tags contain "etcd"."""
     return volume.in_control_plane or "etcd" in volume.label
 
@@ -51,13 +51,13 @@ def carries_member(volume: Resource) -> bool:
 )
 def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
     """etcd syncs every write to disk. A slow disk slows down the leader and causes elections."""
-    if not carries_member(volume):
+    if not holds_etcd_data(volume):
         return
     kind = token(volume)
     disk = volume.properties.text(TYPE_PATH[kind]).rsplit("/", 1)[-1]
     iops = volume.properties.number(IOPS_PATH[kind])
-    if disk not in FAST[kind]:
-        yield f"{TYPE_PATH[kind]} is {disk or 'not set'}; set one of {', '.join(FAST[kind])}."
+    if disk not in FAST_DISK_TYPES[kind]:
+        yield f"{TYPE_PATH[kind]} is {disk or 'not set'}; set one of {', '.join(FAST_DISK_TYPES[kind])}."
     elif iops is not None and iops < config["iops"]:
         yield f"{IOPS_PATH[kind]} is {iops:g}; set {config['iops']} or more."
 
@@ -70,7 +70,7 @@ def member_volumes_are_fast(volume: Resource, config: Config) -> Iterator[str]:
 def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[str]:
     """etcd rejects writes when its disk is full, and all members fill their disks at about the same time."""
     kind = token(volume)
-    size = volume.properties.number(SIZE_PATH[kind]) if carries_member(volume) else None
+    size = volume.properties.number(SIZE_PATH[kind]) if holds_etcd_data(volume) else None
     gib = size / 1024 if size is not None and kind == LOCAL_VOLUME else size
     if gib is not None and gib <= QUOTA_GIB:
         yield f"the volume has {gib:g} GiB for a quota of {QUOTA_GIB:g} GiB; make it larger than the quota."
@@ -83,5 +83,5 @@ def member_volumes_hold_the_quota(volume: Resource, config: Config) -> Iterator[
 )
 def member_volumes_are_protected(volume: Resource, config: Config) -> Iterator[str]:
     """A volume holds a member's identity and data. Replacing volumes by mistake can destroy all members."""
-    if carries_member(volume) and not volume.protect:
+    if holds_etcd_data(volume) and not volume.protect:
         yield "not protected; set protect."

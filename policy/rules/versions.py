@@ -21,19 +21,19 @@ from kube_ha.settings.stack import KUBERNETES_VERSIONS
     satisfy="Run `kube-ha upgrade`, or set kube-ha:allowEndOfLife. Local stacks are exempt.",
     levels=ALWAYS,
 )
-def kubernetes_gets_security_fixes(plane: Resource, config: Config) -> Iterator[str]:
+def kubernetes_gets_security_fixes(control_plane: Resource, config: Config) -> Iterator[str]:
     """A version that is past its end of life gets no fixes for new vulnerabilities."""
-    properties = plane.properties
+    properties = control_plane.properties
     if (
-        not declared.self_managed(plane)
+        not declared.self_managed(control_plane)
         or properties.text("cloud") == Cloud.LOCAL
         or properties.flag(end_of_life.ALLOWED)
     ):
         return
     if (version := properties.text(VERSION)) not in KUBERNETES_VERSIONS:
         yield f"has Kubernetes {version or '(no version)'}; set one of {', '.join(KUBERNETES_VERSIONS)}."
-    elif message := end_of_life.ended(version, end_of_life.today()):
-        yield f"has Kubernetes {message} {end_of_life.TO_STAY}"
+    elif message := end_of_life.end_of_life_message(version, end_of_life.today()):
+        yield f"has Kubernetes {message} {end_of_life.OVERRIDE_HINT}"
 
 
 @resource_rule(
@@ -42,9 +42,9 @@ def kubernetes_gets_security_fixes(plane: Resource, config: Config) -> Iterator[
     satisfy="Change versions with `kube-ha upgrade`, which updates the control plane and workers in order.",
     levels=ALWAYS,
 )
-def workers_keep_the_version_skew(plane: Resource, config: Config) -> Iterator[str]:
+def workers_keep_the_version_skew(control_plane: Resource, config: Config) -> Iterator[str]:
     """A kubelet must not be newer than an API server, or more than three minor versions older."""
-    servers, workers = versions = [plane.properties.text(key) for key in (VERSION, WORKERS)]
+    servers, workers = versions = [control_plane.properties.text(key) for key in (VERSION, WORKERS)]
     both_known = all(re.fullmatch(r"\d+\.\d+\.\d+", version) for version in versions)
     if both_known and not 0 <= minor(servers)[1] - minor(workers)[1] <= SKEW:
         yield f"workers run {workers}; use the API servers' version {servers}, or up to {SKEW} minor versions older."

@@ -27,14 +27,14 @@ def replicas(workload: Resource) -> int:
 def replicas_have_a_disruption_budget(workload: Resource, stack: Stack, config: Config) -> Iterator[str]:
     """Without a PodDisruptionBudget, draining two nodes may evict all replicas at once."""
     labels = workload.properties.group("spec.template.metadata.labels").values
-    budgets = [budget.properties for budget in stack.of(BUDGET) if same_namespace(budget, workload)]
+    budgets = [budget.properties for budget in stack.of_type(BUDGET) if same_namespace(budget, workload)]
     if replicas(workload) > 1 and not any(selects(budget, labels) for budget in budgets):
         yield f"{replicas(workload)} replicas and no PodDisruptionBudget that selects them; add one."
 
 
-def same_namespace(one: Resource, other: Resource) -> bool:
-    return (one.properties.text("metadata.namespace") or "default") == (
-        other.properties.text("metadata.namespace") or "default"
+def same_namespace(first: Resource, second: Resource) -> bool:
+    return (first.properties.text("metadata.namespace") or "default") == (
+        second.properties.text("metadata.namespace") or "default"
     )
 
 

@@ -15,7 +15,7 @@ def test_service_resumes_without_the_zone_of_the_leader_and_the_active_balancer(
         stack.injector.cut(zone, "silent")
         writer.await_service()
         stack.injector.heal()
-        stack.wait_whole()
+        stack.wait_for_redundancy()
     assert [stack.member_ids(name) for name in members] == [members] * 3
 
 
@@ -30,7 +30,7 @@ def test_service_resumes_without_a_killed_leader_which_rejoins_after_losing_its_
         stack.injector.wipe(lost)
         stack.injector.heal()
         await_row(stack, lost, 7)
-        stack.wait_whole()
+        stack.wait_for_redundancy()
         written = {f"/registry/configmaps/default/{name}" for name in writer.acknowledged[:]}
         assert written <= set(stack.etcdctl(lost, "get", "/registry/configmaps/", "--prefix", "--keys-only").split())
     assert {name for name, count in stack.incarnations().items() if count != boots[name]} == {lost}

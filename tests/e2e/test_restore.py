@@ -39,7 +39,7 @@ def test_a_restore_brings_all_masters_back_to_the_snapshot(stack: Stack) -> None
     assert "configmap/before" in stack.kubectl("get", "configmaps", "--output=name")
     assert "configmap/after" not in stack.kubectl("get", "configmaps", "--output=name")
     # It serves as soon as two of three do.
-    stack.wait_whole()
+    stack.wait_for_redundancy()
     for machine in members(stack):
         assert "-1-" in stack.injector.run(machine, "ls", ASIDE), "the data of before is kept"
     listed = {machine: stack.member_ids(machine) for machine in members(stack)}

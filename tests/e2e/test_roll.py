@@ -2,7 +2,7 @@
 
 import pytest
 
-from kube_ha.local.provider.rolling import is_old
+from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.toolchain.progress import heartbeat
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 
@@ -28,8 +28,8 @@ def test_a_changed_setting_replaces_one_control_plane_node_at_a_time(stack):
     stack.pulumi("config", "set", "--path", "kube-ha:etcd.electionMs", "1000")
     with writing(stack, pause=PAUSE_SECONDS), heartbeat(1, look):
         stack.up()
-        stack.wait_whole()
+        stack.wait_for_redundancy()
     assert away - {frozenset()} == {frozenset([name]) for name in members}
-    assert not any(is_old(view) for view in stack.machines().values())
+    assert not any(is_outdated(view) for view in stack.machines().values())
     assert {name: stack.incarnations()[name] - boots[name] for name in members} == dict.fromkeys(members, 1)
     assert stack.member_ids(stack.leader()) == members

@@ -20,7 +20,7 @@ from kube_ha.node.agent.base import reader
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
 from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from kube_ha.toolchain import cache
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.processes import eventually
@@ -97,7 +97,7 @@ def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
 
 def keys(folder: Path) -> None:
     """Certificates and the key of service accounts."""
-    issuer = authority(authority_secret("kubernetes"), "kubernetes-ca")
+    issuer = parse_ca(authority_secret("kubernetes"), "kubernetes-ca")
     (folder / "ca.crt").write_bytes(issuer.certificate)
     for name, request in {
         "api": Request("kube-apiserver", addresses=(HOST,), server=True),

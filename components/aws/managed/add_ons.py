@@ -7,7 +7,7 @@ from typing import Any, Final
 import pulumi
 from pulumi_aws import eks
 
-from kube_ha.components.aws.roles import POD_IDENTITY, role
+from kube_ha.components.aws.roles import POD_IDENTITY, create_role
 from kube_ha.control_plane import spreading
 
 BEFORE_NODES: Final = ("vpc-cni", "kube-proxy", "eks-pod-identity-agent", "eks-node-monitoring-agent")
@@ -21,16 +21,16 @@ COREDNS_LABELS: Final = {"k8s-app": "kube-dns"}
 
 
 @dataclass(frozen=True, kw_only=True)
-class Identified:
+class AddOnIdentity:
     service_account: str
     policy: str
 
 
-IDENTIFIED: Final[Mapping[str, Identified]] = {
-    "aws-ebs-csi-driver": Identified(
+ADD_ON_IDENTITIES: Final[Mapping[str, AddOnIdentity]] = {
+    "aws-ebs-csi-driver": AddOnIdentity(
         service_account="ebs-csi-controller-sa", policy="service-role/AmazonEBSCSIDriverPolicy"
     ),
-    "amazon-cloudwatch-observability": Identified(
+    "amazon-cloudwatch-observability": AddOnIdentity(
         service_account="cloudwatch-agent", policy="CloudWatchAgentServerPolicy"
     ),
 }
@@ -41,7 +41,7 @@ class AddOnsArgs:
     cluster_name: pulumi.Input[str]
     version: str | None
     """Kubernetes version. None leaves the add-on versions unchanged."""
-    asking: pulumi.InvokeOptions
+    invoke_options: pulumi.InvokeOptions
     partition: str
     zones: int
     container_insights: bool
@@ -55,51 +55,51 @@ class AddOns(pulumi.ComponentResource):
     def __init__(self, name: str, args: AddOnsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:AddOns", name, None, opts)
         self.name, self.args = name, args
-        self.before_nodes = [self.add_on(add_on) for add_on in BEFORE_NODES]
+        self.before_nodes = [self.create_add_on(add_on) for add_on in BEFORE_NODES]
         self.register_outputs({})
 
-    def after(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
+    def create_after_nodes(self, nodes: pulumi.Resource) -> list[pulumi.Resource]:
         """Create the add-ons that stay degraded until the cluster has nodes."""
         observability = ["amazon-cloudwatch-observability"] if self.args.container_insights else []
         add_ons: list[pulumi.Resource] = [
-            self.add_on("coredns", coredns(self.args.zones), needs=[nodes]),
-            self.add_on("metrics-server", needs=[nodes]),
+            self.create_add_on("coredns", coredns_config(self.args.zones), depends_on=[nodes]),
+            self.create_add_on("metrics-server", depends_on=[nodes]),
         ]
-        add_ons += [self.add_on(add_on, needs=[nodes]) for add_on in ("aws-ebs-csi-driver", *observability)]
+        add_ons += [self.create_add_on(add_on, depends_on=[nodes]) for add_on in ("aws-ebs-csi-driver", *observability)]
         return add_ons
 
-    def add_on(
-        self, add_on: str, configuration: Mapping[str, Any] | None = None, needs: Sequence[pulumi.Resource] = ()
+    def create_add_on(
+        self, add_on: str, configuration: Mapping[str, Any] | None = None, depends_on: Sequence[pulumi.Resource] = ()
     ) -> eks.Addon:
-        associations, attachments = self.identity(add_on)
+        associations, attachments = self.create_identity(add_on)
         return eks.Addon(
             f"{self.name}-{add_on}",
             cluster_name=self.args.cluster_name,
             addon_name=add_on,
-            addon_version=self.version(add_on),
+            addon_version=self.default_version(add_on),
             configuration_values=pulumi.Output.json_dumps(configuration) if configuration else None,
             pod_identity_associations=associations,
             resolve_conflicts_on_create="OVERWRITE",
             resolve_conflicts_on_update="OVERWRITE",
-            opts=pulumi.ResourceOptions(parent=self, depends_on=[*needs, *attachments]),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=[*depends_on, *attachments]),
         )
 
-    def version(self, add_on: str) -> pulumi.Output[str] | None:
+    def default_version(self, add_on: str) -> pulumi.Output[str] | None:
         """Return the add-on's default version for this Kubernetes version. EKS does not update add-ons itself."""
         if self.args.version is None:
             return None
         result = eks.get_addon_version_output(
-            addon_name=add_on, kubernetes_version=self.args.version, opts=self.args.asking
+            addon_name=add_on, kubernetes_version=self.args.version, opts=self.args.invoke_options
         )
         return result.version
 
-    def identity(
+    def create_identity(
         self, add_on: str
     ) -> tuple[Sequence[eks.AddonPodIdentityAssociationArgs] | None, Sequence[pulumi.Resource]]:
-        if add_on not in IDENTIFIED:
+        if add_on not in ADD_ON_IDENTITIES:
             return None, ()
-        identity = IDENTIFIED[add_on]
-        iam_role, attachments = role(
+        identity = ADD_ON_IDENTITIES[add_on]
+        iam_role, attachments = create_role(
             f"{self.name}-{add_on}",
             POD_IDENTITY,
             [identity.policy],
@@ -112,7 +112,7 @@ class AddOns(pulumi.ComponentResource):
         return [association], attachments
 
 
-def coredns(zones: int) -> dict[str, Any]:
+def coredns_config(zones: int) -> dict[str, Any]:
     """Return a CoreDNS configuration with one replica per zone, and at least two. All workloads depend on DNS."""
     return {
         "replicaCount": max(zones, 2),

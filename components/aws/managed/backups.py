@@ -9,7 +9,7 @@ import pulumi
 from pulumi_aws import backup
 
 from kube_ha.components.aws import policies
-from kube_ha.components.aws.roles import role
+from kube_ha.components.aws.roles import create_role
 from kube_ha.control_plane.scenarios import Tier
 
 SCHEDULES: Final = {timedelta(hours=1): "cron(0 * ? * * *)", timedelta(days=1): "cron(30 2 ? * * *)"}
@@ -50,8 +50,8 @@ class ClusterBackups(pulumi.ComponentResource):
         if args.locked:
             self.lock()
         plan = backup.Plan(name, rules=[self.rule(tier) for tier in args.tiers], opts=child)
-        iam_role, attachments = role(
-            f"{name}-backup", policies.assumed_by("backup.amazonaws.com"), POLICIES, args.partition, child
+        iam_role, attachments = create_role(
+            f"{name}-backup", policies.trust_policy("backup.amazonaws.com"), POLICIES, args.partition, child
         )
         backup.Selection(
             name,

@@ -10,8 +10,8 @@ from pulumi_aws import cloudwatch, ec2, eks, iam, vpc
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.entries import with_aliases
-from kube_ha.components.aws.managed.levers import Levers
-from kube_ha.components.aws.roles import role
+from kube_ha.components.aws.managed.availability_settings import AvailabilitySettings
+from kube_ha.components.aws.roles import create_role
 from kube_ha.settings.stack import SettingsError
 
 LOGS: Final = ("api", "audit", "authenticator", "controllerManager", "scheduler")
@@ -35,7 +35,7 @@ class ClusterArgs:
     version: str | None
     """Kubernetes version. None selects the EKS default."""
     tier: str
-    levers: Levers
+    availability: AvailabilitySettings
     key_arn: pulumi.Input[str]
     public: bool
     client_cidrs: Sequence[str]
@@ -50,19 +50,19 @@ class Cluster(pulumi.ComponentResource):
     cluster_name: pulumi.Output[str]
     arn: pulumi.Output[str]
     endpoint: pulumi.Output[str]
-    authority: pulumi.Output[str]
+    ca_certificate: pulumi.Output[str]
     """Base64-encoded CA certificate."""
     issuer: pulumi.Output[dict[str, str]]
     """OIDC issuer URL and cluster name. EKS Pod Identity needs only the name, and no IAM OIDC provider."""
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        policy = use_key(policies.NotYet())
-        super().__init__("kube-ha:aws:Cluster", name, {"policy": policies.outline(policy)}, opts)
+        policy = key_access_policy(policies.UnknownArn())
+        super().__init__("kube-ha:aws:Cluster", name, {"policy": policies.to_preview_json(policy)}, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        iam_role, attachments = role(
+        iam_role, attachments = create_role(
             f"{name}-cluster",
-            policies.assumed_by("eks.amazonaws.com"),
+            policies.trust_policy("eks.amazonaws.com"),
             ["AmazonEKSClusterPolicy"],
             args.partition,
             self.child,
@@ -70,33 +70,33 @@ class Cluster(pulumi.ComponentResource):
         key_policy = iam.RolePolicy(
             f"{name}-cluster",
             role=iam_role.id,
-            policy=pulumi.Output.json_dumps(use_key(args.key_arn)),
+            policy=pulumi.Output.json_dumps(key_access_policy(args.key_arn)),
             opts=pulumi.ResourceOptions(parent=iam_role),
         )
         # If EKS created the log group, it would keep logs forever and would not use the stack's KMS key.
         logs = cloudwatch.LogGroup(
             f"{name}-control-plane",
             name=f"/aws/eks/{name}/cluster",
-            retention_in_days=args.levers.log_days,
+            retention_in_days=args.availability.log_days,
             kms_key_id=args.key_arn,
             opts=self.child,
         )
-        self.endpoint_security_group = self.clients()
-        self.resource = cluster = self.cluster(
+        self.endpoint_security_group = self.create_endpoint_security_group()
+        self.resource = cluster = self.create_cluster(
             iam_role.arn, self.endpoint_security_group, [*attachments, key_policy, logs]
         )
         self.cluster_name, self.arn, self.endpoint = cluster.name, cluster.arn, cluster.endpoint
-        self.authority = cluster.certificate_authority.apply(lambda ca: str(ca.data))
+        self.ca_certificate = cluster.certificate_authority.apply(lambda ca: str(ca.data))
         url = cluster.identities[0].oidcs[0].issuer
         self.issuer = pulumi.Output.all(url=url, clusterName=cluster.name)
         for principal, alias in with_aliases(f"{name}-administrator", args.administrators):
-            self.administrator(principal, alias, cluster)
+            self.add_administrator(principal, alias, cluster)
         self.register_outputs({"clusterName": self.cluster_name, "endpoint": self.endpoint})
 
-    def cluster(
-        self, role_arn: pulumi.Input[str], group: pulumi.Input[str], needs: list[pulumi.Resource]
+    def create_cluster(
+        self, role_arn: pulumi.Input[str], group: pulumi.Input[str], depends_on: list[pulumi.Resource]
     ) -> eks.Cluster:
-        args, availability = self.args, self.args.levers
+        args, availability = self.args, self.args.availability
         return eks.Cluster(
             self.name,
             name=self.name,
@@ -124,10 +124,10 @@ class Cluster(pulumi.ComponentResource):
             upgrade_policy=eks.ClusterUpgradePolicyArgs(support_type=availability.support),
             zonal_shift_config=eks.ClusterZonalShiftConfigArgs(enabled=availability.zonal_shift),
             deletion_protection=availability.deletion_protection,
-            opts=pulumi.ResourceOptions(parent=self, depends_on=needs, protect=availability.deletion_protection),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=depends_on, protect=availability.deletion_protection),
         )
 
-    def clients(self) -> pulumi.Output[str]:
+    def create_endpoint_security_group(self) -> pulumi.Output[str]:
         args = self.args
         group = ec2.SecurityGroup(
             f"{self.name}-endpoint",
@@ -149,7 +149,7 @@ class Cluster(pulumi.ComponentResource):
             )
         return group.id
 
-    def administrator(self, principal: str, alias: pulumi.Alias, cluster: eks.Cluster) -> None:
+    def add_administrator(self, principal: str, alias: pulumi.Alias, cluster: eks.Cluster) -> None:
         # Drop the ARN's prefix, because `::` separates the parts of a Pulumi URN.
         name = f"{self.name}-administrator-{principal.partition('::')[2]}"
         entry = eks.AccessEntry(
@@ -169,9 +169,9 @@ class Cluster(pulumi.ComponentResource):
         )
 
 
-def check_administrators(given: Sequence[str]) -> None:
+def check_administrators(principals: Sequence[str]) -> None:
     """Raise `SettingsError` unless each administrator is the ARN of an IAM role or user."""
-    for principal in given:
+    for principal in principals:
         if not PRINCIPAL.fullmatch(principal):
             raise SettingsError(
                 f"kube-ha:administrators: invalid value {principal!r}. EKS expects the ARN of an IAM role or"
@@ -179,7 +179,7 @@ def check_administrators(given: Sequence[str]) -> None:
             )
 
 
-def use_key(key_arn: policies.Text) -> dict[str, object]:
+def key_access_policy(key_arn: policies.Text) -> dict[str, object]:
     """Return the policy that lets EKS use the KMS key that encrypts Secrets."""
     return policies.document(
         policies.allow(["kms:Decrypt", "kms:DescribeKey", "kms:Encrypt", "kms:ListGrants"], key_arn)

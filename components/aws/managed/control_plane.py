@@ -11,22 +11,22 @@ from kube_ha.components.aws import addresses, endpoints, machine_types, needs
 from kube_ha.components.aws.foundation import ControlPlaneOnAws
 from kube_ha.components.aws.managed import existing_network
 from kube_ha.components.aws.managed.add_ons import AddOns, AddOnsArgs
+from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.aws.managed.backups import ClusterBackups, ClusterBackupsArgs
 from kube_ha.components.aws.managed.cluster import Cluster, ClusterArgs, check_administrators
 from kube_ha.components.aws.managed.dns_failover import DnsFailover, DnsFailoverArgs
-from kube_ha.components.aws.managed.levers import LEVERS
 from kube_ha.components.aws.managed.monitoring import ClusterMonitoring, ClusterMonitoringArgs
 from kube_ha.components.aws.managed.node_group import NodeGroup, NodeGroupArgs
-from kube_ha.components.aws.managed.worker_pool import WorkerPool, WorkerPoolArgs, groups
+from kube_ha.components.aws.managed.worker_pool import WorkerPool, WorkerPoolArgs, deployed_groups
 from kube_ha.components.aws.network import Network, NetworkArgs
-from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.control_plane import kubeconfig
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools
 
-ENDING_PRACTICE: Final = "unschedulable"
+PRACTICE_OUTCOME_ALARM: Final = "unschedulable"
 """Alarm that stops a zonal shift practice run. The CloudFormation schema allows only one."""
-PREVENTING_PRACTICE: Final = "nodes"
+PRACTICE_BLOCKING_ALARM: Final = "nodes"
 """Alarm that prevents a zonal shift practice run from starting."""
 
 
@@ -35,21 +35,21 @@ class ControlPlane(ControlPlaneOnAws):
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
-        self.plane = PLANES[self.settings.cloud][self.topology.scenario]
-        self.levers = LEVERS[self.topology.scenario]
-        self.machine_type, self.worker_types = self.checked()
+        self.plane = MANAGED_PLANS[self.settings.cloud][self.topology.scenario]
+        self.availability = AVAILABILITY_SETTINGS[self.topology.scenario]
+        self.machine_type, self.worker_types = self.validate_and_select_types()
 
-        self.make_network()
-        self.make_cluster()
-        self.make_workers()
-        self.store = self.backups_of_cluster()
-        self.observe()
+        self.create_network()
+        self.create_cluster()
+        self.create_workers()
+        self.store = self.create_backups()
+        self.create_monitoring()
 
         # Resolve the endpoint and the kubeconfig only after the cluster has nodes and working DNS.
         dependencies = [self.cluster.endpoint, *[resource.urn for resource in self.ready]]
         self.endpoint = pulumi.Output.all(*dependencies).apply(lambda values: str(values[0]))
-        values = pulumi.Output.all(self.endpoint, self.cluster.authority, self.said)
-        rendered = values.apply(lambda values: by_aws_cli(self.name, self.settings.region, *values))
+        values = pulumi.Output.all(self.endpoint, self.cluster.ca_certificate, self.provider_arguments)
+        rendered = values.apply(lambda values: aws_cli_kubeconfig(self.name, self.settings.region, *values))
         self.kubeconfig = pulumi.Output.secret(rendered)
         self.backups = self.store.vault_arn
         self.issuer = self.cluster.issuer
@@ -59,8 +59,8 @@ class ControlPlane(ControlPlaneOnAws):
         return {
             "cluster_name": self.cluster.cluster_name,
             "cluster_arn": self.cluster.arn,
-            "vpc_id": self.place.vpc_id,
-            "private_subnet_ids": dict(self.place.subnets),
+            "vpc_id": self.cluster_network.vpc_id,
+            "private_subnet_ids": dict(self.cluster_network.subnets),
             "control_plane_security_group_id": self.cluster.endpoint_security_group,
             "worker_security_group_id": self.cluster.resource.vpc_config.cluster_security_group_id,
             "worker_role_arn": self.nodes.role_arn,
@@ -69,27 +69,32 @@ class ControlPlane(ControlPlaneOnAws):
             "alarm_topic_arn": self.topic_arn,
         }
 
-    def checked(self) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
+    def validate_and_select_types(
+        self,
+    ) -> tuple[machine_types.MachineType, Sequence[Sequence[machine_types.MachineType]]]:
         """Validate the settings against AWS. Return the instance types of the nodes and of each worker group."""
         self.pools = tuple(node_pools(self.settings))
         network_settings = self.settings.network.existing
         self.existing = network_settings and self.look_up_network(
-            partial(existing_network.look, self.settings, network_settings, self.asking),
-            partial(existing_network.assumed, self.settings, network_settings),
+            partial(existing_network.look_up, self.settings, network_settings, self.invoke_options),
+            partial(existing_network.placeholder, self.settings, network_settings),
         )
-        with checking(self.name):
+        with report_settings_errors(self.name):
             check_administrators(self.settings.administrators)
-            types = needs.types(self.settings)[needs.NODES]
-            nodes = machine_types.of_nodes(types, self.topology.zones, self.asking)
-            return nodes, [machine_types.of_pool(pool, self.levers.node_types, self.asking) for pool in self.pools]
+            types = needs.candidate_types(self.settings)[needs.NODE_TYPE_SETTING]
+            nodes = machine_types.type_for_eks_nodes(types, self.topology.zones, self.invoke_options)
+            return nodes, [
+                machine_types.types_for_node_pool(pool, self.availability.node_types, self.invoke_options)
+                for pool in self.pools
+            ]
 
-    def make_network(self) -> None:
+    def create_network(self) -> None:
         """Create the KMS key, which also encrypts flow logs, and the VPC unless the stack uses an existing one."""
-        self.key = self.make_key()
-        self.way_out: Sequence[pulumi.Resource] = ()
+        self.key = self.create_key()
+        self.egress: Sequence[pulumi.Resource] = ()
         """Resources that nodes need to reach the registry and the API. Empty for an existing network."""
         if self.existing:
-            self.place = self.existing
+            self.cluster_network = self.existing
             return
         cidr = self.settings.network.cidr
         network = Network(
@@ -98,29 +103,31 @@ class ControlPlane(ControlPlaneOnAws):
                 region=self.settings.region,
                 cidr=str(cidr),
                 zones=addresses.plan(cidr, self.topology).zones,
-                frugal=not self.levers.private_endpoints,
+                single_nat_gateway=not self.availability.private_endpoints,
                 has_members=False,
-                endpoints=endpoints.EKS if self.levers.private_endpoints else (),
+                endpoints=endpoints.EKS if self.availability.private_endpoints else (),
                 key_arn=self.key.arn,
             ),
             opts=self.child,
         )
-        self.way_out = [network]
-        self.place = existing_network.Place(vpc_id=network.vpc_id, cidr=str(cidr), subnets=network.private_subnets)
+        self.egress = [network]
+        self.cluster_network = existing_network.ClusterNetwork(
+            vpc_id=network.vpc_id, cidr=str(cidr), subnets=network.private_subnets
+        )
 
-    def make_cluster(self) -> None:
-        settings, subnets = self.settings, self.place.subnets
+    def create_cluster(self) -> None:
+        settings, subnets = self.settings, self.cluster_network.subnets
         self.cluster = Cluster(
             self.name,
             ClusterArgs(
                 partition=self.partition,
-                vpc_id=self.place.vpc_id,
-                network_cidr=self.place.cidr,
+                vpc_id=self.cluster_network.vpc_id,
+                network_cidr=self.cluster_network.cidr,
                 subnets=subnets,
                 service_cidr=str(settings.network.service_cidr),
                 version=settings.managed_version,
                 tier=self.plane.tier,
-                levers=self.levers,
+                availability=self.availability,
                 key_arn=self.key.arn,
                 public=settings.load_balancer.public,
                 client_cidrs=[str(cidr) for cidr in settings.load_balancer.cidrs],
@@ -133,14 +140,14 @@ class ControlPlane(ControlPlaneOnAws):
             AddOnsArgs(
                 cluster_name=self.cluster.cluster_name,
                 version=settings.managed_version,
-                asking=self.asking,
+                invoke_options=self.invoke_options,
                 partition=self.partition,
                 zones=len(self.topology.zones),
-                container_insights=self.levers.container_insights,
+                container_insights=self.availability.container_insights,
             ),
             opts=self.child,
         )
-        prerequisites = [*self.way_out, *add_ons.before_nodes]
+        prerequisites = [*self.egress, *add_ons.before_nodes]
         self.nodes = NodeGroup(
             f"{self.name}-nodes",
             NodeGroupArgs(
@@ -152,18 +159,18 @@ class ControlPlane(ControlPlaneOnAws):
                 per_zone=settings.nodes.per_zone,
                 machine_type=self.machine_type.name,
                 architecture=self.machine_type.architecture,
-                type_stays=self.settings.nodes.type is None,
+                keep_deployed_type=self.settings.nodes.type is None,
                 key_arn=self.key.arn,
-                needs=prerequisites,
+                depends_on=prerequisites,
             ),
             opts=self.child,
         )
-        self.before_workers = [*prerequisites, *self.nodes.attached]
-        self.ready = [self.nodes.made, *add_ons.after(self.nodes.made)]
+        self.before_workers = [*prerequisites, *self.nodes.policy_attachments]
+        self.ready = [self.nodes.resource, *add_ons.create_after_nodes(self.nodes.resource)]
 
-    def make_workers(self) -> None:
-        scaled = any(pool.scaled for pool in self.pools)
-        existing_groups = tuple(groups(self.name, self.asking)) if scaled else ()
+    def create_workers(self) -> None:
+        scaled = any(pool.autoscaled for pool in self.pools)
+        existing_groups = tuple(deployed_groups(self.name, self.invoke_options)) if scaled else ()
         for pool, types in zip(self.pools, self.worker_types, strict=True):
             WorkerPool(
                 f"{self.name}-workers-{pool.group}",
@@ -173,31 +180,31 @@ class ControlPlane(ControlPlaneOnAws):
                     version=self.settings.managed_version,
                     pool=pool,
                     types=types,
-                    standing=existing_groups,
-                    subnets=self.place.subnets,
+                    deployed=existing_groups,
+                    subnets=self.cluster_network.subnets,
                     role_arn=self.nodes.role_arn,
                     key_arn=self.key.arn,
                     tags=self.settings.tags,
-                    needs=self.before_workers,
+                    depends_on=self.before_workers,
                 ),
                 opts=self.child,
             )
 
-    def backups_of_cluster(self) -> ClusterBackups:
+    def create_backups(self) -> ClusterBackups:
         return ClusterBackups(
             self.name,
             ClusterBackupsArgs(
                 partition=self.partition,
                 cluster_arn=self.cluster.arn,
                 key_arn=self.key.arn,
-                tiers=self.levers.backups,
-                locked=self.levers.backups_locked,
-                outlives_the_stack=not self.frugal,
+                tiers=self.availability.backups,
+                locked=self.availability.backups_locked,
+                outlives_the_stack=not self.is_development,
             ),
             opts=self.child,
         )
 
-    def observe(self) -> None:
+    def create_monitoring(self) -> None:
         monitoring = ClusterMonitoring(
             self.name,
             ClusterMonitoringArgs(
@@ -205,17 +212,17 @@ class ControlPlane(ControlPlaneOnAws):
                 scenario=self.topology.scenario,
                 cluster_name=self.cluster.cluster_name,
                 nodes=self.nodes.count + sum(pool.expected for pool in self.pools),
-                container_insights=self.levers.container_insights,
+                container_insights=self.availability.container_insights,
                 vault_name=self.store.vault_name,
-                first_backup_tier=self.levers.backups[0],
+                first_backup_tier=self.availability.backups[0],
                 key_arn=self.key.arn,
                 emails=self.settings.monitoring.emails,
             ),
             opts=self.child,
         )
         self.topic_arn = monitoring.topic_arn
-        if self.levers.zonal_shift:
-            self.practise_zonal_shifts(monitoring)
+        if self.availability.zonal_shift:
+            self.enable_zonal_autoshift(monitoring)
         failover = self.settings.dns.failover
         if failover:
             DnsFailover(
@@ -224,7 +231,7 @@ class ControlPlane(ControlPlaneOnAws):
                 opts=self.child,
             )
 
-    def practise_zonal_shifts(self, monitoring: ClusterMonitoring) -> None:
+    def enable_zonal_autoshift(self, monitoring: ClusterMonitoring) -> None:
         """Let AWS shift traffic away from an impaired zone, with a weekly practice run."""
         alarms = monitoring.alarm_arns
         arczonalshift.ZonalAutoshiftConfiguration(
@@ -233,25 +240,27 @@ class ControlPlane(ControlPlaneOnAws):
             zonal_autoshift_status="ENABLED",
             outcome_alarms=[
                 arczonalshift.ZonalAutoshiftConfigurationOutcomeAlarmArgs(
-                    type="CLOUDWATCH", alarm_identifier=alarms[ENDING_PRACTICE]
+                    type="CLOUDWATCH", alarm_identifier=alarms[PRACTICE_OUTCOME_ALARM]
                 )
             ],
             blocking_alarms=[
                 arczonalshift.ZonalAutoshiftConfigurationBlockingAlarmArgs(
-                    type="CLOUDWATCH", alarm_identifier=alarms[PREVENTING_PRACTICE]
+                    type="CLOUDWATCH", alarm_identifier=alarms[PRACTICE_BLOCKING_ALARM]
                 )
             ],
             opts=self.child,
         )
 
 
-def by_aws_cli(cluster: str, region: str, endpoint: str, authority: str, said: Mapping[str, Any]) -> str:
+def aws_cli_kubeconfig(
+    cluster: str, region: str, endpoint: str, ca_certificate: str, provider_config: Mapping[str, Any]
+) -> str:
     """Return a kubeconfig that authenticates as the cluster's creator through the AWS CLI.
 
     The kubeconfig uses the profile and the last assumed role of the provider configuration. Without them, the AWS CLI
     uses its default credentials.
     """
-    roles = [role["roleArn"] for role in said.get("assume_roles", ())][-1:]
+    roles = [role["roleArn"] for role in provider_config.get("assume_roles", ())][-1:]
     token = {
         "apiVersion": "client.authentication.k8s.io/v1",
         "command": "aws",
@@ -259,7 +268,7 @@ def by_aws_cli(cluster: str, region: str, endpoint: str, authority: str, said: M
             *("eks", "get-token", "--cluster-name", cluster, "--region", region, "--output", "json"),
             *(word for role in roles for word in ("--role-arn", role)),
         ],
-        "env": [{"name": "AWS_PROFILE", "value": said["profile"]}] if "profile" in said else None,
+        "env": [{"name": "AWS_PROFILE", "value": provider_config["profile"]}] if "profile" in provider_config else None,
         "interactiveMode": "IfAvailable",
     }
-    return kubeconfig.render(cluster, endpoint, authority, {"exec": token})
+    return kubeconfig.render(cluster, endpoint, ca_certificate, {"exec": token})

@@ -10,7 +10,7 @@ from typing import Final
 import pulumi
 from pulumi_aws import route53
 
-from kube_ha.components.aws.alarms import MINUTE, Alarm, make
+from kube_ha.components.aws.alarms import MINUTE, Alarm, create_alarm
 from kube_ha.settings.managed import FailoverSettings, WatchedTargets
 
 TTL_SECONDS: Final = 30
@@ -48,7 +48,11 @@ class DnsFailover(pulumi.ComponentResource):
         super().__init__("kube-ha:aws:DnsFailover", name, declared, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        check = self.watch(settings.watched) if settings.watched else self.ask(str(settings.health_path))
+        check = (
+            self.create_alarm_check(settings.watched)
+            if settings.watched
+            else self.create_https_check(str(settings.health_path))
+        )
         route53.Record(
             f"{name}-failover",
             zone_id=settings.zone_id,
@@ -63,7 +67,7 @@ class DnsFailover(pulumi.ComponentResource):
         )
         self.register_outputs({"failoverSeconds": failover_seconds(settings)})
 
-    def ask(self, path: str) -> route53.HealthCheck:
+    def create_https_check(self, path: str) -> route53.HealthCheck:
         """Create a health check that Route 53 runs from the internet."""
         return route53.HealthCheck(
             f"{self.name}-failover",
@@ -78,10 +82,12 @@ class DnsFailover(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def watch(self, targets: WatchedTargets) -> route53.HealthCheck:
+    def create_alarm_check(self, targets: WatchedTargets) -> route53.HealthCheck:
         """Create a health check that follows a CloudWatch alarm, for a target without a public address."""
         dimensions = {"LoadBalancer": targets.load_balancer, "TargetGroup": targets.target_group}
-        alarm = make(f"{self.name}-failover", without_targets(dimensions), self.args.topic_arn, self.child)
+        alarm = create_alarm(
+            f"{self.name}-failover", no_healthy_targets_alarm(dimensions), self.args.topic_arn, self.child
+        )
         return route53.HealthCheck(
             f"{self.name}-failover",
             type="CLOUDWATCH_METRIC",
@@ -93,7 +99,7 @@ class DnsFailover(pulumi.ComponentResource):
         )
 
 
-def without_targets(dimensions: dict[str, str]) -> Alarm:
+def no_healthy_targets_alarm(dimensions: dict[str, str]) -> Alarm:
     return Alarm(
         namespace="AWS/NetworkELB",
         metric="HealthyHostCount",
@@ -102,5 +108,5 @@ def without_targets(dimensions: dict[str, str]) -> Alarm:
         comparison="LessThanThreshold",
         threshold=1,
         minutes=ALARM_MINUTES,
-        says="the workloads' load balancer has no healthy target: their name moves to the other cluster",
+        description="the workloads' load balancer has no healthy target: their name moves to the other cluster",
     )

@@ -20,7 +20,7 @@ more.
 
 
 @dataclass(frozen=True, kw_only=True)
-class Place:
+class ClusterNetwork:
     vpc_id: pulumi.Input[str]
     cidr: str
     """CIDR range of the whole VPC."""
@@ -28,17 +28,19 @@ class Place:
     """Zone → private subnet ID."""
 
 
-def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.InvokeOptions) -> Place:
+def look_up(
+    settings: Settings, network_settings: ExistingNetworkSettings, opts: pulumi.InvokeOptions
+) -> ClusterNetwork:
     """Look up and validate the existing network.
 
     Raises:
         SettingsError: A subnet is in the wrong zone or VPC or has too few free addresses, or the Service CIDR overlaps
             the VPC.
     """
-    vpc = existing_network.range_of(named, {"serviceCidr": settings.network.service_cidr}, opts)
+    vpc = existing_network.vpc_range(network_settings, {"serviceCidr": settings.network.service_cidr}, opts)
     subnets = {}
     for zone in settings.used_zones:
-        setting, subnet = existing_network.described(zone, named, opts)
+        setting, subnet = existing_network.describe_subnet(zone, network_settings, opts)
         if subnet.available_ip_address_count < FREE_ADDRESSES:
             free = f"{subnet.id} has {subnet.available_ip_address_count} free addresses"
             raise SettingsError(
@@ -46,10 +48,10 @@ def look(settings: Settings, named: ExistingNetworkSettings, opts: pulumi.Invoke
                 " subnet with more free addresses."
             )
         subnets[zone] = pulumi.Output.from_input(subnet.id)
-    return Place(vpc_id=named.vpc, cidr=str(vpc), subnets=subnets)
+    return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(vpc), subnets=subnets)
 
 
-def assumed(settings: Settings, named: ExistingNetworkSettings) -> Place:
+def placeholder(settings: Settings, network_settings: ExistingNetworkSettings) -> ClusterNetwork:
     """Return a placeholder network for a preview that cannot look up the real network."""
-    subnets = {zone: pulumi.Output.from_input(named.private_subnets[zone]) for zone in settings.used_zones}
-    return Place(vpc_id=named.vpc, cidr=str(ASSUMED_RANGE), subnets=subnets)
+    subnets = {zone: pulumi.Output.from_input(network_settings.private_subnets[zone]) for zone in settings.used_zones}
+    return ClusterNetwork(vpc_id=network_settings.vpc, cidr=str(ASSUMED_RANGE), subnets=subnets)

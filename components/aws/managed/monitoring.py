@@ -6,7 +6,16 @@ from typing import Any, Final
 
 import pulumi
 
-from kube_ha.components.aws.alarms import MINUTE, Alarm, Excess, Share, dashboard, make, make_share, topic
+from kube_ha.components.aws.alarms import (
+    MINUTE,
+    Alarm,
+    NonZeroAlarm,
+    RatioAlarm,
+    create_alarm,
+    create_dashboard,
+    create_ratio_alarm,
+    create_topic,
+)
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario, Tier
 from kube_ha.monitoring import objectives
@@ -23,7 +32,7 @@ The EKS best practices guide gives a limit of 8 GB, above which the cluster reje
 more.
 """
 
-LONGEST_SECONDS: Final = 24 * 3600
+MAX_ALARM_PERIOD_SECONDS: Final = 24 * 3600
 """Longest period of the backup alarm. A new cluster has no backups for the period that the alarm evaluates."""
 
 
@@ -51,24 +60,32 @@ class ClusterMonitoring(pulumi.ComponentResource):
         super().__init__("kube-ha:aws:ClusterMonitoring", name, None, opts)
         self.name, self.args = name, args
         child = pulumi.ResourceOptions(parent=self)
-        self.topic_arn = topic(name, args.key_arn, args.emails, child).arn
-        shares = burning({"ClusterName": args.cluster_name}, objectives.of_managed(Cloud.AWS, args.scenario))
+        self.topic_arn = create_topic(name, args.key_arn, args.emails, child).arn
+        shares = burn_rate_alarms(
+            {"ClusterName": args.cluster_name}, objectives.managed_objective(Cloud.AWS, args.scenario)
+        )
         self.alarm_arns = {
-            **{suffix: make(f"{name}-{suffix}", alarm, self.topic_arn, child).arn for suffix, alarm in self.alarms()},
-            **{suffix: make_share(f"{name}-{suffix}", share, self.topic_arn, child).arn for suffix, share in shares},
+            **{
+                suffix: create_alarm(f"{name}-{suffix}", alarm, self.topic_arn, child).arn
+                for suffix, alarm in self.alarms()
+            },
+            **{
+                suffix: create_ratio_alarm(f"{name}-{suffix}", share, self.topic_arn, child).arn
+                for suffix, share in shares
+            },
         }
-        dashboard(name, args.region, self.graphs(), child)
+        create_dashboard(name, args.region, self.graphs(), child)
         self.register_outputs({"topicArn": self.topic_arn})
 
     def alarms(self) -> Iterator[tuple[str, Alarm]]:
         cluster = {"ClusterName": self.args.cluster_name}
-        yield "silent", silent(cluster)
-        yield "storage", nearly_full(cluster)
-        yield "unschedulable", unschedulable(cluster)
+        yield "silent", no_requests_alarm(cluster)
+        yield "storage", etcd_size_alarm(cluster)
+        yield "unschedulable", unschedulable_pods_alarm(cluster)
         if self.args.container_insights:
-            yield "nodes", short_of_nodes(cluster, self.args.nodes)
-        if 2 * self.args.first_backup_tier.every.total_seconds() <= LONGEST_SECONDS:
-            yield "backup", no_backup(self.args.vault_name, self.args.first_backup_tier)
+            yield "nodes", node_count_alarm(cluster, self.args.nodes)
+        if 2 * self.args.first_backup_tier.every.total_seconds() <= MAX_ALARM_PERIOD_SECONDS:
+            yield "backup", missing_backup_alarm(self.args.vault_name, self.args.first_backup_tier)
 
     def graphs(self) -> dict[str, list[list[Any]]]:
         def cluster_metrics(namespace: str, *metrics: str) -> list[list[Any]]:
@@ -84,7 +101,7 @@ class ClusterMonitoring(pulumi.ComponentResource):
         return graphs
 
 
-def silent(cluster: dict[str, Any]) -> Alarm:
+def no_requests_alarm(cluster: dict[str, Any]) -> Alarm:
     """Return an alarm for an API that receives no requests.
 
     Kubelets send requests constantly, so no requests means that the API is unreachable or that EKS publishes no
@@ -98,50 +115,51 @@ def silent(cluster: dict[str, Any]) -> Alarm:
         comparison="LessThanThreshold",
         threshold=1,
         minutes=3,
-        says="the API of the cluster takes no requests",
+        description="the API of the cluster takes no requests",
     )
 
 
-def burning(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, Share]]:
+def burn_rate_alarms(cluster: dict[str, Any], objective: float) -> Iterator[tuple[str, RatioAlarm]]:
     """Yield the SLO burn rate alarms. EKS counts failed requests, including watches, but not slow requests."""
     for burn in objectives.BURNS:
         yield (
             "errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
-            Share(
+            RatioAlarm(
                 namespace=EKS,
                 part="apiserver_request_total_5XX",
                 whole="apiserver_request_total",
                 dimensions=cluster,
-                above=burn.allowed(objective),
+                above=burn.threshold(objective),
                 seconds=objectives.seconds(burn.long),
-                says=objectives.says(burn, objective, fault=objectives.FAILED),
+                description=objectives.alert_summary(burn, objective, fault=objectives.FAILED),
             ),
         )
 
 
-def nearly_full(cluster: dict[str, Any]) -> Alarm:
-    return Excess(
+def etcd_size_alarm(cluster: dict[str, Any]) -> Alarm:
+    return NonZeroAlarm(
         namespace=EKS,
         metric="apiserver_storage_size_bytes",
         dimensions=cluster,
         threshold=STORAGE_BYTES,
         minutes=5,
-        says=f"the cluster's objects take {STORAGE_BYTES // 1024**3} GiB or more: at its limit it takes no writes",
+        description=f"the cluster's objects take {STORAGE_BYTES // 1024**3} GiB or more: at its limit it"
+        " takes no writes",
     )
 
 
-def unschedulable(cluster: dict[str, Any]) -> Alarm:
+def unschedulable_pods_alarm(cluster: dict[str, Any]) -> Alarm:
     """Return an alarm for unschedulable pods: too few nodes, or a zone outage without spare capacity."""
-    return Excess(
+    return NonZeroAlarm(
         namespace=EKS,
         metric="scheduler_pending_pods_UNSCHEDULABLE",
         dimensions=cluster,
         minutes=10,
-        says="pods find no node for ten minutes",
+        description="pods find no node for ten minutes",
     )
 
 
-def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
+def node_count_alarm(cluster: dict[str, Any], nodes: int) -> Alarm:
     return Alarm(
         namespace=INSIGHTS,
         metric="cluster_node_count",
@@ -150,11 +168,11 @@ def short_of_nodes(cluster: dict[str, Any], nodes: int) -> Alarm:
         comparison="LessThanThreshold",
         threshold=nodes,
         minutes=10,
-        says=f"fewer than {nodes} nodes for ten minutes: EKS does not replace what is gone",
+        description=f"fewer than {nodes} nodes for ten minutes: EKS does not replace what is gone",
     )
 
 
-def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
+def missing_backup_alarm(vault: pulumi.Input[str], tier: Tier) -> Alarm:
     """Return an alarm that fires when no backup completes within two backup intervals."""
     period = 2 * int(tier.every.total_seconds())
     return Alarm(
@@ -166,5 +184,6 @@ def no_backup(vault: pulumi.Input[str], tier: Tier) -> Alarm:
         threshold=1,
         minutes=period // MINUTE,
         period=period,
-        says=f"no backup of the cluster for {period // MINUTE} minutes: a restore would lose more than it should",
+        description=f"no backup of the cluster for {period // MINUTE} minutes: a restore would lose more"
+        " than it should",
     )

@@ -8,7 +8,7 @@ import pulumi
 from pulumi_aws import ec2, eks
 
 from kube_ha.components.aws import launching, policies
-from kube_ha.components.aws.roles import role
+from kube_ha.components.aws.roles import create_role
 
 ROOT_GIB: Final = 50
 """Root volume size, enough for the images of a few dozen pods. The EKS default is 20 GiB."""
@@ -36,10 +36,10 @@ class NodeGroupArgs:
     per_zone: int
     machine_type: str
     architecture: str
-    type_stays: bool
+    keep_deployed_type: bool
     """Whether to keep the deployed instance type when the default changes. True if the stack sets no type."""
     key_arn: pulumi.Input[str]
-    needs: Sequence[pulumi.Resource]
+    depends_on: Sequence[pulumi.Resource]
     """Resources that must exist before the first node. Children do not inherit a component's dependencies."""
 
 
@@ -47,9 +47,9 @@ class NodeGroup(pulumi.ComponentResource):
     """Managed node group with a fixed number of nodes per zone, and the nodes' IAM role."""
 
     count: int
-    made: eks.NodeGroup
+    resource: eks.NodeGroup
     role_arn: pulumi.Output[str]
-    attached: Sequence[pulumi.Resource]
+    policy_attachments: Sequence[pulumi.Resource]
     """Policy attachments that must exist before a node can use the role."""
 
     def __init__(self, name: str, args: NodeGroupArgs, opts: pulumi.ResourceOptions | None = None) -> None:
@@ -57,11 +57,13 @@ class NodeGroup(pulumi.ComponentResource):
         self.name, self.args = name, args
         self.count = args.per_zone * len(args.subnets)
         child = pulumi.ResourceOptions(parent=self)
-        iam_role, attachments = role(name, policies.assumed_by("ec2.amazonaws.com"), POLICIES, args.partition, child)
-        self.role_arn, self.role_name, self.attached = iam_role.arn, iam_role.name, attachments
+        iam_role, attachments = create_role(
+            name, policies.trust_policy("ec2.amazonaws.com"), POLICIES, args.partition, child
+        )
+        self.role_arn, self.role_name, self.policy_attachments = iam_role.arn, iam_role.name, attachments
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
-        template = launch_template(name, tags, args.key_arn, pulumi.ResourceOptions(parent=self))
-        self.made = eks.NodeGroup(
+        template = create_launch_template(name, tags, args.key_arn, pulumi.ResourceOptions(parent=self))
+        self.resource = eks.NodeGroup(
             name,
             cluster_name=args.cluster_name,
             version=args.version,
@@ -79,19 +81,19 @@ class NodeGroup(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(
                 parent=self,
                 # A node that boots before its role has permissions fails to join.
-                depends_on=[*attachments, *args.needs],
-                ignore_changes=["instanceTypes"] if args.type_stays else None,
+                depends_on=[*attachments, *args.depends_on],
+                ignore_changes=["instanceTypes"] if args.keep_deployed_type else None,
             ),
         )
-        self.register_outputs({"nodeGroupName": self.made.node_group_name})
+        self.register_outputs({"nodeGroupName": self.resource.node_group_name})
 
 
-def launch_template(
+def create_launch_template(
     name: str,
     tags: Mapping[str, str],
     key_arn: pulumi.Input[str],
     opts: pulumi.ResourceOptions,
-    launched: Mapping[str, str] | None = None,
+    instance_tags: Mapping[str, str] | None = None,
 ) -> ec2.LaunchTemplate:
     """Create the launch template of a node group.
 
@@ -104,7 +106,7 @@ def launch_template(
         metadata_options=launching.metadata(tags=False),
         monitoring=launching.MONITORING,
         block_device_mappings=[launching.root_volume(ROOT_GIB, key_arn)],
-        tag_specifications=launching.tagged(lambda _kind: launched or tags),
+        tag_specifications=launching.tag_specifications(lambda _kind: instance_tags or tags),
         tags=tags,
         opts=opts,
     )

@@ -8,19 +8,19 @@ from pulumi_aws import eks
 
 from kube_ha.components.aws import policies
 from kube_ha.components.aws.machine_types import MachineType
-from kube_ha.components.aws.managed.node_group import IMAGES, launch_template
+from kube_ha.components.aws.managed.node_group import IMAGES, create_launch_template
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 
 @dataclass(frozen=True, kw_only=True)
-class Standing:
+class DeployedGroup:
     name: str
     group: str
     """Name of the worker group in the stack's settings."""
-    fewest: int
-    most: int
-    now: int
+    min_size: int
+    max_size: int
+    desired_size: int
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -32,14 +32,14 @@ class WorkerPoolArgs:
     """Kubernetes version. None leaves the version unchanged."""
     pool: NodePool
     types: Sequence[MachineType]
-    standing: Sequence[Standing]
+    deployed: Sequence[DeployedGroup]
     subnets: Mapping[str, pulumi.Input[str]]
     """Zone → subnet ID."""
     role_arn: pulumi.Input[str]
     key_arn: pulumi.Input[str]
     tags: Mapping[str, str]
     """The user's tags. A provider's default tags do not reach the instances that a node group launches."""
-    needs: Sequence[pulumi.Resource]
+    depends_on: Sequence[pulumi.Resource]
 
 
 class WorkerPool(pulumi.ComponentResource):
@@ -49,8 +49,8 @@ class WorkerPool(pulumi.ComponentResource):
         super().__init__("kube-ha:aws:WorkerPool", name, None, opts)
         pool, (first, *_) = args.pool, args.types
         tags = {"Name": name, policies.CLUSTER_TAG: args.cluster}
-        template = launch_template(
-            name, tags, args.key_arn, pulumi.ResourceOptions(parent=self), launched={**args.tags, **tags}
+        template = create_launch_template(
+            name, tags, args.key_arn, pulumi.ResourceOptions(parent=self), instance_tags={**args.tags, **tags}
         )
         eks.NodeGroup(
             name,
@@ -63,50 +63,53 @@ class WorkerPool(pulumi.ComponentResource):
             ami_type=IMAGES[first.architecture],
             capacity_type="SPOT" if pool.spot else "ON_DEMAND",
             scaling_config=eks.NodeGroupScalingConfigArgs(
-                min_size=pool.fewest,
-                desired_size=size(pool, args.standing),
-                max_size=max(pool.most, 1),  # EKS requires a maximum of at least 1.
+                min_size=pool.min_size,
+                desired_size=desired_size(pool, args.deployed),
+                max_size=max(pool.max_size, 1),  # EKS requires a maximum of at least 1.
             ),
             update_config=eks.NodeGroupUpdateConfigArgs(max_unavailable=1),
             node_repair_config=eks.NodeGroupNodeRepairConfigArgs(enabled=True),
             labels=dict(pool.labels),
             taints=[
-                eks.NodeGroupTaintArgs(key=taint.key, value=taint.value, effect=taint.shouted) for taint in pool.taints
+                eks.NodeGroupTaintArgs(key=taint.key, value=taint.value, effect=taint.upper_case_effect)
+                for taint in pool.taints
             ],
             launch_template=eks.NodeGroupLaunchTemplateArgs(id=template.id, version=template.latest_version.apply(str)),
             opts=pulumi.ResourceOptions(
                 parent=self,
-                depends_on=list(args.needs),
+                depends_on=list(args.depends_on),
                 # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
                 delete_before_replace=False,
                 ignore_changes=[
                     # Keep the deployed instance type when the default changes.
                     *([] if pool.types else ["instanceTypes"]),
-                    *(["scalingConfig"] if is_scaled(pool, args.standing) else []),
+                    *(["scalingConfig"] if autoscaler_owns_size(pool, args.deployed) else []),
                 ],
             ),
         )
         self.register_outputs({})
 
 
-def size(pool: NodePool, standing: Sequence[Standing]) -> int:
+def desired_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> int:
     """Return the desired node count. For an autoscaled group, clamp the current count to the configured range."""
-    if not pool.scaled:
-        return pool.fewest
-    current_size = max((group.now for group in standing if group.group == pool.group), default=0)
-    return min(max(current_size, pool.fewest), pool.most)
+    if not pool.autoscaled:
+        return pool.min_size
+    current_size = max((group.desired_size for group in deployed if group.group == pool.group), default=0)
+    return min(max(current_size, pool.min_size), pool.max_size)
 
 
-def is_scaled(pool: NodePool, standing: Sequence[Standing]) -> bool:
+def autoscaler_owns_size(pool: NodePool, deployed: Sequence[DeployedGroup]) -> bool:
     """Return whether only the autoscaler sets the node count in this update.
 
     When the range changes, the provider also sends the desired count, so the program must then set it.
     """
-    unchanged = ((group.name, group.fewest, group.most) == (pool.name, pool.fewest, pool.most) for group in standing)
-    return pool.scaled and any(unchanged)
+    unchanged = (
+        (group.name, group.min_size, group.max_size) == (pool.name, pool.min_size, pool.max_size) for group in deployed
+    )
+    return pool.autoscaled and any(unchanged)
 
 
-def groups(cluster: str, opts: pulumi.InvokeOptions) -> Iterator[Standing]:
+def deployed_groups(cluster: str, opts: pulumi.InvokeOptions) -> Iterator[DeployedGroup]:
     """Yield the cluster's deployed worker groups. Yield nothing if the cluster does not exist yet."""
     if cluster not in eks.get_clusters(opts=opts).names:
         return
@@ -114,6 +117,10 @@ def groups(cluster: str, opts: pulumi.InvokeOptions) -> Iterator[Standing]:
         node_group = eks.get_node_group(cluster_name=cluster, node_group_name=name, opts=opts)
         if group := (node_group.labels or {}).get(GROUP_LABEL):
             (scaling,) = node_group.scaling_configs
-            yield Standing(
-                name=name, group=group, fewest=scaling.min_size, most=scaling.max_size, now=scaling.desired_size
+            yield DeployedGroup(
+                name=name,
+                group=group,
+                min_size=scaling.min_size,
+                max_size=scaling.max_size,
+                desired_size=scaling.desired_size,
             )

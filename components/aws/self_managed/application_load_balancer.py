@@ -47,7 +47,7 @@ class ApplicationLoadBalancer(pulumi.ComponentResource):
             idle_timeout=IDLE_SECONDS,
             drop_invalid_header_fields=True,
             enable_deletion_protection=True,
-            opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.needs)),
+            opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.depends_on)),
         )
         targets = lb.TargetGroup(
             name,
@@ -57,7 +57,7 @@ class ApplicationLoadBalancer(pulumi.ComponentResource):
             port=API_PORT,
             protocol="HTTPS",
             deregistration_delay=DEREGISTRATION_SECONDS,
-            health_check=health_check(asks_agents=args.asks_agents),
+            health_check=health_check(probes_agents=args.probes_agents),
             opts=child,
         )
         lb.Listener(

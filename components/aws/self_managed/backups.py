@@ -44,27 +44,27 @@ class Backups(pulumi.ComponentResource):
     url: pulumi.Output[str]
 
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        policy = policies.outline(policies.tls_only(policies.NotYet()))
+        policy = policies.to_preview_json(policies.tls_only(policies.UnknownArn()))
         declared = {"policy": policy, "outlivesTheStack": args.outlives_the_stack}
         super().__init__("kube-ha:aws:Backups", name, declared, opts)
         self.name, self.args = name, args
-        self.keep = args.outlives_the_stack
+        self.retain = args.outlives_the_stack
         bucket = s3.Bucket(
             name,
             # This only enables Object Lock. The machines lock each snapshot for its retention period.
             object_lock_enabled=args.snapshots.locked,
             # A development stack does not keep its snapshots, so the provider empties the bucket before deleting it.
-            force_destroy=not self.keep,
-            opts=pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=self.keep),
+            force_destroy=not self.retain,
+            opts=pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=self.retain),
         )
         self.bucket, self.arn = bucket.bucket, bucket.arn
         self.url = pulumi.Output.concat("s3://", bucket.bucket, "/clusters/")
         # If the bucket is retained, retain its security settings too.
-        self.guard = pulumi.ResourceOptions(parent=bucket, retain_on_delete=self.keep)
-        versioning = self.versions()
-        self.encryption()
-        self.privacy()
-        self.lifecycle(versioning)
+        self.bucket_child = pulumi.ResourceOptions(parent=bucket, retain_on_delete=self.retain)
+        versioning = self.enable_versioning()
+        self.enable_encryption()
+        self.restrict_access()
+        self.configure_lifecycle(versioning)
         for key, upload in args.uploads.items():
             # The file may be missing in a preview. The key and the checksum then show whether the object changes.
             missing = upload.source == NOT_DOWNLOADED
@@ -84,15 +84,15 @@ class Backups(pulumi.ComponentResource):
             )
         self.register_outputs({"bucket": self.bucket, "url": self.url})
 
-    def versions(self) -> s3.BucketVersioning:
+    def enable_versioning(self) -> s3.BucketVersioning:
         return s3.BucketVersioning(
             self.name,
             bucket=self.bucket,
             versioning_configuration=s3.BucketVersioningVersioningConfigurationArgs(status="Enabled"),
-            opts=self.guard,
+            opts=self.bucket_child,
         )
 
-    def encryption(self) -> None:
+    def enable_encryption(self) -> None:
         default = s3.BucketServerSideEncryptionConfigurationRuleApplyServerSideEncryptionByDefaultArgs(
             sse_algorithm="aws:kms", kms_master_key_id=self.args.key_arn
         )
@@ -104,10 +104,10 @@ class Backups(pulumi.ComponentResource):
                     apply_server_side_encryption_by_default=default, bucket_key_enabled=True
                 )
             ],
-            opts=self.guard,
+            opts=self.bucket_child,
         )
 
-    def privacy(self) -> None:
+    def restrict_access(self) -> None:
         block = s3.BucketPublicAccessBlock(
             self.name,
             bucket=self.bucket,
@@ -115,23 +115,23 @@ class Backups(pulumi.ComponentResource):
             block_public_policy=True,
             ignore_public_acls=True,
             restrict_public_buckets=True,
-            opts=self.guard,
+            opts=self.bucket_child,
         )
         s3.BucketOwnershipControls(
             self.name,
             bucket=self.bucket,
             rule=s3.BucketOwnershipControlsRuleArgs(object_ownership="BucketOwnerEnforced"),
-            opts=self.guard,
+            opts=self.bucket_child,
         )
         s3.BucketPolicy(
             self.name,
             bucket=self.bucket,
             policy=pulumi.Output.json_dumps(policies.tls_only(self.arn)),
             # AWS rejects concurrent changes to the bucket policy and the public access block.
-            opts=pulumi.ResourceOptions.merge(self.guard, pulumi.ResourceOptions(depends_on=[block])),
+            opts=pulumi.ResourceOptions.merge(self.bucket_child, pulumi.ResourceOptions(depends_on=[block])),
         )
 
-    def lifecycle(self, versioned: s3.BucketVersioning) -> None:
+    def configure_lifecycle(self, versioning: s3.BucketVersioning) -> None:
         """Expire deleted objects after the longest snapshot retention period, and incomplete uploads after one day."""
         longest = max((tier.keep for tier in self.args.snapshots.tiers), default=timedelta(days=7))
         s3.BucketLifecycleConfiguration(
@@ -162,5 +162,5 @@ class Backups(pulumi.ComponentResource):
                     ),
                 ),
             ],
-            opts=pulumi.ResourceOptions.merge(self.guard, pulumi.ResourceOptions(depends_on=[versioned])),
+            opts=pulumi.ResourceOptions.merge(self.bucket_child, pulumi.ResourceOptions(depends_on=[versioning])),
         )

@@ -33,7 +33,7 @@ class Balancers:
         ]
 
 
-def balancers(
+def create_balancers(
     name: str,
     settings: LoadBalancerSettings,
     network: Network | ExistingNetwork,
@@ -53,8 +53,8 @@ def balancers(
             subnets=subnets(public=public),
             security_group=groups.load_balancer,
             public=public,
-            asks_agents=probes_agents,
-            needs=network.groundwork,
+            probes_agents=probes_agents,
+            depends_on=network.groundwork,
         )
         return LoadBalancer(balancer_name, args, opts=opts)
 
@@ -65,8 +65,8 @@ def balancers(
             subnets=subnets(public=settings.public),
             security_group=groups.application,
             public=settings.public,
-            asks_agents=probes_agents,
-            needs=network.groundwork,
+            probes_agents=probes_agents,
+            depends_on=network.groundwork,
             certificate_arn=settings.certificate,
         )
         application = ApplicationLoadBalancer(f"{name}-tokens", args, opts=opts)

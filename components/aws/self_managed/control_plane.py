@@ -12,7 +12,7 @@ from kube_ha.components.aws.foundation import ControlPlaneOnAws
 from kube_ha.components.aws.network import Network, NetworkArgs
 from kube_ha.components.aws.self_managed import user_data
 from kube_ha.components.aws.self_managed.backups import Backups, BackupsArgs, Upload
-from kube_ha.components.aws.self_managed.balancers import balancers
+from kube_ha.components.aws.self_managed.balancers import create_balancers
 from kube_ha.components.aws.self_managed.dns import Alias, Dns, DnsArgs
 from kube_ha.components.aws.self_managed.identity import Identity as MachineIdentity
 from kube_ha.components.aws.self_managed.identity import IdentityArgs
@@ -23,10 +23,10 @@ from kube_ha.components.aws.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.aws.self_managed.security_groups import SecurityGroups, SecurityGroupsArgs
 from kube_ha.components.aws.self_managed.worker_group import WorkerGroup, WorkerGroupArgs
 from kube_ha.components.aws.self_managed.workers import Workers, WorkersArgs
-from kube_ha.components.aws.sizes import WORKERS
-from kube_ha.components.base import ControlPlaneArgs, checking
+from kube_ha.components.aws.sizes import DEFAULT_WORKER_TYPES
+from kube_ha.components.base import ControlPlaneArgs, report_settings_errors
 from kube_ha.components.self_managed import SelfManaged
-from kube_ha.control_plane import getting, machine_document, machine_groups, worker_groups
+from kube_ha.control_plane import downloads, machine_document, machine_groups, worker_groups
 from kube_ha.control_plane.machine_document import Identity
 from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.boot import size, worker
@@ -38,7 +38,7 @@ from kube_ha.node.kubernetes.kubelet import Host
 from kube_ha.settings.self_managed import NetworkPlugin
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
-WORKER: Final = Host(container=False, cgroup_v1=False, swap=False)
+WORKER_HOST: Final = Host(container=False, cgroup_v1=False, swap=False)
 
 
 class ControlPlane(ControlPlaneOnAws, SelfManaged):
@@ -46,23 +46,23 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
 
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
-        self.types = self.machine_types()
-        self.existing = self.look_at_existing()
-        self.members_at = self.addresses_of_members()
+        self.types = self.select_machine_types()
+        self.existing = self.look_up_existing_network()
+        self.member_addresses = self.member_ip_addresses()
         self.provide_files()
 
         self.create_pki()
-        self.make_stores()
-        self.make_network()
-        self.make_identities()
+        self.create_storage()
+        self.create_network()
+        self.create_identities()
         if self.settings.add_ons.pod_identity:
             self.issuer = self.publish_issuer()
-        groups = [self.group(group) for group in machine_groups.groups(self.topology)]
-        workers = [self.worker_group(number, group) for number, group in enumerate(self.settings.workers)]
-        self.monitor(groups, workers)
+        groups = [self.create_machine_group(group) for group in machine_groups.groups(self.topology)]
+        workers = [self.create_worker_group(number, group) for number, group in enumerate(self.settings.workers)]
+        self.create_monitoring(groups, workers)
 
         # Resolve the endpoint and the kubeconfig only after the API responds.
-        host = pulumi.Output.all(self.reached_at, *[group.group_name for group in groups]).apply(
+        host = pulumi.Output.all(self.client_address, *[group.group_name for group in groups]).apply(
             lambda values: str(values[0])
         )
         self.finish(host, self.store.url)
@@ -97,7 +97,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             user_data.provisions,
             etcd=self.settings.etcd.version,
             architecture=self.types[Role.MASTER].architecture,
-            substitutes=getting.substitutes_allowed(self.settings),
+            substitutes=downloads.substitutes_allowed(self.settings),
             checksums=self.args.saved.get(user_data.CHECKSUMS),
         )
         version = self.settings.kubernetes_version
@@ -109,7 +109,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         worker_provisions = (
             self.provisions if self.args.workers_version in ("", version) else provide(self.args.workers_version)
         )
-        self.for_workers = worker_provisions.for_workers
+        self.worker_files = worker_provisions.worker_files
         self.to_save[user_data.CHECKSUMS] = {**provisions.checksums, **worker_provisions.checksums}
 
     @property
@@ -121,30 +121,30 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
     def roles(self) -> tuple[Role, ...]:
         return (Role.MASTER, Role.MEMBER) if self.topology.external_etcd else (Role.MASTER,)
 
-    def machine_types(self) -> Mapping[Role, machine_types.MachineType]:
+    def select_machine_types(self) -> Mapping[Role, machine_types.MachineType]:
         topology = self.topology
-        with checking(self.name):
-            return machine_types.of_roles(
-                self.settings.machines, topology.scenario, self.roles, topology.zones, self.asking
+        with report_settings_errors(self.name):
+            return machine_types.types_for_roles(
+                self.settings.machines, topology.scenario, self.roles, topology.zones, self.invoke_options
             )
 
-    def look_at_existing(self) -> existing_network.Found | None:
+    def look_up_existing_network(self) -> existing_network.NetworkInfo | None:
         """Look up the existing network, or return None if the stack creates its own."""
         network_settings = self.settings.network.existing
         if network_settings is None:
             return None
         return self.look_up_network(
-            partial(existing_network.look, self.settings, network_settings, self.asking),
-            partial(existing_network.assumed, self.settings, network_settings),
+            partial(existing_network.look_up_network, self.settings, network_settings, self.invoke_options),
+            partial(existing_network.placeholder_network, self.settings, network_settings),
         )
 
-    def addresses_of_members(self) -> Mapping[str, str]:
+    def member_ip_addresses(self) -> Mapping[str, str]:
         if self.existing is not None:
             return addresses.members(self.existing.reserved, self.topology)
         return addresses.plan(self.settings.network.cidr, self.topology).members
 
-    def make_stores(self) -> None:
-        self.key = self.make_key()
+    def create_storage(self) -> None:
+        self.key = self.create_key()
         self.secrets = Secrets(
             self.name,
             SecretsArgs(
@@ -160,21 +160,21 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             self.name,
             BackupsArgs(
                 uploads={
-                    **user_data.uploads(self.for_workers),
+                    **user_data.uploads(self.worker_files),
                     **self.provisions.uploads,
                     size.KEY: Upload(size_file, sha256_of(size_file)),
                 },
                 key_arn=self.key.arn,
                 snapshots=self.topology.snapshots,
                 changes_prefix=self.pki.uid.apply(lambda uid: ChangeKeys(uid).prefix),
-                outlives_the_stack=not self.frugal,
+                outlives_the_stack=not self.is_development,
             ),
             opts=self.child,
         )
 
-    def make_network(self) -> None:
+    def create_network(self) -> None:
         settings, topology = self.settings, self.topology
-        self.network = self.own_network() if self.existing is None else self.named_network(self.existing)
+        self.network = self.create_vpc() if self.existing is None else self.use_existing_network(self.existing)
         self.security_groups = SecurityGroups(
             self.name,
             SecurityGroupsArgs(
@@ -185,17 +185,19 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 external_etcd=topology.external_etcd,
                 load_balancer=topology.load_balancer,
                 application=settings.load_balancer.certificate is not None,
-                asks_agents=settings.load_balancer.probe is not None,
+                probes_agents=settings.load_balancer.probe is not None,
                 endpoint=settings.load_balancer.endpoint,
                 services=settings.add_ons.load_balancers,
             ),
             opts=self.child,
         )
-        self.balancers = balancers(self.name, settings.load_balancer, self.network, self.security_groups, self.child)
+        self.balancers = create_balancers(
+            self.name, settings.load_balancer, self.network, self.security_groups, self.child
+        )
         if self.balancers.application:
             self.application = self.balancers.application.dns_name
         # Without a stack load balancer, use the user's own load balancer or the only control plane node.
-        address = settings.load_balancer.endpoint or f"{self.members_at[topology.members[0].name]}:{API_PORT}"
+        address = settings.load_balancer.endpoint or f"{self.member_addresses[topology.members[0].name]}:{API_PORT}"
         api: Alias | str = address.partition(":")[0]
         self.host = pulumi.Output.from_input(address)
         if private := self.balancers.private:
@@ -207,15 +209,15 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 domain=f"{self.name}.kube-ha.internal",
                 vpc_id=self.network.vpc_id,
                 api=api,
-                members=self.members_at,
+                members=self.member_addresses,
             ),
             opts=self.child,
         )
         public = self.balancers.public
-        self.reached_at = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
+        self.client_address = pulumi.Output.concat(public.dns_name, f":{API_PORT}") if public else self.host
         """API address for clients. Machines and pods always use the private address, `host`."""
 
-    def own_network(self) -> Network:
+    def create_vpc(self) -> Network:
         cidr = self.settings.network.cidr
         return Network(
             self.name,
@@ -223,7 +225,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 region=self.settings.region,
                 cidr=str(cidr),
                 zones=addresses.plan(cidr, self.topology).zones,
-                frugal=self.frugal,
+                single_nat_gateway=self.is_development,
                 has_members=True,
                 endpoints=endpoints.SELF_MANAGED[self.topology.scenario],
                 key_arn=self.key.arn,
@@ -231,12 +233,12 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             opts=self.child,
         )
 
-    def named_network(self, found: existing_network.Found) -> existing_network.ExistingNetwork:
-        return existing_network.ExistingNetwork(self.name, found, opts=self.child)
+    def use_existing_network(self, existing: existing_network.NetworkInfo) -> existing_network.ExistingNetwork:
+        return existing_network.ExistingNetwork(self.name, existing, opts=self.child)
 
-    def make_identities(self) -> None:
+    def create_identities(self) -> None:
         region = self.settings.region
-        lifecycle_statement = policies.drained(self.partition, region, self.account, self.name)
+        lifecycle_statement = policies.allow_worker_lifecycle_hook(self.partition, region, self.account, self.name)
         self.workers = Workers(
             self.name,
             WorkersArgs(
@@ -244,11 +246,11 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 region=region,
                 key_arn=self.key.arn,
                 bucket_arn=self.store.arn,
-                allowed=[lifecycle_statement] if self.settings.workers else [],
+                extra_statements=[lifecycle_statement] if self.settings.workers else [],
             ),
             opts=self.child,
         )
-        self.identities = {role: self.identity(role) for role in self.roles}
+        self.identities = {role: self.create_identity(role) for role in self.roles}
 
     def publish_issuer(self) -> pulumi.Output[dict[str, str]]:
         """Publish the OIDC issuer of service account tokens. Return the values that IAM trust policies need."""
@@ -258,8 +260,8 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
         return pulumi.Output.all(url=issuer.url, providerArn=issuer.provider_arn)
 
-    def identity(self, role: Role) -> MachineIdentity:
-        access = policies.Machine(
+    def create_identity(self, role: Role) -> MachineIdentity:
+        access = policies.MachineAccess(
             partition=self.partition,
             region=self.settings.region,
             account=self.account,
@@ -267,17 +269,19 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             bucket_arn=self.store.arn,
             key_arn=self.key.arn,
             secret_arns=self.secrets.readable[role],
-            carries_members=role is Role.MEMBER or not self.topology.external_etcd,
+            runs_etcd=role is Role.MEMBER or not self.topology.external_etcd,
             runs_controllers=role is Role.MASTER,
-            makes_volumes=role is Role.MASTER and self.settings.add_ons.storage,
-            makes_balancers=role is Role.MASTER and self.settings.add_ons.load_balancers,
+            creates_volumes=role is Role.MASTER and self.settings.add_ons.storage,
+            creates_load_balancers=role is Role.MASTER and self.settings.add_ons.load_balancers,
             scales_workers=role is Role.MASTER and self.settings.add_ons.autoscaler,
             worker_token_arn=self.workers.token_arn if role is Role.MASTER else None,
             route_table_arns=self.network.route_tables if role is Role.MASTER and self.routes_pods else (),
         )
-        return MachineIdentity(f"{self.name}-{role}", IdentityArgs(policy=policies.machine(access)), opts=self.child)
+        return MachineIdentity(
+            f"{self.name}-{role}", IdentityArgs(policy=policies.machine_policy(access)), opts=self.child
+        )
 
-    def group(self, group: machine_groups.Group) -> MachineGroup:
+    def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
         """Create a group of control plane nodes or etcd members.
 
         A group with a data volume has one machine in a fixed zone. Other groups span all zones.
@@ -298,14 +302,14 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 subnets=list(subnets.values()),
                 machine_type=self.types[role].name,
                 machine_type_is_chosen=getattr(self.settings.machines, machine_types.ATTRIBUTE[role]) is not None,
-                image=self.settings.machines.image or machine_types.newest_image(self.types[role], self.asking),
+                image=self.settings.machines.image or machine_types.newest_image(self.types[role], self.invoke_options),
                 image_is_chosen=self.settings.machines.image is not None,
-                user_data=self.user_data(group.identity(self.members_at)),
+                user_data=self.user_data(group.identity(self.member_addresses)),
                 instance_profile_arn=self.identities[role].instance_profile_arn,
-                security_group=self.security_groups.of_role(role),
+                security_group=self.security_groups.for_role(role),
                 key_arn=self.key.arn,
                 # A machine that boots before its secrets and routes exist would fail its first requests.
-                needs=[self.secrets, self.store, self.network, self.security_groups],
+                depends_on=[self.secrets, self.store, self.network, self.security_groups],
                 tags=self.settings.tags,
                 target_groups=self.balancers.target_groups if role is Role.MASTER else [],
                 durable=durable,
@@ -321,16 +325,16 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
             names = (*dict.fromkeys(address.rsplit(":", 1)[0] for address in (host, client_address)), self.dns.api)
             return self.provisions.user_data(self.describe(uid, bucket, host, names), identity)
 
-        return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.reached_at).apply(render)
+        return pulumi.Output.all(self.pki.uid, self.store.bucket, self.host, self.client_address).apply(render)
 
-    def worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
+    def create_worker_group(self, number: int, group: WorkerSettings) -> WorkerGroup:
         name = f"{self.name}-workers-{group.name}"
         zones = group.zones or self.topology.zones
         master = self.types[Role.MASTER]
-        names = group.types or WORKERS[master.architecture][self.topology.scenario]
-        with checking(self.name):
-            types = machine_types.of_workers(
-                f"kube-ha:workers[{number}].types", names, master.architecture, zones, self.asking
+        names = group.types or DEFAULT_WORKER_TYPES[master.architecture][self.topology.scenario]
+        with report_settings_errors(self.name):
+            types = machine_types.types_for_workers(
+                f"kube-ha:workers[{number}].types", names, master.architecture, zones, self.invoke_options
             )
         group_name = pulumi.Output.concat(name, "-", self.pki.uid)
         return WorkerGroup(
@@ -340,44 +344,44 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 group_name=group_name,
                 settings=group,
                 types=types,
-                balanced=self.settings.add_ons.load_balancers,
+                is_load_balancer_target=self.settings.add_ons.load_balancers,
                 subnets=[self.network.private_subnets[zone] for zone in zones],
-                image=self.settings.machines.image or machine_types.newest_image(master, self.asking),
+                image=self.settings.machines.image or machine_types.newest_image(master, self.invoke_options),
                 image_is_chosen=self.settings.machines.image is not None,
-                user_data=self.user_data_of_workers(group, group_name),
+                user_data=self.worker_user_data(group, group_name),
                 instance_profile_arn=self.workers.instance_profile_arn,
                 security_group=self.security_groups.workers,
                 key_arn=self.key.arn,
-                needs=[self.store, self.network, self.security_groups],
+                depends_on=[self.store, self.network, self.security_groups],
                 tags=self.settings.tags,
             ),
             opts=self.child,
         )
 
-    def user_data_of_workers(self, group: WorkerSettings, group_name: pulumi.Output[str]) -> pulumi.Output[str]:
+    def worker_user_data(self, group: WorkerSettings, group_name: pulumi.Output[str]) -> pulumi.Output[str]:
 
         def render(values: list[str]) -> str:
             endpoint, ca_certificate, secret, bucket, name = values
             return worker.render(
-                worker_groups.described(
+                worker_groups.worker_config(
                     self.settings,
                     group,
                     endpoint=endpoint,
-                    authority=ca_certificate.encode(),
-                    host=WORKER,
+                    ca_certificate=ca_certificate.encode(),
+                    host=WORKER_HOST,
                     secret=secret,
                     bucket=bucket,
-                    files=[machine_document.artifact(file) for file in self.for_workers],
+                    files=[machine_document.artifact(file) for file in self.worker_files],
                     lifecycle_hook=name,
                 )
             )
 
-        ca_certificate = self.pki.authorities["kubernetes-ca"].certificate
+        ca_certificate = self.pki.cas["kubernetes-ca"].certificate
         return pulumi.Output.all(self.host, ca_certificate, self.workers.secret, self.store.bucket, group_name).apply(
             render
         )
 
-    def monitor(self, groups: list[MachineGroup], workers: list[WorkerGroup]) -> None:
+    def create_monitoring(self, groups: list[MachineGroup], workers: list[WorkerGroup]) -> None:
         self.monitoring = Monitoring(
             self.name,
             MonitoringArgs(
@@ -387,7 +391,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
                 workers=workers,
                 load_balancer=self.balancers.private,
                 bucket=self.store.bucket,
-                snapshots_prefix=self.pki.uid.apply(snapshots_alone),
+                snapshots_prefix=self.pki.uid.apply(snapshot_only_prefix),
                 key_arn=self.key.arn,
                 emails=self.settings.monitoring.emails,
             ),
@@ -395,7 +399,7 @@ class ControlPlane(ControlPlaneOnAws, SelfManaged):
         )
 
 
-def snapshots_alone(uid: str) -> str:
+def snapshot_only_prefix(uid: str) -> str:
     """Return a key prefix that matches snapshots, whose names start with the year, but not their locks.
 
     Locks are rewritten on every attempt, including failed attempts.

@@ -7,7 +7,7 @@ from typing import Final
 import pulumi
 from pulumi_aws import route53
 
-from kube_ha.settings.load_balancer import numeric
+from kube_ha.settings.load_balancer import is_ip_address
 
 TTL_SECONDS: Final = 60
 """TTL of the address records. Addresses survive machine replacement, so the records change only with the stack."""
@@ -50,14 +50,14 @@ class Dns(pulumi.ComponentResource):
         )
         self.api = f"api.{args.domain}"
         if isinstance(args.api, Alias):
-            self.alias(args.api)
+            self.create_alias_record(args.api)
         else:
-            self.address("api", args.api)
+            self.create_record("api", args.api)
         for member, address in args.members.items():
-            self.address(member, address)
+            self.create_record(member, address)
         self.register_outputs({"api": self.api})
 
-    def alias(self, target: Alias) -> None:
+    def create_alias_record(self, target: Alias) -> None:
         route53.Record(
             f"{self.name}-api",
             zone_id=self.zone.zone_id,
@@ -69,12 +69,12 @@ class Dns(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self.zone),
         )
 
-    def address(self, host: str, target: str) -> None:
+    def create_record(self, host: str, target: str) -> None:
         route53.Record(
             f"{self.name}-{host}",
             zone_id=self.zone.zone_id,
             name=f"{host}.{self.args.domain}",
-            type="A" if numeric(target) else "CNAME",
+            type="A" if is_ip_address(target) else "CNAME",
             ttl=TTL_SECONDS,
             records=[target],
             opts=pulumi.ResourceOptions(parent=self.zone),

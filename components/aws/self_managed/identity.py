@@ -20,10 +20,10 @@ class Identity(pulumi.ComponentResource):
     instance_profile_arn: pulumi.Output[str]
 
     def __init__(self, name: str, args: IdentityArgs, opts: pulumi.ResourceOptions | None = None) -> None:
-        super().__init__("kube-ha:aws:Identity", name, {"policy": policies.outline(args.policy)}, opts)
+        super().__init__("kube-ha:aws:Identity", name, {"policy": policies.to_preview_json(args.policy)}, opts)
         role = iam.Role(
             name,
-            assume_role_policy=policies.assumed_by("ec2.amazonaws.com"),
+            assume_role_policy=policies.trust_policy("ec2.amazonaws.com"),
             opts=pulumi.ResourceOptions(parent=self),
         )
         policy = iam.RolePolicy(

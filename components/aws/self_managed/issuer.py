@@ -52,7 +52,7 @@ class Issuer(pulumi.ComponentResource):
         bucket_policy = s3.BucketPolicy(
             name,
             bucket=bucket.bucket,
-            policy=pulumi.Output.json_dumps(policies.published(bucket.arn, list(documents))),
+            policy=pulumi.Output.json_dumps(policies.public_read_policy(bucket.arn, list(documents))),
             opts=pulumi.ResourceOptions(parent=self, depends_on=[block]),
         )
         objects = [

@@ -25,9 +25,9 @@ class LoadBalancerArgs:
     Machines and pods never use a public load balancer, because its name resolves to public addresses even inside the
     VPC.
     """
-    asks_agents: bool = False
+    probes_agents: bool = False
     """Whether health checks go to the node's agent, which also runs the user's probe, instead of the API server."""
-    needs: Sequence[pulumi.Resource] = ()
+    depends_on: Sequence[pulumi.Resource] = ()
 
 
 class LoadBalancer(pulumi.ComponentResource):
@@ -55,7 +55,7 @@ class LoadBalancer(pulumi.ComponentResource):
             # Without cross-zone balancing, requests to a zone fail while its only control plane node is down.
             enable_cross_zone_load_balancing=True,
             enable_deletion_protection=True,
-            opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.needs)),
+            opts=pulumi.ResourceOptions.merge(child, pulumi.ResourceOptions(depends_on=args.depends_on)),
         )
         self.arn = balancer.arn
         targets = lb.TargetGroup(
@@ -69,7 +69,7 @@ class LoadBalancer(pulumi.ComponentResource):
             preserve_client_ip="false",
             deregistration_delay=DEREGISTRATION_SECONDS,
             connection_termination=True,
-            health_check=health_check(asks_agents=args.asks_agents),
+            health_check=health_check(probes_agents=args.probes_agents),
             opts=child,
         )
         lb.Listener(
@@ -89,13 +89,13 @@ class LoadBalancer(pulumi.ComponentResource):
         self.register_outputs({"dnsName": self.dns_name, "targetGroupArn": self.target_group_arn})
 
 
-def health_check(*, asks_agents: bool) -> lb.TargetGroupHealthCheckArgs:
+def health_check(*, probes_agents: bool) -> lb.TargetGroupHealthCheckArgs:
     check = LOAD_BALANCER["aws"]
     return lb.TargetGroupHealthCheckArgs(
         enabled=True,
-        protocol="HTTP" if asks_agents else "HTTPS",
+        protocol="HTTP" if probes_agents else "HTTPS",
         path=READINESS_PATH,
-        port=str(AGENT_PORT if asks_agents else API_PORT),
+        port=str(AGENT_PORT if probes_agents else API_PORT),
         matcher="200",
         interval=int(check.interval_seconds),
         # AWS requires a timeout that is shorter than the interval.

@@ -20,7 +20,7 @@ HOOK_SECONDS: Final = grace_period_seconds("aws") + 45
 Keep it short, because a failed machine also holds its etcd volume for this long.
 """
 
-SHOWN: Final = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
+METADATA_TAG_KEY: Final = re.compile(r"[0-9a-zA-Z\-_+=,.@:]{1,255}")
 """Tag keys that EC2 allows in instance metadata, as stated by its error message."""
 
 METRICS: Final = (autoscaling.Metric.GROUP_DESIRED_CAPACITY, autoscaling.Metric.GROUP_IN_SERVICE_INSTANCES)
@@ -35,7 +35,7 @@ class Durable:
 
 
 @dataclass(frozen=True, kw_only=True)
-class MachineGroupArgs(launching.Launched):
+class MachineGroupArgs(launching.LaunchArgs):
     uid: pulumi.Input[str]
     role: Role
     count: int
@@ -58,8 +58,8 @@ class MachineGroup(pulumi.ComponentResource):
         super().__init__("kube-ha:aws:MachineGroup", name, None, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        self.volume_id = self.volume(args.durable).id if args.durable else None
-        template = self.template()
+        self.volume_id = self.create_volume(args.durable).id if args.durable else None
+        template = self.create_launch_template()
         group = autoscaling.Group(
             name,
             min_size=args.count,
@@ -89,10 +89,10 @@ class MachineGroup(pulumi.ComponentResource):
             enabled_metrics=METRICS,
             metrics_granularity="1Minute",
             tags=[
-                autoscaling.GroupTagArgs(key=key, value=value, propagate_at_launch=shown_to_machines(key))
+                autoscaling.GroupTagArgs(key=key, value=value, propagate_at_launch=is_metadata_tag_key(key))
                 for key, value in {**args.tags, **self.tags}.items()
             ],
-            opts=pulumi.ResourceOptions(parent=self, depends_on=args.needs),
+            opts=pulumi.ResourceOptions(parent=self, depends_on=args.depends_on),
         )
         autoscaling.LifecycleHook(
             f"{name}-leave",
@@ -114,7 +114,7 @@ class MachineGroup(pulumi.ComponentResource):
         machine = {MACHINE_TAG: args.durable.machine} if args.durable else {}
         return {CLUSTER_TAG: args.cluster, UID_TAG: args.uid, ROLE_TAG: str(args.role), "Name": self.name, **machine}
 
-    def volume(self, durable: Durable) -> ebs.Volume:
+    def create_volume(self, durable: Durable) -> ebs.Volume:
         return ebs.Volume(
             durable.machine,
             availability_zone=durable.zone,
@@ -127,16 +127,16 @@ class MachineGroup(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=self, protect=True),
         )
 
-    def template(self) -> ec2.LaunchTemplate:
+    def create_launch_template(self) -> ec2.LaunchTemplate:
         chosen = {"imageId": self.args.image_is_chosen, "instanceType": self.args.machine_type_is_chosen}
         pinned = [name for name, is_chosen in chosen.items() if not is_chosen]
-        return launching.template(
+        return launching.create_launch_template(
             self.name,
             self.args,
             root_gib=ROOT_GIB[self.args.role],
             tags=self.tags,
             launched_tags=self.launched_tags,
-            shows_tags=True,
+            tags_in_metadata=True,
             machine_type=self.args.machine_type,
             opts=pulumi.ResourceOptions(parent=self, ignore_changes=pinned),
         )
@@ -150,14 +150,14 @@ class MachineGroup(pulumi.ComponentResource):
         return {
             key: value
             for key, value in tags.items()
-            if key != MACHINE_TAG and (kind != "instance" or shown_to_machines(key))
+            if key != MACHINE_TAG and (kind != "instance" or is_metadata_tag_key(key))
         }
 
 
-def shown_to_machines(key: str) -> bool:
+def is_metadata_tag_key(key: str) -> bool:
     """Return whether a tag key is allowed on an instance that exposes its tags in instance metadata.
 
     Agents read their tags from the metadata, and EC2 then rejects other keys. Volumes and network interfaces accept all
     keys.
     """
-    return SHOWN.fullmatch(key) is not None
+    return METADATA_TAG_KEY.fullmatch(key) is not None

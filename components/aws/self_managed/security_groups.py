@@ -40,7 +40,7 @@ from kube_ha.components.aws.entries import with_aliases
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.node.health import AGENT_PORT, API_PORT
-from kube_ha.settings.load_balancer import numeric
+from kube_ha.settings.load_balancer import is_ip_address
 
 Ports = tuple[int, int] | None
 """First and last port, or ICMP type and code, or None for all traffic."""
@@ -73,7 +73,7 @@ class SecurityGroupsArgs:
     load_balancer: bool
     application: bool = False
     """Whether the stack also has an Application Load Balancer."""
-    asks_agents: bool = False
+    probes_agents: bool = False
     endpoint: str | None = None
     """`host:port` of the user's own load balancer."""
     services: bool = False
@@ -99,37 +99,37 @@ class SecurityGroups(pulumi.ComponentResource):
     def __init__(self, name: str, args: SecurityGroupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:aws:SecurityGroups", name, None, opts)
         self.name, self.args = name, args
-        masters = self.group("masters")
-        self.application = self.lead("application", masters, HTTPS).id if args.application else None
-        members = self.group("members") if args.external_etcd else masters
+        masters = self.create_group("masters")
+        self.application = self.create_balancer_group("application", masters, HTTPS).id if args.application else None
+        members = self.create_group("members") if args.external_etcd else masters
         self.masters, self.members, self.load_balancer = masters.id, members.id, None
         if args.load_balancer:
-            self.load_balancer = self.balance(masters)
+            self.load_balancer = self.create_api_balancer_group(masters)
         else:
             self.admit_clients("masters", masters, API)
         if args.endpoint:
-            self.lead_to(args.endpoint, masters)
-        self.rules_of_masters(masters)
-        self.rules_of_etcd(masters, members)
-        workers = self.group("workers")
+            self.allow_external_endpoint(args.endpoint, masters)
+        self.add_control_plane_rules(masters)
+        self.add_etcd_rules(masters, members)
+        workers = self.create_group("workers")
         self.workers = workers.id
-        self.rules_of_workers(workers)
-        self.rules_of_nodes(masters, members, workers)
+        self.add_worker_rules(workers)
+        self.add_node_rules(masters, members, workers)
         self.register_outputs({"masters": self.masters, "members": self.members})
 
-    def of_role(self, role: Role) -> pulumi.Output[str]:
+    def for_role(self, role: Role) -> pulumi.Output[str]:
         return self.members if role is Role.MEMBER else self.masters
 
-    def balance(self, masters: ec2.SecurityGroup) -> pulumi.Output[str]:
-        balancer = self.lead("load-balancer", masters, API)
+    def create_api_balancer_group(self, masters: ec2.SecurityGroup) -> pulumi.Output[str]:
+        balancer = self.create_balancer_group("load-balancer", masters, API)
         self.egress("masters-load-balancer", masters, API, group=balancer)
         return balancer.id
 
-    def lead(self, role: str, masters: ec2.SecurityGroup, port: tuple[int, int]) -> ec2.SecurityGroup:
-        balancer = self.group(role)
+    def create_balancer_group(self, role: str, masters: ec2.SecurityGroup, port: tuple[int, int]) -> ec2.SecurityGroup:
+        balancer = self.create_group(role)
         self.admit_clients(role, balancer, port)
         self.allow(f"{role}-masters", balancer, masters, API)
-        if self.args.asks_agents:
+        if self.args.probes_agents:
             self.allow(f"{role}-agents", balancer, masters, STATUS)
         return balancer
 
@@ -139,7 +139,7 @@ class SecurityGroups(pulumi.ComponentResource):
         for cidr, alias in with_aliases(f"{self.name}-{role}-clients", ranges):
             self.ingress(f"{role}-clients-{cidr}", group, port, aliases=[alias], cidr=cidr)
 
-    def lead_to(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
+    def allow_external_endpoint(self, endpoint: str, masters: ec2.SecurityGroup) -> None:
         """Allow control plane nodes to reach the user's own load balancer.
 
         Rules cannot contain DNS names, so a named endpoint opens its port to all destinations. Port 443 is already
@@ -148,15 +148,15 @@ class SecurityGroups(pulumi.ComponentResource):
         host, _, port = endpoint.partition(":")
         ports = (int(port), int(port))
         if ports != HTTPS:
-            self.egress("masters-endpoint", masters, ports, cidr=f"{host}/32" if numeric(host) else ANYWHERE)
+            self.egress("masters-endpoint", masters, ports, cidr=f"{host}/32" if is_ip_address(host) else ANYWHERE)
 
-    def rules_of_masters(self, masters: ec2.SecurityGroup) -> None:
+    def add_control_plane_rules(self, masters: ec2.SecurityGroup) -> None:
         self.egress("masters-workers", masters, KUBELET, cidr=self.args.machines_cidr)
         self.ingress("masters-pods", masters, None, cidr=self.args.pod_cidr)
         self.egress("masters-pods", masters, None, cidr=self.args.pod_cidr)
         self.egress("masters-https", masters, HTTPS, cidr=ANYWHERE)
 
-    def rules_of_etcd(self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup) -> None:
+    def add_etcd_rules(self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup) -> None:
         self.allow("etcd", members, members, ETCD)
         if self.args.external_etcd:
             self.allow("status-members", members, members, STATUS)
@@ -166,14 +166,14 @@ class SecurityGroups(pulumi.ComponentResource):
             self.allow("masters-etcd-metrics", masters, members, ETCD_METRICS)
             self.egress("members-https", members, HTTPS, cidr=ANYWHERE)
 
-    def rules_of_workers(self, workers: ec2.SecurityGroup) -> None:
+    def add_worker_rules(self, workers: ec2.SecurityGroup) -> None:
         self.ingress("workers-network", workers, None, cidr=self.args.machines_cidr)
         self.ingress("workers-pods", workers, None, cidr=self.args.pod_cidr)
         for protocol in ("tcp", "udp") if self.args.services else ():
             self.ingress(f"workers-services-{protocol}", workers, NODE_PORTS, cidr=ANYWHERE, protocol=protocol)
         self.egress("workers-all", workers, None, cidr=ANYWHERE)
 
-    def rules_of_nodes(
+    def add_node_rules(
         self, masters: ec2.SecurityGroup, members: ec2.SecurityGroup, workers: ec2.SecurityGroup
     ) -> None:
         """Allow traffic between nodes. The rules use port ranges, because pods and network plugins choose their own
@@ -188,7 +188,7 @@ class SecurityGroups(pulumi.ComponentResource):
             self.ingress("members-workers-metrics", members, ETCD_METRICS, group=workers)
             self.ingress("members-workers-status", members, STATUS, group=workers)
 
-    def group(self, role: str) -> ec2.SecurityGroup:
+    def create_group(self, role: str) -> ec2.SecurityGroup:
         name = f"{self.name}-{role}"
         group = ec2.SecurityGroup(
             name,
@@ -225,14 +225,14 @@ class SecurityGroups(pulumi.ComponentResource):
             to_port=last,
             description=name,
             opts=pulumi.ResourceOptions(parent=self, aliases=list(aliases)),
-            **properties(ports, **peer),
+            **peer_properties(ports, **peer),
         )
 
     ingress = partialmethod(rule, vpc.SecurityGroupIngressRule)
     egress = partialmethod(rule, vpc.SecurityGroupEgressRule)
 
 
-def properties(
+def peer_properties(
     ports: Ports,
     *,
     group: ec2.SecurityGroup | None = None,

@@ -6,13 +6,13 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from kube_ha.components.aws.self_managed.backups import Upload
-from kube_ha.control_plane import getting, machine_document
+from kube_ha.control_plane import downloads, machine_document
 from kube_ha.control_plane.machine_document import Cluster, Identity, document
 from kube_ha.node.boot import bundle, cloud_init
 from kube_ha.node.boot.bare_source import bare
 from kube_ha.toolchain import artifacts, cache, cloud_artifacts, versions
-from kube_ha.toolchain.image.catalogue import FOR_WORKERS, PROGRAMS
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.image.catalogue import PROGRAMS, WORKER_ARTIFACT_PATHS
+from kube_ha.toolchain.platforms import host_platform
 
 LIBRARIES: Final = "agent-libraries-aws"
 """Archive that the agent needs in order to start. The agent downloads the other artifacts."""
@@ -46,8 +46,8 @@ class Provisions:
         return {**files, self.agent.key: Upload(self.agent.file, self.agent.sha256)}
 
     @property
-    def for_workers(self) -> Sequence[artifacts.Artifact]:
-        return [file for file in self.files if file.name in FOR_WORKERS]
+    def worker_files(self) -> Sequence[artifacts.Artifact]:
+        return [file for file in self.files if file.name in WORKER_ARTIFACT_PATHS]
 
     def user_data(self, cluster: Cluster, identity: Identity) -> str:
         role_files = [machine_document.artifact(file) for file in self.files if identity.role in file.roles]
@@ -75,16 +75,18 @@ def provisions(
     Raises:
         RunError: A download failed.
     """
-    architecture = architecture or here().architecture
-    with getting.shown(), versions.of(kubernetes, etcd):
-        provided = cloud_artifacts.provide("aws", architecture, substitutes=substitutes, download=getting.needs_files())
-        fingerprint = cloud_artifacts.inputs("aws", architecture)
+    architecture = architecture or host_platform().architecture
+    with downloads.show_progress(), versions.use_release(kubernetes, etcd):
+        provided = cloud_artifacts.provide(
+            "aws", architecture, substitutes=substitutes, download=downloads.needs_files()
+        )
+        fingerprint = cloud_artifacts.inputs_hash("aws", architecture)
     if (saved_checksums := (checksums or {}).get(fingerprint)) and provided[0].source == artifacts.NOT_DOWNLOADED:
         provided = tuple(
             replace(file, sha256=saved_checksums[file.name]) for file in provided if file.name in saved_checksums
         )
     libraries = next(file for file in provided if file.name == LIBRARIES)
-    files = [*(program(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]
+    files = [*(worker_script(name) for name in PROGRAMS), *(file for file in provided if file is not libraries)]
     return Provisions(
         files=files,
         libraries=libraries,
@@ -93,7 +95,7 @@ def provisions(
     )
 
 
-def program(name: str) -> artifacts.Artifact:
+def worker_script(name: str) -> artifacts.Artifact:
     """Write a kube-ha worker script to the cache, and return it as an artifact."""
     content = bare(PROGRAMS[name].program()).encode()
     sha256 = hashlib.sha256(content).hexdigest()
@@ -101,7 +103,13 @@ def program(name: str) -> artifacts.Artifact:
     source.parent.mkdir(parents=True, exist_ok=True)
     source.write_bytes(content)
     return artifacts.Artifact(
-        name=name, version="1", source=source, sha256=sha256, path=FOR_WORKERS[name], executable=True, roles=()
+        name=name,
+        version="1",
+        source=source,
+        sha256=sha256,
+        path=WORKER_ARTIFACT_PATHS[name],
+        executable=True,
+        roles=(),
     )
 
 

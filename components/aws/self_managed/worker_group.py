@@ -21,8 +21,8 @@ from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.node.kubernetes.worker_drain import LEAVE_SECONDS, NOTICE_SECONDS, READY_HOOK
 from kube_ha.settings.workers import WorkerGroup as WorkerSettings
 
-LEAST_PERCENT: Final = 100
-MOST_PERCENT: Final = 110
+MIN_HEALTHY_PERCENT: Final = 100
+MAX_HEALTHY_PERCENT: Final = 110
 """Capacity limits during replacement ("launch before terminating"): one extra machine, or 10% of the group."""
 
 JOIN_SECONDS: Final = 600
@@ -40,12 +40,12 @@ DaemonSets start and load balancers register the new Node during this time.
 HOOK_SECONDS: Final = int(NOTICE_SECONDS + LEAVE_SECONDS)
 """Time that a terminating machine gets to drain. A failed machine does not delay its replacement."""
 
-REMOVAL: Final = "30m"
+DELETE_TIMEOUT: Final = "30m"
 """Timeout for deleting a group. Draining can take longer than the provider's default."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class WorkerGroupArgs(launching.Launched):
+class WorkerGroupArgs(launching.LaunchArgs):
     """Inputs of a worker group. `subnets` has one subnet in each of the group's zones."""
 
     group_name: pulumi.Output[str]
@@ -53,7 +53,7 @@ class WorkerGroupArgs(launching.Launched):
     settings: WorkerSettings
     types: Sequence[str]
     """Instance types, preferred type first."""
-    balanced: bool
+    is_load_balancer_target: bool
     """Whether the load balancers of Services send traffic to these workers."""
 
 
@@ -79,7 +79,7 @@ class WorkerGroup(pulumi.ComponentResource):
             # After a change of the minimum, the provider would wait for exactly the size in its state, and fail.
             wait_for_capacity_timeout="0" if is_autoscaled else None,
             vpc_zone_identifiers=args.subnets,
-            mixed_instances_policy=self.machines(self.template()),
+            mixed_instances_policy=self.mixed_instances_policy(self.create_launch_template()),
             # Replace a Spot instance early when it is at risk of interruption.
             capacity_rebalance=args.settings.spot,
             # Zone rebalancing would terminate Nodes that the autoscaler counts on.
@@ -88,13 +88,13 @@ class WorkerGroup(pulumi.ComponentResource):
             health_check_grace_period=60,
             default_instance_warmup=WARMUP_SECONDS,
             instance_maintenance_policy=autoscaling.GroupInstanceMaintenancePolicyArgs(
-                min_healthy_percentage=LEAST_PERCENT, max_healthy_percentage=MOST_PERCENT
+                min_healthy_percentage=MIN_HEALTHY_PERCENT, max_healthy_percentage=MAX_HEALTHY_PERCENT
             ),
             instance_refresh=autoscaling.GroupInstanceRefreshArgs(
                 strategy="Rolling",
                 preferences=autoscaling.GroupInstanceRefreshPreferencesArgs(
-                    min_healthy_percentage=LEAST_PERCENT,
-                    max_healthy_percentage=MOST_PERCENT,
+                    min_healthy_percentage=MIN_HEALTHY_PERCENT,
+                    max_healthy_percentage=MAX_HEALTHY_PERCENT,
                     # Do not replace an up-to-date machine again when a second change arrives during a refresh.
                     skip_matching=True,
                 ),
@@ -108,11 +108,11 @@ class WorkerGroup(pulumi.ComponentResource):
                 for key, value in {
                     **self.tags,
                     ROLE_TAG: WORKER,
-                    **(self.autoscaled() if is_autoscaled else {}),
+                    **(self.autoscaler_tags() if is_autoscaled else {}),
                 }.items()
             ],
             opts=pulumi.ResourceOptions(
-                parent=self, depends_on=args.needs, custom_timeouts=pulumi.CustomTimeouts(delete=REMOVAL)
+                parent=self, depends_on=args.depends_on, custom_timeouts=pulumi.CustomTimeouts(delete=DELETE_TIMEOUT)
             ),
         )
         autoscaling.LifecycleHook(
@@ -146,10 +146,10 @@ class WorkerGroup(pulumi.ComponentResource):
         return {**self.args.tags, CLUSTER_TAG: self.args.cluster, "Name": self.name}
 
     def launched_tags(self, kind: str) -> Mapping[str, str]:
-        is_target = kind == "instance" and self.args.balanced
+        is_target = kind == "instance" and self.args.is_load_balancer_target
         return {**self.tags, **({kubernetes_tag(self.args.cluster): OWNED} if is_target else {})}
 
-    def autoscaled(self) -> Mapping[str, str]:
+    def autoscaler_tags(self) -> Mapping[str, str]:
         """Return the tags that cluster-autoscaler looks for (its AWS README, "Auto-Discovery Setup")."""
         labels = {GROUP_LABEL: self.args.settings.name, **self.args.settings.labels}
         taints = map(Taint.read, self.args.settings.taints)
@@ -162,7 +162,7 @@ class WorkerGroup(pulumi.ComponentResource):
             },
         }
 
-    def machines(self, template: ec2.LaunchTemplate) -> autoscaling.GroupMixedInstancesPolicyArgs:
+    def mixed_instances_policy(self, template: ec2.LaunchTemplate) -> autoscaling.GroupMixedInstancesPolicyArgs:
         """Return a policy that launches the first available type, or cheap Spot capacity with few interruptions."""
         return autoscaling.GroupMixedInstancesPolicyArgs(
             instances_distribution=autoscaling.GroupMixedInstancesPolicyInstancesDistributionArgs(
@@ -183,8 +183,8 @@ class WorkerGroup(pulumi.ComponentResource):
             ),
         )
 
-    def template(self) -> ec2.LaunchTemplate:
-        return launching.template(
+    def create_launch_template(self) -> ec2.LaunchTemplate:
+        return launching.create_launch_template(
             self.name,
             self.args,
             root_gib=WORKER_GIB,

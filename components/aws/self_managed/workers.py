@@ -22,7 +22,7 @@ class WorkersArgs:
     region: str
     key_arn: pulumi.Output[str]
     bucket_arn: pulumi.Output[str]
-    allowed: Sequence[policies.Statement] = ()
+    extra_statements: Sequence[policies.Statement] = ()
     """Policy statements for the workers' role, in addition to the permissions needed to join."""
 
 
@@ -48,7 +48,7 @@ class Workers(pulumi.ComponentResource):
             opts=child,
         )
         self.secret, self.token_arn = token.name, token.arn
-        policy = policies.worker(args.region, token.arn, args.bucket_arn, args.key_arn, *args.allowed)
+        policy = policies.worker_policy(args.region, token.arn, args.bucket_arn, args.key_arn, *args.extra_statements)
         self.identity = Identity(f"{name}-{SUFFIX}", IdentityArgs(policy=policy), opts=child)
         self.instance_profile_arn = self.identity.instance_profile_arn
         self.register_outputs({"instanceProfileArn": self.instance_profile_arn})

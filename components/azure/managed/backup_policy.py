@@ -4,10 +4,10 @@ from typing import Final
 
 from pulumi_azure_native import dataprotection as backup
 
-from kube_ha.components.azure.managed.levers import BackupPlan
+from kube_ha.components.azure.managed.availability_settings import BackupPlan
 
 CLUSTERS: Final = "Microsoft.ContainerService/managedClusters"
-FIRST: Final = "2026-01-01T01:00:00+00:00"
+SCHEDULE_START: Final = "2026-01-01T01:00:00+00:00"
 """Start of the schedule, one hour before the maintenance windows for node upgrades."""
 TAG: Final = "Default"
 
@@ -19,7 +19,9 @@ def policy(plan: BackupPlan) -> backup.BackupPolicyArgs:
     )
     schedule = backup.ScheduleBasedTriggerContextArgs(
         object_type="ScheduleBasedTriggerContext",
-        schedule=backup.BackupScheduleArgs(repeating_time_intervals=[f"R/{FIRST}/{interval(plan.every_hours)}"]),
+        schedule=backup.BackupScheduleArgs(
+            repeating_time_intervals=[f"R/{SCHEDULE_START}/{interval(plan.every_hours)}"]
+        ),
         tagging_criteria=[default_criteria],
     )
     lifecycle = backup.SourceLifeCycleArgs(

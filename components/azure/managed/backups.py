@@ -7,10 +7,10 @@ import pulumi
 from pulumi_azure_native import authorization, containerservice, kubernetesconfiguration, resources, storage
 from pulumi_azure_native import dataprotection as backup
 
+from kube_ha.components.azure.managed.availability_settings import BackupPlan
 from kube_ha.components.azure.managed.backup_policy import CLUSTERS, policy
-from kube_ha.components.azure.managed.levers import BackupPlan
-from kube_ha.components.azure.place import Place
-from kube_ha.components.azure.roles import Role, assign, principal_of, settled
+from kube_ha.components.azure.placement import Placement
+from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
 
 CONTAINER: Final = "backups"
 EXTENSION: Final = "azure-aks-backup"
@@ -20,7 +20,7 @@ DELETED_BLOBS_DAYS: Final = 14
 
 @dataclass(frozen=True, kw_only=True)
 class BackupsArgs:
-    place: Place
+    place: Placement
     """Resource group for the resources that are kept when the stack is destroyed."""
     plan: BackupPlan
     cluster: containerservice.ManagedCluster
@@ -46,18 +46,20 @@ class Backups(pulumi.ComponentResource):
         self.child = pulumi.ResourceOptions(parent=self)
         # Uninstalling the extension needs running nodes, so let the deletion of the cluster remove it.
         self.within_cluster = pulumi.ResourceOptions(parent=self, deleted_with=args.cluster)
-        self.kept = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
-        self.vault = self.backup_vault()
+        self.retained = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
+        self.vault = self.create_vault()
         self.vault_id = self.vault.id
         self.snapshots = resources.ResourceGroup(
-            f"{name}-snapshots", location=args.place.location, tags=args.place.tags, opts=self.kept
+            f"{name}-snapshots", location=args.place.location, tags=args.place.tags, opts=self.retained
         )
-        self.account = self.storage_account()
+        self.account = self.create_storage_account()
         trusted_access = self.trust_vault()
-        self.protect_cluster([*self.vault_may(), self.cluster_may(), self.agent()], trusted_access)
+        self.protect_cluster(
+            [*self.grant_vault_access(), self.grant_snapshot_access(), self.install_extension()], trusted_access
+        )
         self.register_outputs({"vaultId": self.vault_id})
 
-    def backup_vault(self) -> backup.BackupVault:
+    def create_vault(self) -> backup.BackupVault:
         plan = self.args.plan
         return backup.BackupVault(
             self.name,
@@ -71,10 +73,10 @@ class Backups(pulumi.ComponentResource):
                     )
                 ),
             ),
-            opts=self.kept,
+            opts=self.retained,
         )
 
-    def storage_account(self) -> storage.StorageAccount:
+    def create_storage_account(self) -> storage.StorageAccount:
         """Create a zone-redundant storage account that only the node subnet can reach. Shared keys are disabled."""
         account = storage.StorageAccount(
             # Account names have at most 24 letters and digits, and Pulumi's auto-naming adds eight.
@@ -94,9 +96,9 @@ class Backups(pulumi.ComponentResource):
                     storage.VirtualNetworkRuleArgs(virtual_network_resource_id=self.args.nodes_subnet)
                 ],
             ),
-            opts=self.kept,
+            opts=self.retained,
         )
-        account_child = pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(parent=account))
+        account_child = pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(parent=account))
         storage.BlobServiceProperties(
             f"{self.name}-versions",
             blob_services_name="default",
@@ -128,7 +130,7 @@ class Backups(pulumi.ComponentResource):
             opts=self.within_cluster,
         )
 
-    def vault_may(self) -> list[authorization.RoleAssignment]:
+    def grant_vault_access(self) -> list[authorization.RoleAssignment]:
         vault_principal = principal_of(self.vault, self.vault.identity)
         scopes = {"cluster": self.args.cluster.id, "snapshots": self.snapshots.id}
         return [
@@ -136,7 +138,7 @@ class Backups(pulumi.ComponentResource):
             for label, scope in scopes.items()
         ]
 
-    def cluster_may(self) -> authorization.RoleAssignment:
+    def grant_snapshot_access(self) -> authorization.RoleAssignment:
         return assign(
             f"{self.name}-cluster-keeps-snapshots",
             Role.CONTRIBUTOR,
@@ -145,7 +147,7 @@ class Backups(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def agent(self) -> authorization.RoleAssignment:
+    def install_extension(self) -> authorization.RoleAssignment:
         """Install the backup extension, and return the role assignment that lets it write to the storage account."""
         extension = kubernetesconfiguration.Extension(
             self.name,
@@ -180,14 +182,14 @@ class Backups(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def protect_cluster(self, may: list[authorization.RoleAssignment], trusted: pulumi.Resource) -> None:
+    def protect_cluster(self, assignments: list[authorization.RoleAssignment], trusted_access: pulumi.Resource) -> None:
         """Start the backups. Azure validates the role assignments first, so they must have propagated."""
         plan = backup.BackupPolicy(
             self.name,
             resource_group_name=self.args.place.resource_group,
             vault_name=self.vault.name,
             properties=policy(self.args.plan),
-            opts=self.kept,
+            opts=self.retained,
         )
         cluster: dict[str, Any] = {
             "resource_id": self.args.cluster.id,
@@ -218,12 +220,14 @@ class Backups(pulumi.ComponentResource):
                 data_source_info=backup.DatasourceArgs(**cluster, object_type="Datasource"),
                 data_source_set_info=backup.DatasourceSetArgs(**cluster, object_type="DatasourceSet"),
                 policy_info=backup.PolicyInfoArgs(
-                    policy_id=settled(plan.id, may),
+                    policy_id=after_propagation(plan.id, assignments),
                     policy_parameters=backup.PolicyParametersArgs(
                         backup_datasource_parameters_list=[backup_parameters], data_store_parameters_list=[snapshots]
                     ),
                 ),
             ),
             # Deleting the backup instance would delete its backups.
-            opts=pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(depends_on=[trusted, *may])),
+            opts=pulumi.ResourceOptions.merge(
+                self.retained, pulumi.ResourceOptions(depends_on=[trusted_access, *assignments])
+            ),
         )

@@ -11,15 +11,15 @@ from pulumi_azure_native import containerservice as aks
 from kube_ha.components.azure.existing_network import ExistingNetwork
 from kube_ha.components.azure.identity import Identity
 from kube_ha.components.azure.managed import node_pools
+from kube_ha.components.azure.managed.availability_settings import AvailabilitySettings
 from kube_ha.components.azure.managed.encryption import Encryption
-from kube_ha.components.azure.managed.levers import Levers
 from kube_ha.components.azure.managed.node_pools import Nodes
 from kube_ha.components.azure.network import Network
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 from kube_ha.control_plane.node_pools import NodePool
 from kube_ha.settings.network import NetworkSettings
 
-DNS_ADDRESS: Final = 10
+DNS_ADDRESS_OFFSET: Final = 10
 """Offset of the cluster DNS address in the Service range. This is the AKS convention."""
 
 WINDOWS: Final = {"aksManagedAutoUpgradeSchedule": "Tuesday", "aksManagedNodeOSUpgradeSchedule": "Wednesday"}
@@ -33,16 +33,16 @@ ZONE_LABEL: Final = "topology.kubernetes.io/zone"
 
 @dataclass(frozen=True, kw_only=True)
 class ClusterArgs:
-    place: Place
+    place: Placement
     tier: str
-    levers: Levers
+    availability: AvailabilitySettings
     zones: Sequence[str]
     nodes: Nodes
     workers: Sequence[NodePool]
     version: str | None
     """Kubernetes minor version. None lets AKS choose."""
     ranges: NetworkSettings
-    public_to: Sequence[IPv4Network]
+    public_cidrs: Sequence[IPv4Network]
     """CIDR ranges that may reach the API from the internet. If empty, the API has no public address."""
     administrators: Sequence[str]
     network: Network | ExistingNetwork
@@ -61,23 +61,23 @@ class Cluster(pulumi.ComponentResource):
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Cluster", name, None, opts)
         self.name, self.args = name, args
-        self.resource = self.managed_cluster()
+        self.resource = self.create_cluster()
         # AKS deletes these resources with the cluster. Separate deletions would have to wait for each other.
         deleted_with_cluster = pulumi.ResourceOptions(parent=self, deleted_with=self.resource)
-        if args.levers.own_system_pool:
-            node_pools.workload_pools(name, args.nodes, args.zones, self.resource.name, deleted_with_cluster)
+        if args.availability.own_system_pool:
+            node_pools.create_workload_pools(name, args.nodes, args.zones, self.resource.name, deleted_with_cluster)
         for pool in args.workers:
-            node_pools.worker_pool(
+            node_pools.create_worker_pool(
                 f"{name}-workers-{pool.group}", args.nodes, pool, self.resource.name, deleted_with_cluster
             )
         for window, day in WINDOWS.items():
-            self.maintenance(window, day, deleted_with_cluster)
-        host = self.resource.fqdn if args.public_to else self.resource.private_fqdn
+            self.create_maintenance_window(window, day, deleted_with_cluster)
+        host = self.resource.fqdn if args.public_cidrs else self.resource.private_fqdn
         self.host = host.apply(str)
         self.issuer = pulumi.Output.all(url=self.resource.oidc_issuer_profile.issuer_url)
         self.register_outputs({"host": self.host})
 
-    def managed_cluster(self) -> aks.ManagedCluster:
+    def create_cluster(self) -> aks.ManagedCluster:
         args = self.args
         return aks.ManagedCluster(
             self.name,
@@ -88,7 +88,7 @@ class Cluster(pulumi.ComponentResource):
             dns_prefix=self.name,
             node_resource_group=pulumi.Output.concat(args.place.resource_group, "-nodes"),
             agent_pool_profiles=[
-                node_pools.system_pool(args.nodes, args.zones, exclusive=args.levers.own_system_pool),
+                node_pools.system_pool(args.nodes, args.zones, exclusive=args.availability.own_system_pool),
             ],
             identity=aks.ManagedClusterIdentityArgs(
                 type=aks.ResourceIdentityType.USER_ASSIGNED, user_assigned_identities=[args.identity.id]
@@ -100,17 +100,17 @@ class Cluster(pulumi.ComponentResource):
                 managed=True, enable_azure_rbac=True, admin_group_object_ids=list(args.administrators)
             ),
             oidc_issuer_profile=aks.ManagedClusterOIDCIssuerProfileArgs(enabled=True),
-            api_server_access_profile=self.access(),
+            api_server_access_profile=self.access_profile(),
             network_profile=self.network_profile(),
-            security_profile=self.security(),
+            security_profile=self.security_profile(),
             disk_encryption_set_id=args.encryption.disk_encryption_set if args.encryption else None,
             auto_upgrade_profile=aks.ManagedClusterAutoUpgradeProfileArgs(
                 # A stack that sets a minor version stays on that version and gets only its patches.
                 upgrade_channel="patch" if args.version else "stable",
                 node_os_upgrade_channel="NodeImage",
             ),
-            azure_monitor_profile=self.metrics(),
-            addon_profiles=self.insights(),
+            azure_monitor_profile=self.monitor_profile(),
+            addon_profiles=self.addon_profiles(),
             opts=pulumi.ResourceOptions(
                 parent=self,
                 protect=True,
@@ -124,9 +124,9 @@ class Cluster(pulumi.ComponentResource):
             resource_id=kubelet.id, client_id=kubelet.client_id, object_id=kubelet.principal_id
         )
 
-    def access(self) -> aks.ManagedClusterAPIServerAccessProfileArgs:
+    def access_profile(self) -> aks.ManagedClusterAPIServerAccessProfileArgs:
         """Return the API access profile. Nodes always reach the API through the virtual network."""
-        public = bool(self.args.public_to)
+        public = bool(self.args.public_cidrs)
         return aks.ManagedClusterAPIServerAccessProfileArgs(
             enable_vnet_integration=True,
             subnet_id=self.args.network.api_server_subnet,
@@ -135,7 +135,7 @@ class Cluster(pulumi.ComponentResource):
             enable_private_cluster=not public,
             enable_private_cluster_public_fqdn=None if public else False,
             private_dns_zone=None if public else "system",
-            authorized_ip_ranges=[str(cidr) for cidr in self.args.public_to] if public else None,
+            authorized_ip_ranges=[str(cidr) for cidr in self.args.public_cidrs] if public else None,
         )
 
     def network_profile(self) -> aks.ContainerServiceNetworkProfileArgs:
@@ -151,12 +151,12 @@ class Cluster(pulumi.ComponentResource):
             network_policy="cilium",
             pod_cidr=str(ranges.pod_cidr),
             service_cidr=str(ranges.service_cidr),
-            dns_service_ip=str(ranges.service_cidr[DNS_ADDRESS]),
+            dns_service_ip=str(ranges.service_cidr[DNS_ADDRESS_OFFSET]),
             load_balancer_sku="standard",
             outbound_type=self.args.network.outbound,
         )
 
-    def security(self) -> aks.ManagedClusterSecurityProfileArgs:
+    def security_profile(self) -> aks.ManagedClusterSecurityProfileArgs:
         kms = None
         if self.args.encryption:
             kms = aks.AzureKeyVaultKmsArgs(
@@ -170,8 +170,8 @@ class Cluster(pulumi.ComponentResource):
             azure_key_vault_kms=kms,
         )
 
-    def metrics(self) -> aks.ManagedClusterAzureMonitorProfileArgs | None:
-        if not self.args.levers.insights:
+    def monitor_profile(self) -> aks.ManagedClusterAzureMonitorProfileArgs | None:
+        if not self.args.availability.insights:
             return None
         return aks.ManagedClusterAzureMonitorProfileArgs(
             metrics=aks.ManagedClusterAzureMonitorProfileMetricsArgs(
@@ -182,13 +182,13 @@ class Cluster(pulumi.ComponentResource):
             )
         )
 
-    def insights(self) -> dict[str, aks.ManagedClusterAddonProfileArgs] | None:
-        if self.args.logs is None or not self.args.levers.insights:
+    def addon_profiles(self) -> dict[str, aks.ManagedClusterAddonProfileArgs] | None:
+        if self.args.logs is None or not self.args.availability.insights:
             return None
         config = {"logAnalyticsWorkspaceResourceID": self.args.logs, "useAADAuth": "true"}
         return {"omsagent": aks.ManagedClusterAddonProfileArgs(enabled=True, config=config)}
 
-    def maintenance(self, window: str, day: str, opts: pulumi.ResourceOptions) -> None:
+    def create_maintenance_window(self, window: str, day: str, opts: pulumi.ResourceOptions) -> None:
         aks.MaintenanceConfiguration(
             f"{self.name}-{window}",
             config_name=window,

@@ -17,22 +17,22 @@ from kube_ha.components.azure import existing_network
 from kube_ha.components.azure.existing_network import ExistingNetwork
 from kube_ha.components.azure.identity import Identity, IdentityArgs
 from kube_ha.components.azure.managed import node_pools
+from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.components.azure.managed.backups import Backups, BackupsArgs
 from kube_ha.components.azure.managed.cluster import Cluster, ClusterArgs
 from kube_ha.components.azure.managed.encryption import Encryption, EncryptionArgs
-from kube_ha.components.azure.managed.levers import LEVERS
 from kube_ha.components.azure.managed.logs import Logs, LogsArgs
 from kube_ha.components.azure.managed.monitoring import Monitoring, MonitoringArgs
 from kube_ha.components.azure.managed.prometheus import Prometheus, PrometheusArgs
 from kube_ha.components.azure.needs import CLUSTER_TAG
 from kube_ha.components.azure.network import Network, NetworkArgs
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role, assign
 from kube_ha.components.azure.virtual_network import ResourceId
 from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options
 from kube_ha.components.inputs import NetworkSource
 from kube_ha.components.registry import Cloud
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.node_pools import node_pools as worker_pools
 from kube_ha.settings import provider as provider_settings
 
@@ -47,7 +47,7 @@ class ControlPlane(control_plane.ControlPlane):
         check_administrators(name, args.settings.administrators)
         provider = providers.callers_provider(opts, "azure-native")
         if provider is None:
-            provider_config = provider_settings.chosen("azure-native", azure.ProviderArgs, {"location"})
+            provider_config = provider_settings.configured_arguments("azure-native", azure.ProviderArgs, {"location"})
             provider = azure.Provider(
                 name, location=args.settings.region, **provider_config, opts=provider_options(args)
             )
@@ -55,28 +55,32 @@ class ControlPlane(control_plane.ControlPlane):
         else:
             provider_config = providers.config_of(provider).arguments(azure.ProviderArgs, {"location"})
         super().__init__(name, args, opts)
-        self.levers = LEVERS[self.topology.scenario]
+        self.availability = AVAILABILITY_SETTINGS[self.topology.scenario]
         self.tags: Mapping[str, str] = {**self.settings.tags, CLUSTER_TAG: name}
-        self.asking = pulumi.InvokeOptions(parent=self, provider=provider)
-        self.account = authorization.get_client_config(opts=self.asking)
+        self.invoke_options = pulumi.InvokeOptions(parent=self, provider=provider)
+        self.account = authorization.get_client_config(opts=self.invoke_options)
         check_account(name, args, self.account.subscription_id)
-        existing = self.look_at_existing(provider_config)
-        self.place = self.group(name, self.child)
+        existing = self.look_up_existing_network(provider_config)
+        self.place = self.create_resource_group(name, self.child)
 
         self.network = existing or Network(
             name, NetworkArgs(place=self.place, cidr=self.settings.network.cidr), opts=self.child
         )
-        self.identity = self.make_identity()
+        self.identity = self.create_identity()
         # Resources that are kept when the stack is destroyed need a separate resource group.
-        self.kept = self.group(f"{name}-kept", self.keep()) if self.levers.etcd_key or self.levers.backup else None
-        self.logs = self.make_logs()
-        self.cluster = self.make_cluster()
-        self.let_the_deployer_in()
-        self.watch()
-        self.backups = self.make_backups()
+        self.retained_group = (
+            self.create_resource_group(f"{name}-kept", self.retain_options())
+            if self.availability.etcd_key or self.availability.backup
+            else None
+        )
+        self.logs = self.create_logs()
+        self.cluster = self.create_cluster()
+        self.grant_deployer_access()
+        self.create_monitoring()
+        self.backups = self.create_backups()
 
         self.endpoint = pulumi.Output.concat("https://", self.cluster.host, ":443")
-        self.kubeconfig = self.credentials()
+        self.kubeconfig = self.user_kubeconfig()
         self.issuer = self.cluster.issuer
         self.complete()
 
@@ -97,13 +101,13 @@ class ControlPlane(control_plane.ControlPlane):
             "action_group_id": self.action_group,
         }
 
-    def look_at_existing(self, said: Mapping[str, Any]) -> ExistingNetwork | None:
+    def look_up_existing_network(self, provider_config: Mapping[str, Any]) -> ExistingNetwork | None:
         """Look up the existing network, or return None if the stack creates its own.
 
         A provider reads only its own subscription, so a network in another subscription gets a second provider with the
         same `provider_config`.
         """
-        network_settings, invoke_options = self.settings.network.existing, self.asking
+        network_settings, invoke_options = self.settings.network.existing, self.invoke_options
         if network_settings is None:
             return None
         subscription = ResourceId.of(network_settings.vpc).subscription
@@ -111,76 +115,76 @@ class ControlPlane(control_plane.ControlPlane):
             self.args.network is not NetworkSource.UNKNOWN
             and subscription.lower() != self.account.subscription_id.lower()
         ):
-            network_config = {**said, "subscription_id": subscription}
+            network_config = {**provider_config, "subscription_id": subscription}
             network_provider = azure.Provider(
                 f"{self.name}-network", location=self.settings.region, **network_config, opts=self.child
             )
             invoke_options = pulumi.InvokeOptions(parent=self, provider=network_provider)
         return self.look_up_network(
-            partial(existing_network.look, self.settings, network_settings, invoke_options),
-            partial(existing_network.assumed, network_settings),
+            partial(existing_network.look_up, self.settings, network_settings, invoke_options),
+            partial(existing_network.placeholder, network_settings),
         )
 
-    def keep(self) -> pulumi.ResourceOptions:
+    def retain_options(self) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
 
-    def group(self, name: str, opts: pulumi.ResourceOptions) -> Place:
+    def create_resource_group(self, name: str, opts: pulumi.ResourceOptions) -> Placement:
         resource_group = resources.ResourceGroup(name, location=self.settings.region, tags=self.tags, opts=opts)
-        return Place(resource_group=resource_group.name, location=self.settings.region, tags=self.tags)
+        return Placement(resource_group=resource_group.name, location=self.settings.region, tags=self.tags)
 
-    def make_identity(self) -> Identity:
+    def create_identity(self) -> Identity:
         subnets = {"nodes": self.network.nodes_subnet, "api-server": self.network.api_server_subnet}
         return Identity(self.name, IdentityArgs(place=self.place, subnets=subnets), opts=self.child)
 
-    def make_logs(self) -> Logs | None:
-        if not self.levers.log_days:
+    def create_logs(self) -> Logs | None:
+        if not self.availability.log_days:
             return None
-        return Logs(self.name, LogsArgs(place=self.place, days=self.levers.log_days), opts=self.child)
+        return Logs(self.name, LogsArgs(place=self.place, days=self.availability.log_days), opts=self.child)
 
-    def make_encryption(self) -> Encryption | None:
-        if self.kept is None or not self.levers.etcd_key:
+    def create_encryption(self) -> Encryption | None:
+        if self.retained_group is None or not self.availability.etcd_key:
             return None
         return Encryption(
             self.name,
             EncryptionArgs(
-                place=self.kept,
+                place=self.retained_group,
                 tenant=self.account.tenant_id,
                 cluster_principal=self.identity.principal_id,
-                disks=self.levers.disk_key,
+                disks=self.availability.disk_key,
             ),
             opts=self.child,
         )
 
-    def make_cluster(self) -> Cluster:
+    def create_cluster(self) -> Cluster:
         settings = self.settings
         return Cluster(
             self.name,
             ClusterArgs(
                 place=self.place,
-                tier=PLANES[Cloud.AZURE][self.topology.scenario].tier,
-                levers=self.levers,
+                tier=MANAGED_PLANS[Cloud.AZURE][self.topology.scenario].tier,
+                availability=self.availability,
                 zones=self.topology.zones,
                 nodes=node_pools.Nodes(
                     place=self.place,
                     subnet=self.network.nodes_subnet,
-                    type=settings.nodes.type or self.levers.node_type,
+                    type=settings.nodes.type or self.availability.node_type,
                     per_zone=settings.nodes.per_zone,
                     version=settings.managed_version,
                 ),
-                workers=tuple(worker_pools(settings, self.levers.node_type)),
+                workers=tuple(worker_pools(settings, self.availability.node_type)),
                 version=settings.managed_version,
                 ranges=settings.network,
-                public_to=settings.load_balancer.cidrs if settings.load_balancer.public else (),
+                public_cidrs=settings.load_balancer.cidrs if settings.load_balancer.public else (),
                 administrators=settings.administrators,
                 network=self.network,
                 identity=self.identity,
-                encryption=self.make_encryption(),
+                encryption=self.create_encryption(),
                 logs=self.logs.workspace_id if self.logs else None,
             ),
             opts=self.child,
         )
 
-    def let_the_deployer_in(self) -> None:
+    def grant_deployer_access(self) -> None:
         """Make the cluster's creator an administrator, as on the other clouds.
 
         Local accounts are disabled, and AKS assigns no role by default. Other people who run `up` later have access
@@ -191,18 +195,18 @@ class ControlPlane(control_plane.ControlPlane):
             Role.AKS_RBAC_CLUSTER_ADMIN,
             to=self.account.object_id,
             on=self.cluster.resource.id,
-            who=None,
+            principal_type=None,
             opts=pulumi.ResourceOptions(parent=self, ignore_changes=["principalId"]),
         )
 
-    def watch(self) -> None:
+    def create_monitoring(self) -> None:
         cluster = self.cluster.resource.id
         monitoring_args = MonitoringArgs(place=self.place, cluster=cluster, emails=self.settings.monitoring.emails)
         alerts = Monitoring(self.name, monitoring_args, opts=self.child)
         self.action_group = alerts.action_group
         if self.logs:
-            self.logs.collect(cluster, self.levers.control_plane_logs)
-        if self.levers.insights:
+            self.logs.collect(cluster, self.availability.control_plane_logs)
+        if self.availability.insights:
             prometheus_args = PrometheusArgs(
                 place=self.place,
                 scenario=self.topology.scenario,
@@ -211,14 +215,14 @@ class ControlPlane(control_plane.ControlPlane):
             )
             Prometheus(self.name, prometheus_args, opts=self.child)
 
-    def make_backups(self) -> pulumi.Output[str]:
-        if self.kept is None or self.levers.backup is None:
+    def create_backups(self) -> pulumi.Output[str]:
+        if self.retained_group is None or self.availability.backup is None:
             return pulumi.Output.from_input(NO_BACKUPS)
         backups = Backups(
             self.name,
             BackupsArgs(
-                place=self.kept,
-                plan=self.levers.backup,
+                place=self.retained_group,
+                plan=self.availability.backup,
                 cluster=self.cluster.resource,
                 cluster_group=self.place.resource_group,
                 cluster_principal=self.identity.principal_id,
@@ -230,7 +234,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
         return backups.vault_id
 
-    def credentials(self) -> pulumi.Output[str]:
+    def user_kubeconfig(self) -> pulumi.Output[str]:
         """Return a kubeconfig that authenticates with kubelogin.
 
         The kubeconfig contains no credentials. It is a Pulumi secret for consistency with the other platforms.
@@ -239,14 +243,14 @@ class ControlPlane(control_plane.ControlPlane):
             resource_group_name=self.place.resource_group,
             resource_name=self.cluster.resource.name,
             format="exec",
-            opts=pulumi.InvokeOutputOptions(parent=self, provider=self.asking.provider),
+            opts=pulumi.InvokeOutputOptions(parent=self, provider=self.invoke_options.provider),
         )
         return pulumi.Output.secret(
-            credentials.kubeconfigs.apply(lambda kubeconfigs: by_azure_cli(b64decode(kubeconfigs[0].value)))
+            credentials.kubeconfigs.apply(lambda kubeconfigs: azure_cli_kubeconfig(b64decode(kubeconfigs[0].value)))
         )
 
 
-def by_azure_cli(kubeconfig: bytes) -> str:
+def azure_cli_kubeconfig(kubeconfig: bytes) -> str:
     """Change a kubeconfig to use the Azure CLI's login.
 
     AKS returns a kubeconfig with device code login, which does not work in pipelines and which Conditional Access
@@ -259,9 +263,9 @@ def by_azure_cli(kubeconfig: bytes) -> str:
     return str(yaml.safe_dump(document, sort_keys=False))
 
 
-def check_administrators(stack: str, given: Sequence[str]) -> None:
+def check_administrators(stack: str, administrators: Sequence[str]) -> None:
     """Raise `RunError` unless each administrator is an object ID. AKS checks this only after creating the cluster."""
-    for administrator in given:
+    for administrator in administrators:
         if not OBJECT_ID.fullmatch(administrator):
             raise pulumi.RunError(
                 f"stack {stack}:\nkube-ha:administrators: invalid value {administrator!r}. AKS expects the"

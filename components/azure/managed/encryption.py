@@ -6,8 +6,8 @@ from typing import Final
 import pulumi
 from pulumi_azure_native import compute, keyvault
 
-from kube_ha.components.azure.place import Place
-from kube_ha.components.azure.roles import Role, assign, principal_of, settled
+from kube_ha.components.azure.placement import Placement
+from kube_ha.components.azure.roles import Role, after_propagation, assign, principal_of
 
 SOFT_DELETE_DAYS: Final = 90
 """Time for which a deleted key can be recovered. It is Azure's maximum, because a lost key means lost data."""
@@ -18,7 +18,7 @@ DISK_KEY_LIFETIME: Final = "P1Y"
 
 @dataclass(frozen=True, kw_only=True)
 class EncryptionArgs:
-    place: Place
+    place: Placement
     tenant: pulumi.Input[str]
     cluster_principal: pulumi.Input[str]
     disks: bool
@@ -40,21 +40,21 @@ class Encryption(pulumi.ComponentResource):
     def __init__(self, name: str, args: EncryptionArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:azure:Encryption", name, None, opts)
         self.name, self.args = name, args
-        self.kept = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
+        self.retained = pulumi.ResourceOptions(parent=self, protect=True, retain_on_delete=True)
         self.child = pulumi.ResourceOptions(parent=self)
-        self.vault = self.key_vault()
+        self.vault = self.create_vault()
         self.vault_id = self.vault.id
-        etcd = self.key(f"{name}-etcd", "etcd", None)
+        etcd = self.create_key(f"{name}-etcd", "etcd", None)
         # The second role lets AKS connect its private endpoint to the vault.
         assignments = [
             assign(f"{name}-{label}", role, to=args.cluster_principal, on=self.vault_id, opts=self.child)
             for role, label in ((Role.KEY_VAULT_CRYPTO_USER, "decrypts"), (Role.KEY_VAULT_CONTRIBUTOR, "connects"))
         ]
-        self.etcd_key = settled(etcd.key_uri_with_version, assignments)
-        self.disk_encryption_set = self.disk_encryption() if args.disks else None
+        self.etcd_key = after_propagation(etcd.key_uri_with_version, assignments)
+        self.disk_encryption_set = self.create_disk_encryption_set() if args.disks else None
         self.register_outputs({"vaultId": self.vault_id, "etcdKey": self.etcd_key})
 
-    def key_vault(self) -> keyvault.Vault:
+    def create_vault(self) -> keyvault.Vault:
         return keyvault.Vault(
             # Vault names have at most 24 characters, and Pulumi's auto-naming adds eight.
             self.name[:16].rstrip("-"),
@@ -69,10 +69,10 @@ class Encryption(pulumi.ComponentResource):
                 public_network_access="Disabled",
                 network_acls=keyvault.NetworkRuleSetArgs(bypass="AzureServices", default_action="Deny"),
             ),
-            opts=self.kept,
+            opts=self.retained,
         )
 
-    def key(self, name: str, key_name: str, rotation: keyvault.RotationPolicyArgs | None) -> keyvault.Key:
+    def create_key(self, name: str, key_name: str, rotation: keyvault.RotationPolicyArgs | None) -> keyvault.Key:
         return keyvault.Key(
             name,
             key_name=key_name,
@@ -80,11 +80,11 @@ class Encryption(pulumi.ComponentResource):
             vault_name=self.vault.name,
             properties=keyvault.KeyPropertiesArgs(kty="RSA", key_size=KEY_SIZE, rotation_policy=rotation),
             tags=self.args.place.tags,
-            opts=pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(parent=self.vault)),
+            opts=pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(parent=self.vault)),
         )
 
-    def disk_encryption(self) -> pulumi.Output[str]:
-        key = self.key(f"{self.name}-disks", "disks", yearly())
+    def create_disk_encryption_set(self) -> pulumi.Output[str]:
+        key = self.create_key(f"{self.name}-disks", "disks", yearly_rotation())
         encryption = compute.DiskEncryptionSet(
             self.name,
             **self.args.place.arguments,
@@ -94,7 +94,7 @@ class Encryption(pulumi.ComponentResource):
             active_key=compute.KeyForDiskEncryptionSetArgs(key_url=key.key_uri_with_version),
             rotation_to_latest_key_version_enabled=True,
             # Changing the type would replace the encryption set, and therefore the cluster.
-            opts=pulumi.ResourceOptions.merge(self.kept, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
+            opts=pulumi.ResourceOptions.merge(self.retained, pulumi.ResourceOptions(ignore_changes=["encryptionType"])),
         )
         key_access = assign(
             f"{self.name}-encrypts-disks",
@@ -111,10 +111,10 @@ class Encryption(pulumi.ComponentResource):
             opts=self.child,
         )
         # Creating a disk fails until the encryption set has access to its key.
-        return settled(encryption.id, [key_access, cluster_access])
+        return after_propagation(encryption.id, [key_access, cluster_access])
 
 
-def yearly() -> keyvault.RotationPolicyArgs:
+def yearly_rotation() -> keyvault.RotationPolicyArgs:
     return keyvault.RotationPolicyArgs(
         lifetime_actions=[
             keyvault.LifetimeActionArgs(

@@ -7,7 +7,7 @@ from typing import Final
 import pulumi
 from pulumi_azure_native import monitor, operationalinsights
 
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 
 CONTAINER_INSIGHTS: Final = "Microsoft-ContainerInsights-Group-Default"
 """Stream group that contains all Container insights streams."""
@@ -16,7 +16,7 @@ DESTINATION: Final = "workspace"
 
 @dataclass(frozen=True, kw_only=True)
 class LogsArgs:
-    place: Place
+    place: Placement
     days: int
 
 
@@ -54,11 +54,11 @@ class Logs(pulumi.ComponentResource):
             f"{self.name}-container-insights",
             association_name="ContainerInsightsExtension",
             resource_uri=cluster,
-            data_collection_rule_id=self.container_insights().id,
+            data_collection_rule_id=self.create_container_insights_rule().id,
             opts=self.child,
         )
 
-    def container_insights(self) -> monitor.DataCollectionRule:
+    def create_container_insights_rule(self) -> monitor.DataCollectionRule:
         extension = monitor.ExtensionDataSourceArgs(
             name="ContainerInsightsExtension",
             extension_name="ContainerInsights",

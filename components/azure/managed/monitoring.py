@@ -7,7 +7,7 @@ from typing import Final
 import pulumi
 from pulumi_azure_native import monitor
 
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 from kube_ha.components.azure.roles import Role
 
 NAMESPACE: Final = "Microsoft.ContainerService/managedClusters"
@@ -17,48 +17,48 @@ GLOBAL: Final = "global"
 @dataclass(frozen=True, kw_only=True)
 class Alert:
     metric: str
-    above: float
+    threshold: float
     aggregation: str = "Maximum"
-    lasts: str = "PT15M"
+    window: str = "PT15M"
     """Evaluation window, as an ISO 8601 duration."""
-    only: Mapping[str, str] = field(default_factory=dict)
+    dimensions: Mapping[str, str] = field(default_factory=dict)
     """Dimension → value to filter by."""
     severity: int = 2
     """Azure alert severity, from 0 (critical) to 4 (verbose)."""
-    says: str
+    description: str
 
 
 ALERTS: Final[Mapping[str, Alert]] = {
     "api-server-cpu": Alert(
         metric="apiserver_cpu_usage_percentage",
-        above=90,
-        says="the API server is out of CPU: who lists so much, so often?",
+        threshold=90,
+        description="the API server is out of CPU: who lists so much, so often?",
     ),
     "api-server-memory": Alert(
         metric="apiserver_memory_usage_percentage",
-        above=90,
-        says="the API server is near its memory's end, and is restarted there",
+        threshold=90,
+        description="the API server is near its memory's end, and is restarted there",
     ),
     "etcd-size": Alert(
         metric="etcd_database_usage_percentage",
-        above=75,
+        threshold=75,
         severity=1,
-        says="etcd is three quarters full; when it is full, nothing can be written",
+        description="etcd is three quarters full; when it is full, nothing can be written",
     ),
     "node-not-repaired": Alert(
         metric="kube_node_status_condition",
-        above=0,
+        threshold=0,
         aggregation="Average",
-        lasts="PT30M",
-        only={"condition": "Ready", "status2": "NotReady"},
-        says="a node is not ready, and AKS, which repairs one after ten minutes, could not",
+        window="PT30M",
+        dimensions={"condition": "Ready", "status2": "NotReady"},
+        description="a node is not ready, and AKS, which repairs one after ten minutes, could not",
     ),
 }
 
 
 @dataclass(frozen=True, kw_only=True)
 class MonitoringArgs:
-    place: Place
+    place: Placement
     cluster: pulumi.Input[str]
     """Resource ID of the cluster."""
     emails: Sequence[str] = ()
@@ -94,10 +94,10 @@ class Monitoring(pulumi.ComponentResource):
         )
         self.action_group = group.id
         for suffix, alert in ALERTS.items():
-            self.alert(f"{name}-{suffix}", alert)
+            self.create_alert(f"{name}-{suffix}", alert)
         self.register_outputs({"actionGroup": self.action_group})
 
-    def alert(self, name: str, alert: Alert) -> None:
+    def create_alert(self, name: str, alert: Alert) -> None:
         criterion = monitor.MetricCriteriaArgs(
             criterion_type="StaticThresholdCriterion",
             name=alert.metric,
@@ -105,24 +105,24 @@ class Monitoring(pulumi.ComponentResource):
             metric_name=alert.metric,
             dimensions=[
                 monitor.MetricDimensionArgs(name=dimension, operator="Include", values=[value])
-                for dimension, value in alert.only.items()
+                for dimension, value in alert.dimensions.items()
             ],
             time_aggregation=alert.aggregation,
             operator="GreaterThan",
-            threshold=alert.above,
+            threshold=alert.threshold,
         )
         monitor.MetricAlert(
             name,
             resource_group_name=self.args.place.resource_group,
             location=GLOBAL,
             tags=self.args.place.tags,
-            description=alert.says,
+            description=alert.description,
             severity=alert.severity,
             enabled=True,
             auto_mitigate=True,
             scopes=[self.args.cluster],
             evaluation_frequency="PT1M",
-            window_size=alert.lasts,
+            window_size=alert.window,
             criteria=monitor.MetricAlertSingleResourceMultipleMetricCriteriaArgs(
                 odata_type="Microsoft.Azure.Monitor.SingleResourceMultipleMetricCriteria", all_of=[criterion]
             ),

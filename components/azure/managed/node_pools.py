@@ -7,7 +7,7 @@ from typing import Any, Final
 import pulumi
 from pulumi_azure_native import containerservice
 
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 from kube_ha.control_plane.node_pools import NodePool, Taint
 
 SYSTEM_PODS_ONLY: Final = "CriticalAddonsOnly=true:NoSchedule"
@@ -24,7 +24,7 @@ DRAIN_MINUTES: Final = 30
 class Nodes:
     """Settings that all node pools share."""
 
-    place: Place
+    place: Placement
     subnet: pulumi.Input[str]
     type: str
     per_zone: int
@@ -32,7 +32,7 @@ class Nodes:
     """Kubernetes version. None leaves the version unchanged."""
 
 
-def settings(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:
+def pool_properties(nodes: Nodes, mode: str, zones: Sequence[str], taints: Sequence[str] = ()) -> dict[str, Any]:
     """Return the properties of a node pool, for both the cluster's initial pool and separate pool resources."""
     return {
         "mode": mode,
@@ -63,11 +63,11 @@ def system_pool(
     """Return the cluster's initial pool. If `exclusive` is set, a taint keeps workloads off its nodes."""
     taints = [SYSTEM_PODS_ONLY] if exclusive else []
     return containerservice.ManagedClusterAgentPoolProfileArgs(
-        name="system", **settings(nodes, "System", zones, taints)
+        name="system", **pool_properties(nodes, "System", zones, taints)
     )
 
 
-def workload_pools(
+def create_workload_pools(
     name: str, nodes: Nodes, zones: Sequence[str], cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
     """Create one pool per zone.
@@ -80,20 +80,27 @@ def workload_pools(
             agent_pool_name=f"zone{zone}",
             resource_group_name=nodes.place.resource_group,
             resource_name_=cluster,
-            **settings(nodes, "User", [zone]),
+            **pool_properties(nodes, "User", [zone]),
             opts=opts,
         )
 
 
-def worker_pool(
+def create_worker_pool(
     name: str, nodes: Nodes, pool: NodePool, cluster: pulumi.Input[str], opts: pulumi.ResourceOptions
 ) -> None:
     """Create the pool of a worker group. The group's VM size and node count override the values in `nodes`."""
-    properties = settings(replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints])
-    properties |= {"node_labels": dict(pool.labels), "count": pool.fewest}
-    if pool.scaled:
+    properties = pool_properties(
+        replace(nodes, type=pool.types[0]), "User", pool.zones, [str(taint) for taint in pool.taints]
+    )
+    properties |= {"node_labels": dict(pool.labels), "count": pool.min_size}
+    if pool.autoscaled:
         # The autoscaler owns the node count. Setting it here would reset it on every update.
-        properties |= {"count": None, "enable_auto_scaling": True, "min_count": pool.fewest, "max_count": pool.most}
+        properties |= {
+            "count": None,
+            "enable_auto_scaling": True,
+            "min_count": pool.min_size,
+            "max_count": pool.max_size,
+        }
     if pool.spot:
         properties |= {
             "scale_set_priority": "Spot",

@@ -8,7 +8,7 @@ from typing import Final
 import pulumi
 from pulumi_azure_native import alertsmanagement, monitor
 
-from kube_ha.components.azure.place import Place
+from kube_ha.components.azure.placement import Placement
 from kube_ha.components.registry import Cloud
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.monitoring import objectives
@@ -24,11 +24,11 @@ ZONE: Final = "label_topology_kubernetes_io_zone"
 class Rule:
     name: str
     expression: str
-    lasts: str
+    duration: str
     """Time for which the expression must be true, as an ISO 8601 duration."""
     severity: int
     """Azure alert severity, from 0 (critical) to 4 (verbose)."""
-    says: str
+    description: str
 
 
 RULES: Final = (
@@ -38,9 +38,9 @@ RULES: Final = (
             f"sum by ({ZONE}) (kube_node_status_condition{{condition='Ready', status='true'}} "
             f"* on (node) group_left ({ZONE}) kube_node_labels) == 0"
         ),
-        lasts="PT5M",
+        duration="PT5M",
         severity=1,
-        says="no node of a zone is ready: the next loss is felt",
+        description="no node of a zone is ready: the next loss is felt",
     ),
     Rule(
         name="SystemPodsMissing",
@@ -48,30 +48,32 @@ RULES: Final = (
             "kube_deployment_status_replicas_available{namespace='kube-system'} "
             "< kube_deployment_spec_replicas{namespace='kube-system'}"
         ),
-        lasts="PT15M",
+        duration="PT15M",
         severity=2,
-        says="DNS, metrics or another part of the cluster has fewer pods than it should",
+        description="DNS, metrics or another part of the cluster has fewer pods than it should",
     ),
 )
 
 SEVERITIES: Final = {"critical": 0, "warning": 2}
 
 
-def burning(objective: float) -> Iterator[Rule]:
+def burn_rate_rules(objective: float) -> Iterator[Rule]:
     """Yield the SLO burn rate rules, which match the rules for a user's own Prometheus."""
     for burn in objectives.BURNS:
         yield Rule(
             name=f"BadRequests{burn.long}",
-            expression=objectives.exceeded(burn, objective, partial(objectives.share, ours=objectives.AKS_JOB)),
-            lasts=f"PT{burn.lasting.upper()}",
+            expression=objectives.burn_expression(
+                burn, objective, partial(objectives.bad_ratio_query, selector=objectives.AKS_JOB)
+            ),
+            duration=f"PT{burn.pending_for.upper()}",
             severity=SEVERITIES[burn.severity],
-            says=objectives.says(burn, objective),
+            description=objectives.alert_summary(burn, objective),
         )
 
 
 @dataclass(frozen=True, kw_only=True)
 class PrometheusArgs:
-    place: Place
+    place: Placement
     scenario: Scenario
     cluster: pulumi.Input[str]
     """Resource ID of the cluster."""
@@ -94,13 +96,13 @@ class Prometheus(pulumi.ComponentResource):
             name,
             association_name="ManagedPrometheus",
             resource_uri=args.cluster,
-            data_collection_rule_id=self.collection().id,
+            data_collection_rule_id=self.create_collection_rule().id,
             opts=self.child,
         )
-        self.rules()
+        self.create_alert_rules()
         self.register_outputs({"workspaceId": self.workspace.id})
 
-    def collection(self) -> monitor.DataCollectionRule:
+    def create_collection_rule(self) -> monitor.DataCollectionRule:
         place = self.args.place
         endpoint = monitor.DataCollectionEndpoint(
             self.name,
@@ -121,7 +123,7 @@ class Prometheus(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def rules(self) -> None:
+    def create_alert_rules(self) -> None:
         action = alertsmanagement.PrometheusRuleGroupActionArgs(action_group_id=self.args.action_group)
         alertsmanagement.PrometheusRuleGroup(
             self.name,
@@ -134,13 +136,13 @@ class Prometheus(pulumi.ComponentResource):
                 alertsmanagement.PrometheusRuleArgs(
                     alert=rule.name,
                     expression=rule.expression,
-                    for_=rule.lasts,
+                    for_=rule.duration,
                     severity=rule.severity,
-                    annotations={"description": rule.says},
+                    annotations={"description": rule.description},
                     actions=[action],
                     enabled=True,
                 )
-                for rule in (*RULES, *burning(objectives.of_managed(Cloud.AZURE, self.args.scenario)))
+                for rule in (*RULES, *burn_rate_rules(objectives.managed_objective(Cloud.AZURE, self.args.scenario)))
             ],
             opts=self.child,
         )

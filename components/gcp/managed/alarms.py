@@ -25,10 +25,10 @@ class Alarm:
     """PromQL query, with `CLUSTER` as a placeholder for the cluster's name, which is unknown before creation."""
     seconds: int
     severity: str
-    says: str
+    description: str
 
 
-def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scenario) -> Iterator[Alarm]:
+def cluster_alarms(location: str, nodes: int, metrics: Sequence[str], scenario: Scenario) -> Iterator[Alarm]:
     """Yield the alerts of a cluster.
 
     Args:
@@ -38,21 +38,21 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
         scenario: Scenario that determines the SLO.
     """
     selector = f'cluster="{CLUSTER}",location="{location}"'
-    buckets = f"{objectives.GKE_LATENCY}_bucket{{{selector},{objectives.ENDING}}}"
-    yield from burning(selector, objectives.of_managed(Cloud.GCP, scenario))
+    buckets = f"{objectives.GKE_LATENCY}_bucket{{{selector},{objectives.NOT_LONG_RUNNING}}}"
+    yield from burn_rate_alarms(selector, objectives.managed_objective(Cloud.GCP, scenario))
     yield Alarm(
         name="latency",
         query=f"histogram_quantile(0.99, sum by (le) (rate({buckets}[5m]))) > 1",
         seconds=10 * MINUTE,
         severity="WARNING",
-        says="more than 1% of requests in 5m took over a second, for ten minutes",
+        description="more than 1% of requests in 5m took over a second, for ten minutes",
     )
     yield Alarm(
         name="silence",
         query=f"absent(apiserver_request_total{{{selector}}})",
         seconds=5 * MINUTE,
         severity="CRITICAL",
-        says="the API tells nothing about itself: it is down, or nobody would notice if it were",
+        description="the API tells nothing about itself: it is down, or nobody would notice if it were",
     )
     yield Alarm(
         name="nodes",
@@ -60,7 +60,8 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
         f" < {nodes}",
         seconds=15 * MINUTE,
         severity="ERROR",
-        says=f"fewer than {nodes} nodes for longer than a repair takes: a zone without capacity, or a broken pool",
+        description=f"fewer than {nodes} nodes for longer than a repair takes: a zone without capacity, or"
+        " a broken pool",
     )
     if "SCHEDULER" in metrics:
         yield Alarm(
@@ -68,18 +69,18 @@ def of_cluster(location: str, nodes: int, metrics: Sequence[str], scenario: Scen
             query=f'sum(scheduler_pending_pods{{{selector},queue="unschedulable"}}) > 0',
             seconds=15 * MINUTE,
             severity="WARNING",
-            says="pods wait for a node that is not there: the other zones have no room for those of a lost one",
+            description="pods wait for a node that is not there: the other zones have no room for those of a lost one",
         )
 
 
-def burning(ours: str, objective: float) -> Iterator[Alarm]:
+def burn_rate_alarms(selector: str, objective: float) -> Iterator[Alarm]:
     """Yield the SLO burn rate alerts, which match the rules for a user's own Prometheus."""
-    share = partial(objectives.share, ours=ours, latency=objectives.GKE_LATENCY)
+    share = partial(objectives.bad_ratio_query, selector=selector, latency=objectives.GKE_LATENCY)
     for burn in objectives.BURNS:
         yield Alarm(
             name="errors" if burn is objectives.BURNS[0] else f"errors-{burn.long}",
-            query=objectives.exceeded(burn, objective, share),
-            seconds=objectives.seconds(burn.lasting),
+            query=objectives.burn_expression(burn, objective, share),
+            seconds=objectives.seconds(burn.pending_for),
             severity=SEVERITIES[burn.severity],
-            says=objectives.says(burn, objective),
+            description=objectives.alert_summary(burn, objective),
         )

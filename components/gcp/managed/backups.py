@@ -8,9 +8,9 @@ from typing import Final
 import pulumi
 from pulumi_gcp import gkebackup
 
-from kube_ha.components.gcp.managed.levers import BackupTier
+from kube_ha.components.gcp.managed.availability_settings import BackupTier
 
-FAR_REGIONS: Final[Mapping[str, str]] = {
+REMOTE_REGIONS: Final[Mapping[str, str]] = {
     "asia-east1": "asia-northeast1",
     "asia-northeast1": "asia-east1",
     "asia-south1": "asia-southeast1",
@@ -33,7 +33,7 @@ FAR_REGIONS: Final[Mapping[str, str]] = {
 """Region → region for cross-region backups, on the same continent where possible."""
 
 HOUR: Final = timedelta(hours=1)
-NIGHT: Final = 3
+DAILY_BACKUP_HOUR: Final = 3
 """Hour of the daily backup, in UTC."""
 
 
@@ -62,10 +62,10 @@ class Backups(pulumi.ComponentResource):
     def __init__(self, name: str, args: BackupsArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Backups", name, None, opts)
         self.name, self.args = name, args
-        self.plans = {tier.name: self.plan(tier).id for tier in args.tiers}
+        self.plans = {tier.name: self.create_plan(tier).id for tier in args.tiers}
         self.register_outputs({"plans": self.plans})
 
-    def plan(self, tier: BackupTier) -> gkebackup.BackupPlan:
+    def create_plan(self, tier: BackupTier) -> gkebackup.BackupPlan:
         store = self.args.stores[tier.name]
         key = gkebackup.BackupPlanBackupConfigEncryptionKeyArgs(gcp_kms_encryption_key=store.key_id)
         return gkebackup.BackupPlan(
@@ -99,4 +99,4 @@ def cron(every: timedelta) -> str:
     hours = every // HOUR
     if hours == 1:
         return "0 * * * *"
-    return f"0 {NIGHT} * * *" if hours == 24 else f"0 */{hours} * * *"
+    return f"0 {DAILY_BACKUP_HOUR} * * *" if hours == 24 else f"0 */{hours} * * *"

@@ -9,19 +9,19 @@ import pulumi
 from pulumi_gcp import container
 
 from kube_ha.components.gcp.existing_network import ExistingNetwork
-from kube_ha.components.gcp.managed.levers import Levers
+from kube_ha.components.gcp.managed.availability_settings import AvailabilitySettings
 from kube_ha.components.gcp.managed.pools import SYSTEM_DISK_GB
 from kube_ha.components.gcp.network import Network
 
-WEEKEND: Final = container.ClusterMaintenancePolicyRecurringWindowArgs(
+WEEKEND_WINDOW: Final = container.ClusterMaintenancePolicyRecurringWindowArgs(
     start_time="2026-01-03T00:00:00Z", end_time="2026-01-03T06:00:00Z", recurrence="FREQ=WEEKLY;BYDAY=SA,SU"
 )
 """Maintenance window in UTC. GKE requires 48 hours in any 32 days, in blocks of at least four hours."""
 
-BEGINNING: Final = "2026-01-01T00:00:00Z"
+EXCLUSION_START: Final = "2026-01-01T00:00:00Z"
 """Start of the maintenance exclusion that lasts until the version's end of support."""
 
-PATCHES: Final = 4
+PATCHES_PER_INTERVAL: Final = 4
 """Number of patch upgrades allowed within the interval between two minor upgrades."""
 
 
@@ -33,7 +33,7 @@ class ClusterArgs:
     node_locations: Sequence[str]
     """Zones of the nodes. For a zonal cluster, only the zones other than `location`."""
     version: str | None
-    levers: Levers
+    availability: AvailabilitySettings
     network: Network | ExistingNetwork
     key_id: pulumi.Input[str]
     node_account: pulumi.Input[str]
@@ -50,13 +50,13 @@ class Cluster(pulumi.ComponentResource):
     id: pulumi.Output[str]
     host: pulumi.Output[str]
     """Public IP address of the API, or the name of its DNS endpoint if the cluster is private."""
-    authority: pulumi.Output[str | None]
+    ca_certificate: pulumi.Output[str | None]
     """Base64-encoded CA certificate. None for the DNS endpoint, which has a publicly trusted certificate."""
     issuer: pulumi.Output[dict[str, str]]
 
     def __init__(self, name: str, args: ClusterArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__("kube-ha:gcp:Cluster", name, None, opts)
-        availability, pool = args.levers, f"{args.project}.svc.id.goog"
+        availability, pool = args.availability, f"{args.project}.svc.id.goog"
         self.cluster = container.Cluster(
             name,
             project=args.project,
@@ -73,10 +73,10 @@ class Cluster(pulumi.ComponentResource):
             ),
             datapath_provider="ADVANCED_DATAPATH",
             dns_config=cloud_dns() if availability.cluster_dns else None,
-            private_cluster_config=private(args),
-            control_plane_endpoints_config=by_name(allowed=not args.public),
-            master_authorized_networks_config=clients(args.clients),
-            master_auth=no_certificates(),
+            private_cluster_config=private_cluster_config(args),
+            control_plane_endpoints_config=dns_endpoint_config(allowed=not args.public),
+            master_authorized_networks_config=authorized_networks(args.clients),
+            master_auth=without_client_certificates(),
             anonymous_authentication_config=container.ClusterAnonymousAuthenticationConfigArgs(mode="LIMITED"),
             enable_legacy_abac=False,
             workload_identity_config=container.ClusterWorkloadIdentityConfigArgs(workload_pool=pool),
@@ -84,14 +84,14 @@ class Cluster(pulumi.ComponentResource):
             enable_shielded_nodes=True,
             security_posture_config=container.ClusterSecurityPostureConfigArgs(mode="BASIC"),
             release_channel=container.ClusterReleaseChannelArgs(channel=availability.release_channel),
-            maintenance_policy=maintenance(availability),
+            maintenance_policy=maintenance_policy(availability),
             logging_config=container.ClusterLoggingConfigArgs(enable_components=list(availability.control_plane_logs)),
             monitoring_config=container.ClusterMonitoringConfigArgs(
                 enable_components=list(availability.control_plane_metrics),
                 managed_prometheus=container.ClusterMonitoringConfigManagedPrometheusArgs(enabled=True),
             ),
             addons_config=addons(availability),
-            node_pool_defaults=quiet_kubelets(),
+            node_pool_defaults=without_readonly_port(),
             # GKE requires a node pool at creation. The provider deletes this default pool immediately afterwards.
             remove_default_node_pool=True,
             initial_node_count=1,
@@ -108,26 +108,26 @@ class Cluster(pulumi.ComponentResource):
         self.issuer = pulumi.Output.all(url=url, workloadPool=pool)
         if args.public:
             self.host = self.cluster.endpoint
-            self.authority = self.cluster.master_auth.cluster_ca_certificate
+            self.ca_certificate = self.cluster.master_auth.cluster_ca_certificate
         else:
             self.host = self.cluster.control_plane_endpoints_config.dns_endpoint_config.endpoint.apply(str)
-            self.authority = pulumi.Output.from_input(None)
+            self.ca_certificate = pulumi.Output.from_input(None)
         self.register_outputs({"name": self.name, "host": self.host})
 
 
-def private(args: ClusterArgs) -> container.ClusterPrivateClusterConfigArgs:
+def private_cluster_config(args: ClusterArgs) -> container.ClusterPrivateClusterConfigArgs:
     """Return a configuration with private nodes and an API endpoint in the cluster's network."""
     return container.ClusterPrivateClusterConfigArgs(
         enable_private_nodes=True,
         enable_private_endpoint=not args.public,
         private_endpoint_subnetwork=args.network.endpoint_subnetwork,
         master_global_access_config=container.ClusterPrivateClusterConfigMasterGlobalAccessConfigArgs(
-            enabled=args.levers.global_access
+            enabled=args.availability.global_access
         ),
     )
 
 
-def by_name(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArgs:
+def dns_endpoint_config(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArgs:
     """Return the configuration of the DNS endpoint, which gives access to a cluster without a public address.
 
     The name resolves publicly to a Google front end. It accepts only Google tokens of principals that have the
@@ -140,7 +140,7 @@ def by_name(*, allowed: bool) -> container.ClusterControlPlaneEndpointsConfigArg
     )
 
 
-def clients(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetworksConfigArgs:
+def authorized_networks(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetworksConfigArgs:
     """Return the authorized networks. Google Cloud's public ranges are excluded, because any customer can use them."""
     return container.ClusterMasterAuthorizedNetworksConfigArgs(
         cidr_blocks=[
@@ -152,7 +152,7 @@ def clients(ranges: Mapping[str, str]) -> container.ClusterMasterAuthorizedNetwo
     )
 
 
-def no_certificates() -> container.ClusterMasterAuthArgs:
+def without_client_certificates() -> container.ClusterMasterAuthArgs:
     """Disable client certificates, which cannot be revoked. Users authenticate with IAM."""
     return container.ClusterMasterAuthArgs(
         client_certificate_config=container.ClusterMasterAuthClientCertificateConfigArgs(issue_client_certificate=False)
@@ -165,14 +165,16 @@ def cloud_dns() -> container.ClusterDnsConfigArgs:
     )
 
 
-def addons(levers: Levers) -> container.ClusterAddonsConfigArgs:
+def addons(availability: AvailabilitySettings) -> container.ClusterAddonsConfigArgs:
     return container.ClusterAddonsConfigArgs(
-        gke_backup_agent_config=container.ClusterAddonsConfigGkeBackupAgentConfigArgs(enabled=bool(levers.backups)),
-        dns_cache_config=container.ClusterAddonsConfigDnsCacheConfigArgs(enabled=levers.cluster_dns),
+        gke_backup_agent_config=container.ClusterAddonsConfigGkeBackupAgentConfigArgs(
+            enabled=bool(availability.backups)
+        ),
+        dns_cache_config=container.ClusterAddonsConfigDnsCacheConfigArgs(enabled=availability.cluster_dns),
     )
 
 
-def quiet_kubelets() -> container.ClusterNodePoolDefaultsArgs:
+def without_readonly_port() -> container.ClusterNodePoolDefaultsArgs:
     """Disable the kubelet's read-only port, which exposes a node's pods without authentication."""
     return container.ClusterNodePoolDefaultsArgs(
         node_config_defaults=container.ClusterNodePoolDefaultsNodeConfigDefaultsArgs(
@@ -181,27 +183,27 @@ def quiet_kubelets() -> container.ClusterNodePoolDefaultsArgs:
     )
 
 
-def maintenance(levers: Levers) -> container.ClusterMaintenancePolicyArgs:
+def maintenance_policy(availability: AvailabilitySettings) -> container.ClusterMaintenancePolicyArgs:
     """Return the maintenance window, exclusions and disruption budget for automatic upgrades."""
     no_minor_upgrades = container.ClusterMaintenancePolicyMaintenanceExclusionArgs(
         exclusion_name="minor-upgrades-by-hand",
-        start_time=BEGINNING,
+        start_time=EXCLUSION_START,
         exclusion_options=container.ClusterMaintenancePolicyMaintenanceExclusionExclusionOptionsArgs(
             scope="NO_MINOR_UPGRADES", end_time_behavior="UNTIL_END_OF_SUPPORT"
         ),
     )
-    interval = levers.upgrade_interval
+    interval = availability.upgrade_interval
     budget = (
         container.ClusterMaintenancePolicyDisruptionBudgetArgs(
             minor_version_disruption_interval=duration(interval),
-            patch_version_disruption_interval=duration(interval / PATCHES),
+            patch_version_disruption_interval=duration(interval / PATCHES_PER_INTERVAL),
         )
         if interval
         else None
     )
     return container.ClusterMaintenancePolicyArgs(
-        recurring_window=WEEKEND,
-        maintenance_exclusions=[no_minor_upgrades] if levers.minor_upgrades_by_hand else None,
+        recurring_window=WEEKEND_WINDOW,
+        maintenance_exclusions=[no_minor_upgrades] if availability.minor_upgrades_by_hand else None,
         disruption_budget=budget,
     )
 

@@ -10,23 +10,23 @@ import pulumi_gcp as gcp
 
 from kube_ha.components import base as control_plane
 from kube_ha.components import providers
-from kube_ha.components.base import ControlPlaneArgs, check_account, checking, provider_options
+from kube_ha.components.base import ControlPlaneArgs, check_account, provider_options, report_settings_errors
 from kube_ha.components.gcp import existing_network
 from kube_ha.components.gcp.existing_network import ExistingNetwork
 from kube_ha.components.gcp.identity import Identity, IdentityArgs, check_administrators
 from kube_ha.components.gcp.key import Key, KeyArgs
 from kube_ha.components.gcp.managed import kubeconfig
-from kube_ha.components.gcp.managed.backups import FAR_REGIONS, Backups, BackupsArgs, Store
+from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.gcp.managed.backups import REMOTE_REGIONS, Backups, BackupsArgs, Store
 from kube_ha.components.gcp.managed.cluster import Cluster, ClusterArgs
-from kube_ha.components.gcp.managed.levers import LEVERS
 from kube_ha.components.gcp.managed.monitoring import Monitoring, MonitoringArgs
 from kube_ha.components.gcp.managed.node_pool import NodePool, NodePoolArgs
 from kube_ha.components.gcp.managed.pools import pools
-from kube_ha.components.gcp.marks import CLUSTER_LABEL
 from kube_ha.components.gcp.network import Network, NetworkArgs
+from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.components.gcp.services import Services, ServicesArgs
 from kube_ha.components.registry import Cloud
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.settings import provider as provider_settings
 from kube_ha.settings.stack import Settings, SettingsError
@@ -35,15 +35,15 @@ BACKUP: Final = "gkebackup"
 ENCRYPTERS: Final = ("container", "compute", BACKUP)
 """APIs that use the stack's key to encrypt Secrets, disks and backups."""
 
-OURS: Final = frozenset({"project", "region", "default_labels"})
+RESERVED_PROVIDER_ARGS: Final = frozenset({"project", "region", "default_labels"})
 """Provider arguments that the program sets itself, instead of copying them from the `gcp:` configuration."""
 
 
 class ControlPlane(control_plane.ControlPlane):
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         provider = providers.callers_provider(opts, "gcp")
-        with checking(name):
-            self.project = project() if provider is None else project_of(provider)
+        with report_settings_errors(name):
+            self.project = configured_project() if provider is None else project_of(provider)
             check_administrators(args.settings.administrators)
         check_account(name, args, self.project)
         self.labels = {**args.settings.tags, CLUSTER_LABEL: name}
@@ -53,7 +53,7 @@ class ControlPlane(control_plane.ControlPlane):
                 project=self.project,
                 region=args.settings.region,
                 default_labels=self.labels,
-                **provider_settings.chosen("gcp", gcp.ProviderArgs, OURS),
+                **provider_settings.configured_arguments("gcp", gcp.ProviderArgs, RESERVED_PROVIDER_ARGS),
                 opts=provider_options(args),
             )
             extra_options = pulumi.ResourceOptions(providers={"gcp": provider})
@@ -62,29 +62,29 @@ class ControlPlane(control_plane.ControlPlane):
                 transformations=[providers.default_tags(self.labels, "labels", takes_labels)]
             )
         super().__init__(name, args, pulumi.ResourceOptions.merge(opts, extra_options))
-        self.levers = LEVERS[self.settings.scenario]
-        self.frugal = self.settings.scenario is Scenario.DEVELOPMENT
-        regional = PLANES[Cloud.GCP][self.settings.scenario].tier == "regional"
+        self.availability = AVAILABILITY_SETTINGS[self.settings.scenario]
+        self.is_development = self.settings.scenario is Scenario.DEVELOPMENT
+        regional = MANAGED_PLANS[Cloud.GCP][self.settings.scenario].tier == "regional"
         self.location = self.settings.region if regional else self.topology.zones[0]
         self.node_locations = self.topology.zones if regional else self.topology.zones[1:]
 
-        existing = self.look_at_existing()
+        existing = self.look_up_existing_network()
         self.services = Services(name, ServicesArgs(project=self.project), opts=self.child)
         self.after_services = pulumi.ResourceOptions(parent=self, depends_on=[self.services])
-        self.network = existing or self.make_network()
-        self.key = self.make_key(name, self.settings.region, ENCRYPTERS)
+        self.network = existing or self.create_network()
+        self.key = self.create_key(name, self.settings.region, ENCRYPTERS)
         self.identity = Identity(
             name,
             IdentityArgs(project=self.project, administrators=self.settings.administrators),
             opts=self.after_services,
         )
-        self.cluster = self.make_cluster()
-        self.make_nodes()
-        plans = self.make_backups()
-        self.monitor()
+        self.cluster = self.create_cluster()
+        self.create_node_pools()
+        plans = self.create_backups()
+        self.create_monitoring()
 
         self.endpoint = pulumi.Output.concat("https://", self.cluster.host)
-        rendered = pulumi.Output.all(self.endpoint, self.cluster.authority).apply(
+        rendered = pulumi.Output.all(self.endpoint, self.cluster.ca_certificate).apply(
             lambda values: kubeconfig.render(name, *values)
         )
         self.kubeconfig = pulumi.Output.secret(rendered)
@@ -104,17 +104,17 @@ class ControlPlane(control_plane.ControlPlane):
             "alarm_topic_id": self.monitoring.topic,
         }
 
-    def look_at_existing(self) -> ExistingNetwork | None:
+    def look_up_existing_network(self) -> ExistingNetwork | None:
         """Look up the existing network, or return None if the stack creates its own."""
         network_settings = self.settings.network.existing
         if network_settings is None:
             return None
         return self.look_up_network(
-            partial(existing_network.look, self.settings, network_settings, pulumi.InvokeOptions(parent=self)),
-            partial(existing_network.assumed, self.settings, network_settings),
+            partial(existing_network.look_up, self.settings, network_settings, pulumi.InvokeOptions(parent=self)),
+            partial(existing_network.placeholder, self.settings, network_settings),
         )
 
-    def make_network(self) -> Network:
+    def create_network(self) -> Network:
         network = self.settings.network
         return Network(
             self.name,
@@ -123,17 +123,17 @@ class ControlPlane(control_plane.ControlPlane):
                 cidr=network.cidr,
                 pod_cidr=str(network.pod_cidr),
                 service_cidr=str(network.service_cidr),
-                flow_logs=self.levers.flow_logs,
+                flow_logs=self.availability.flow_logs,
             ),
             opts=self.after_services,
         )
 
-    def make_key(self, name: str, region: str, apis: Sequence[str]) -> Key:
+    def create_key(self, name: str, region: str, apis: Sequence[str]) -> Key:
         users = {api: self.services.agent(api) for api in apis}
-        arguments = KeyArgs(region=region, users=users, outlives_the_stack=not self.frugal)
+        arguments = KeyArgs(region=region, users=users, outlives_the_stack=not self.is_development)
         return Key(name, arguments, opts=self.after_services)
 
-    def make_cluster(self) -> Cluster:
+    def create_cluster(self) -> Cluster:
         return Cluster(
             self.name,
             ClusterArgs(
@@ -141,18 +141,18 @@ class ControlPlane(control_plane.ControlPlane):
                 location=self.location,
                 node_locations=self.node_locations,
                 version=self.settings.managed_version,
-                levers=self.levers,
+                availability=self.availability,
                 network=self.network,
                 key_id=self.key.id,
                 node_account=self.identity.email,
                 public=self.settings.load_balancer.public,
-                clients=clients(self.settings, self.network.cidr),
+                clients=client_ranges(self.settings, self.network.cidr),
                 labels=self.labels,
             ),
             opts=self.child,
         )
 
-    def make_nodes(self) -> None:
+    def create_node_pools(self) -> None:
         for pool in pools(self.settings):
             NodePool(
                 f"{self.name}-{pool.use}",
@@ -161,34 +161,34 @@ class ControlPlane(control_plane.ControlPlane):
                     cluster=self.cluster.name,
                     location=self.location,
                     pool=pool,
-                    key_id=self.key.id if self.levers.disks_under_own_key else None,
+                    key_id=self.key.id if self.availability.disks_under_own_key else None,
                     node_account=self.identity.email,
                     labels=self.labels,
                 ),
                 opts=self.child,
             )
 
-    def make_backups(self) -> Backups:
+    def create_backups(self) -> Backups:
         """Create backup plans in the cluster's region, and in a second region for cross-region backups."""
         local_store = Store(region=self.settings.region, key_id=self.key.id)
-        stores = {tier.name: local_store for tier in self.levers.backups}
-        if any(tier.far for tier in self.levers.backups):
-            region = FAR_REGIONS[self.settings.region]
-            remote_store = Store(region=region, key_id=self.make_key(f"{self.name}-far", region, (BACKUP,)).id)
-            stores.update({tier.name: remote_store for tier in self.levers.backups if tier.far})
+        stores = {tier.name: local_store for tier in self.availability.backups}
+        if any(tier.cross_region for tier in self.availability.backups):
+            region = REMOTE_REGIONS[self.settings.region]
+            remote_store = Store(region=region, key_id=self.create_key(f"{self.name}-far", region, (BACKUP,)).id)
+            stores.update({tier.name: remote_store for tier in self.availability.backups if tier.cross_region})
         return Backups(
             self.name,
             BackupsArgs(
                 project=self.project,
                 cluster_id=self.cluster.id,
-                tiers=self.levers.backups,
+                tiers=self.availability.backups,
                 stores=stores,
-                outlives_the_stack=not self.frugal,
+                outlives_the_stack=not self.is_development,
             ),
             opts=self.child,
         )
 
-    def monitor(self) -> None:
+    def create_monitoring(self) -> None:
         self.monitoring = Monitoring(
             self.name,
             MonitoringArgs(
@@ -196,7 +196,7 @@ class ControlPlane(control_plane.ControlPlane):
                 cluster=self.cluster.name,
                 location=self.location,
                 nodes=sum(pool.expected for pool in pools(self.settings)),
-                metrics=self.levers.control_plane_metrics,
+                metrics=self.availability.control_plane_metrics,
                 scenario=self.topology.scenario,
                 notifier=self.services.agent("monitoring"),
                 labels=self.labels,
@@ -206,7 +206,7 @@ class ControlPlane(control_plane.ControlPlane):
         )
 
 
-def project() -> str:
+def configured_project() -> str:
     """Return the project from the stack's configuration or the environment. Raises `SettingsError` if it is not set."""
     project_id = gcp.config.project
     if not project_id:
@@ -233,7 +233,7 @@ def takes_labels(args: pulumi.ResourceTransformationArgs) -> bool:
     return all(hasattr(type(args.resource), name) for name in ("labels", "pulumi_labels"))
 
 
-def clients(settings: Settings, network: IPv4Network) -> dict[str, str]:
+def client_ranges(settings: Settings, network: IPv4Network) -> dict[str, str]:
     """Return name → CIDR range that may reach the API: the cluster's network and the configured client ranges."""
     configured = [cidr for cidr in settings.load_balancer.cidrs if cidr != network]
     ranges = {"network": network, **{f"client-{number}": cidr for number, cidr in enumerate(configured, 1)}}

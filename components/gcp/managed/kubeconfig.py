@@ -5,12 +5,12 @@ from typing import Any, Final
 from kube_ha.control_plane import kubeconfig
 
 PLUGIN: Final = "gke-gcloud-auth-plugin"
-HOW_TO_GET: Final = (
+INSTALL_HINT: Final = (
     f"`gcloud components install {PLUGIN}`, or the package google-cloud-cli-{PLUGIN} where gcloud came as one"
 )
 
 
-def render(name: str, endpoint: str, authority: str | None) -> str:
+def render(name: str, endpoint: str, ca_certificate: str | None) -> str:
     """Return a kubeconfig without credentials. Google's kubectl plugin fetches a token for each use.
 
     Args:
@@ -21,8 +21,8 @@ def render(name: str, endpoint: str, authority: str | None) -> str:
     user: dict[str, Any] = {
         "apiVersion": "client.authentication.k8s.io/v1beta1",
         "command": PLUGIN,
-        "installHint": f"install {PLUGIN}: {HOW_TO_GET}",
+        "installHint": f"install {PLUGIN}: {INSTALL_HINT}",
         "provideClusterInfo": True,
         "interactiveMode": "IfAvailable",
     }
-    return kubeconfig.render(name, endpoint, authority, {"exec": user})
+    return kubeconfig.render(name, endpoint, ca_certificate, {"exec": user})

@@ -44,13 +44,15 @@ class Monitoring(pulumi.ComponentResource):
         super().__init__("kube-ha:gcp:Monitoring", name, None, opts)
         self.name, self.args = name, args
         self.child = pulumi.ResourceOptions(parent=self)
-        self.channels = [self.to_topic(), *map(self.to_person, args.emails)]
-        for alarm in alarms.of_cluster(args.location, args.nodes, args.metrics, args.scenario):
-            self.alarm(alarm.name, alarm.says, alarm.severity, self.by_query(alarm))
-        self.alarm("backups", "a backup failed: a restore would lose more than it should", "ERROR", failed_backups())
+        self.channels = [self.create_topic_channel(), *map(self.create_email_channel, args.emails)]
+        for alarm in alarms.cluster_alarms(args.location, args.nodes, args.metrics, args.scenario):
+            self.create_alert_policy(alarm.name, alarm.description, alarm.severity, self.query_condition(alarm))
+        self.create_alert_policy(
+            "backups", "a backup failed: a restore would lose more than it should", "ERROR", failed_backup_condition()
+        )
         self.register_outputs({"topic": self.topic})
 
-    def to_topic(self) -> monitoring.NotificationChannel:
+    def create_topic_channel(self) -> monitoring.NotificationChannel:
         topic = pubsub.Topic(self.name, project=self.args.project, opts=self.child)
         self.topic = topic.id
         publisher_grant = pubsub.TopicIAMMember(
@@ -71,7 +73,7 @@ class Monitoring(pulumi.ComponentResource):
             opts=pulumi.ResourceOptions(parent=topic, depends_on=[publisher_grant]),
         )
 
-    def to_person(self, email: str) -> monitoring.NotificationChannel:
+    def create_email_channel(self, email: str) -> monitoring.NotificationChannel:
         return monitoring.NotificationChannel(
             f"{self.name}-{email}",
             project=self.args.project,
@@ -82,7 +84,7 @@ class Monitoring(pulumi.ComponentResource):
             opts=self.child,
         )
 
-    def by_query(self, alarm: Alarm) -> monitoring.AlertPolicyConditionArgs:
+    def query_condition(self, alarm: Alarm) -> monitoring.AlertPolicyConditionArgs:
         return monitoring.AlertPolicyConditionArgs(
             display_name=alarm.name,
             condition_prometheus_query_language=monitoring.AlertPolicyConditionConditionPrometheusQueryLanguageArgs(
@@ -94,7 +96,9 @@ class Monitoring(pulumi.ComponentResource):
             ),
         )
 
-    def alarm(self, name: str, says: str, severity: str, condition: monitoring.AlertPolicyConditionArgs) -> None:
+    def create_alert_policy(
+        self, name: str, description: str, severity: str, condition: monitoring.AlertPolicyConditionArgs
+    ) -> None:
         monitoring.AlertPolicy(
             f"{self.name}-{name}",
             project=self.args.project,
@@ -103,13 +107,13 @@ class Monitoring(pulumi.ComponentResource):
             conditions=[condition],
             notification_channels=[channel.id for channel in self.channels],
             severity=severity,
-            documentation=monitoring.AlertPolicyDocumentationArgs(content=says, mime_type="text/markdown"),
+            documentation=monitoring.AlertPolicyDocumentationArgs(content=description, mime_type="text/markdown"),
             user_labels=self.args.labels,
             opts=self.child,
         )
 
 
-def failed_backups() -> monitoring.AlertPolicyConditionArgs:
+def failed_backup_condition() -> monitoring.AlertPolicyConditionArgs:
     """Return a condition that fires on any failed backup.
 
     The metric is a distribution of durations, which no aligner can count. A duration above zero therefore signals a

@@ -38,12 +38,12 @@ class NodePool(pulumi.ComponentResource):
             cluster=args.cluster,
             location=args.location,
             node_locations=list(args.pool.zones),
-            **size(args.pool),
+            **size_arguments(args.pool),
             management=container.NodePoolManagementArgs(auto_repair=True, auto_upgrade=True),
             upgrade_settings=container.NodePoolUpgradeSettingsArgs(strategy="SURGE", max_surge=1, max_unavailable=0),
             node_drain_configs=[container.NodePoolNodeDrainConfigArgs(respect_pdb_during_node_pool_deletion=True)],
             network_config=container.NodePoolNetworkConfigArgs(enable_private_nodes=True),
-            node_config=node(args),
+            node_config=node_config(args),
             opts=pulumi.ResourceOptions(
                 parent=self,
                 # By default, Pulumi deletes a resource with an explicit name before it creates the replacement.
@@ -54,23 +54,23 @@ class NodePool(pulumi.ComponentResource):
         self.register_outputs({})
 
 
-def size(pool: Pool) -> dict[str, Any]:
+def size_arguments(pool: Pool) -> dict[str, Any]:
     """Return the size arguments of a pool. For an autoscaled pool, set only the limits and the initial size."""
     if not pool.scaled:
         return {"node_count": pool.per_zone}
     scaling = container.NodePoolAutoscalingArgs(
-        total_min_node_count=pool.fewest,
-        total_max_node_count=pool.most,
+        total_min_node_count=pool.min_size,
+        total_max_node_count=pool.max_size,
         # Create Spot VMs in any zone that has capacity.
         location_policy="ANY" if pool.spot else "BALANCED",
     )
-    return {"autoscaling": scaling, "initial_node_count": pool.first_per_zone}
+    return {"autoscaling": scaling, "initial_node_count": pool.initial_per_zone}
 
 
-def node(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
+def node_config(args: NodePoolArgs) -> container.NodePoolNodeConfigArgs:
     pool = args.pool
     taints = [
-        container.NodePoolNodeConfigTaintArgs(key=taint.key, value=taint.value, effect=taint.shouted)
+        container.NodePoolNodeConfigTaintArgs(key=taint.key, value=taint.value, effect=taint.upper_case_effect)
         for taint in pool.taints
     ]
     return container.NodePoolNodeConfigArgs(

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from kube_ha.components.gcp.managed.levers import LEVERS
+from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.control_plane.node_pools import Taint, node_pools
 from kube_ha.settings.stack import Settings
 
@@ -16,7 +16,7 @@ Three system nodes and three ordinary nodes fit a new project's regional SSD quo
 SSD_TOTAL_GB, which includes balanced disks).
 """
 
-SYSTEM_MACHINES: Final = "e2-standard-2"
+SYSTEM_MACHINE_TYPE: Final = "e2-standard-2"
 SYSTEM_LABEL: Final = "components.gke.io/gke-managed-components"
 """Label and taint that move GKE's system pods to a dedicated pool (GKE documentation on isolating system pods)."""
 
@@ -30,8 +30,8 @@ class Pool:
     """Name of the setting that selects the machine type."""
     machine_type: str
     zones: Sequence[str]
-    fewest: int
-    most: int
+    min_size: int
+    max_size: int
     scaled: bool = False
     """Whether the GKE autoscaler sets the size. If not, each zone has the same number of nodes."""
     expected: int
@@ -44,24 +44,24 @@ class Pool:
     @property
     def per_zone(self) -> int:
         """Number of nodes per zone without an autoscaler."""
-        return self.fewest // len(self.zones)
+        return self.min_size // len(self.zones)
 
     @property
-    def first_per_zone(self) -> int:
+    def initial_per_zone(self) -> int:
         """Initial nodes per zone of an autoscaled pool: the minimum rounded up, without exceeding the maximum."""
-        return min(-(-self.fewest // len(self.zones)), self.most // len(self.zones))
+        return min(-(-self.min_size // len(self.zones)), self.max_size // len(self.zones))
 
 
 def pools(settings: Settings) -> Iterator[Pool]:
     """Yield the default pool, the system pool if the scenario has one, and one pool per worker group."""
-    availability, nodes, zones = LEVERS[settings.scenario], settings.nodes, settings.topology.zones
+    availability, nodes, zones = AVAILABILITY_SETTINGS[settings.scenario], settings.nodes, settings.topology.zones
     count = nodes.per_zone * len(zones)
     yield Pool(
         use="nodes",
         machine_type=nodes.type or availability.machine_type,
         zones=zones,
-        fewest=count,
-        most=count,
+        min_size=count,
+        max_size=count,
         expected=count,
         disk_gb=DISK_GB,
         spot=availability.spot,
@@ -69,10 +69,10 @@ def pools(settings: Settings) -> Iterator[Pool]:
     if availability.system_nodes:
         yield Pool(
             use="system",
-            machine_type=SYSTEM_MACHINES,
+            machine_type=SYSTEM_MACHINE_TYPE,
             zones=zones,
-            fewest=len(zones),
-            most=len(zones),
+            min_size=len(zones),
+            max_size=len(zones),
             expected=len(zones),
             disk_gb=SYSTEM_DISK_GB,
             spot=availability.spot,
@@ -86,9 +86,9 @@ def pools(settings: Settings) -> Iterator[Pool]:
             setting=f"{group.setting}.types",
             machine_type=group.types[0],
             zones=group.zones,
-            fewest=group.fewest,
-            most=group.most,
-            scaled=group.scaled,
+            min_size=group.min_size,
+            max_size=group.max_size,
+            scaled=group.autoscaled,
             expected=group.expected,
             disk_gb=DISK_GB,
             spot=group.spot,

@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Final
 from zlib import crc32
 
-from kube_ha.control_plane.numbering import in_order
+from kube_ha.control_plane.numbering import assign_addresses
 from kube_ha.control_plane.topology import Topology
 from kube_ha.settings.workers import LOCAL_WORKERS, WorkerGroup
 
@@ -64,9 +64,9 @@ def plan(cidr: IPv4Network, topology: Topology) -> Addresses:
         for n, zone in enumerate(topology.zones[:BALANCERS], 1)
         if topology.load_balancer
     )
-    machines = in_order(topology.masters, networks, FIRST_MASTER)
+    machines = assign_addresses(topology.masters, networks, FIRST_MASTER)
     if topology.external_etcd:
-        machines |= in_order(topology.members, networks, FIRST_MEMBER)
+        machines |= assign_addresses(topology.members, networks, FIRST_MEMBER)
     virtual = f"{edge[VIRTUAL]}/{edge.prefixlen}" if topology.load_balancer else None
     return Addresses(machines=machines, balancers=balancers, virtual=virtual)
 

@@ -15,7 +15,7 @@ from kube_ha.components.local.self_managed.network import Network, NetworkArgs
 from kube_ha.components.local.self_managed.secrets import Secrets, SecretsArgs
 from kube_ha.components.local.self_managed.workers import Workers, WorkersArgs
 from kube_ha.components.self_managed import SelfManaged
-from kube_ha.control_plane import getting, machine_document, machine_groups
+from kube_ha.control_plane import downloads, machine_document, machine_groups
 from kube_ha.control_plane.machine_document import Identity, document
 from kube_ha.local.provider import resources as local
 from kube_ha.node.agent.base.files import sha256_of
@@ -38,18 +38,20 @@ class ControlPlane(SelfManaged):
     def __init__(self, name: str, args: ControlPlaneArgs, opts: pulumi.ResourceOptions | None = None) -> None:
         super().__init__(name, args, opts)
         self.addresses = addresses.plan(self.settings.network.cidr, self.topology)
-        self.members_at = self.addresses.machines
+        self.member_addresses = self.addresses.machines
         self.host = self.settings.load_balancer.endpoint or f"{self.addresses.endpoint_address}:{API_PORT}"
         version, etcd = self.settings.kubernetes_version, self.settings.etcd.version
-        node = built(version, etcd)
+        node = image_artifacts(version, etcd)
         self.image = node.image
         # Workers do not run etcd, so a change of the etcd version must not change their image.
         worker_versions = args.workers_version or version, NEWEST_ETCD
-        self.workers_image = node.image if worker_versions == (version, etcd) else built(*worker_versions).image
+        self.workers_image = (
+            node.image if worker_versions == (version, etcd) else image_artifacts(*worker_versions).image
+        )
         self.libraries = node.named("agent-libraries")
         self.agent = bundle.build(cache.root() / "agent")
-        self.of_balancers = of_balancers(self.settings.load_balancer.kind)
-        self.of_masters = self.probe_files()
+        self.balancer_files = load_balancer_files(self.settings.load_balancer.kind)
+        self.control_plane_files = self.probe_files()
 
         self.network = Network(
             name, NetworkArgs(cidr=str(self.settings.network.cidr), zones=self.topology.zones), opts=self.child
@@ -63,8 +65,8 @@ class ControlPlane(SelfManaged):
         self.store = Backups(name, BackupsArgs(network=self.network.id, uploads=self.uploads()), opts=self.child)
         self.needs = [secrets, *self.store.uploads]
 
-        control_plane_groups = [self.group(group) for group in machine_groups.groups(self.topology)]
-        workers = self.workers(control_plane_groups).groups
+        control_plane_groups = [self.create_machine_group(group) for group in machine_groups.groups(self.topology)]
+        workers = self.create_workers(control_plane_groups).groups
         groups = [*control_plane_groups, *self.balancer_groups(), *workers]
         ready = local.Readiness(
             name,
@@ -92,10 +94,12 @@ class ControlPlane(SelfManaged):
             self.libraries.key: Upload(self.libraries.source, self.libraries.sha256),
             self.agent.key: Upload(self.agent.file, self.agent.sha256),
             size.KEY: Upload(size_file, sha256_of(size_file)),
-            **{file.key: Upload(file.source, file.sha256) for file in (*self.of_balancers, *self.of_masters)},
+            **{
+                file.key: Upload(file.source, file.sha256) for file in (*self.balancer_files, *self.control_plane_files)
+            },
         }
 
-    def group(self, group: machine_groups.Group) -> MachineGroup:
+    def create_machine_group(self, group: machine_groups.Group) -> MachineGroup:
         """Create a group of control plane nodes or etcd members at their reserved addresses."""
         reserved = self.addresses.machines
         return MachineGroup(
@@ -135,7 +139,7 @@ class ControlPlane(SelfManaged):
             f"{self.name}-balancers",
             LoadBalancerArgs(
                 network=self.network.id,
-                image=built(versions.KUBERNETES).image,
+                image=image_artifacts(versions.KUBERNETES).image,
                 proxy=balancing.proxy,
                 balancers=self.addresses.balancers,
                 user_data=self.user_data(Identity(role=Role.BALANCER), balancing),
@@ -145,7 +149,7 @@ class ControlPlane(SelfManaged):
         )
         yield balancer.group
 
-    def workers(self, plane: Sequence[MachineGroup]) -> Workers:
+    def create_workers(self, control_plane_groups: Sequence[MachineGroup]) -> Workers:
         """Create the worker groups, if any, and the credentials that workers join with."""
         return Workers(
             self.name,
@@ -154,9 +158,9 @@ class ControlPlane(SelfManaged):
                 image=self.workers_image,
                 settings=self.settings,
                 endpoint=self.host,
-                authorities=self.pki.authorities["kubernetes-ca"].trusted,
+                authorities=self.pki.cas["kubernetes-ca"].trusted,
                 machines=addresses.workers(self.settings.network.cidr, self.topology.zones, self.settings.workers),
-                control_plane=plane,
+                control_plane=control_plane_groups,
             ),
             opts=self.child,
         )
@@ -172,14 +176,14 @@ class ControlPlane(SelfManaged):
 
         def render(uid: str) -> str:
             cluster = self.describe(uid, self.name, self.host, [self.host.partition(":")[0]])
-            files_by_role = {Role.BALANCER: self.of_balancers, Role.MASTER: self.of_masters}
+            files_by_role = {Role.BALANCER: self.balancer_files, Role.MASTER: self.control_plane_files}
             files = map(machine_document.artifact, files_by_role.get(identity.role, ()))
             return cloud_init.render(document(cluster, identity, files, balancing), agent)
 
         return self.pki.uid.apply(render)
 
 
-def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
+def load_balancer_files(proxy: Proxy) -> Sequence[artifacts.Artifact]:
     """Return the files that load balancers need and the image lacks.
 
     Raises:
@@ -187,21 +191,23 @@ def of_balancers(proxy: Proxy) -> Sequence[artifacts.Artifact]:
     """
     if proxy is Proxy.HAPROXY:
         return ()
-    with getting.shown():
+    with downloads.show_progress():
         return envoy.build() if proxy is Proxy.ENVOY else debian_nginx.build()
 
 
-def built(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artifacts:
+def image_artifacts(kubernetes: str, etcd: str = NEWEST_ETCD) -> artifacts.Artifacts:
     """Return the machine image and its files for a Kubernetes and an etcd version. An update builds missing files.
 
     Raises:
         RunError: The build failed.
     """
-    with getting.shown(), versions.of(kubernetes, etcd):
-        if versions.chosen.get() == NEWEST:
+    with downloads.show_progress(), versions.use_release(kubernetes, etcd):
+        if versions.selected_release.get() == NEWEST:
             with suppress(artifacts.MissingArtifactsError):
                 return artifacts.load()
-        if getting.needs_files():
-            return build.provide()
-        libraries = artifacts.planned(artifacts.AGENT_LIBRARIES, catalogue.LIBRARIES, catalogue.EVERY)
-        return build.there() or artifacts.Artifacts(image=artifacts.NOT_DOWNLOADED, artifacts=(libraries,))
+        if downloads.needs_files():
+            return build.install_and_build()
+        libraries = artifacts.planned(artifacts.AGENT_LIBRARIES, catalogue.LIBRARIES, catalogue.ALL_ROLES)
+        return build.find_existing_build() or artifacts.Artifacts(
+            image=artifacts.NOT_DOWNLOADED, artifacts=(libraries,)
+        )

@@ -62,11 +62,11 @@ class Workers(pulumi.ComponentResource):
 
         def user_data(authorities: str) -> str:
             cloud_init = render(
-                worker_groups.described(
+                worker_groups.worker_config(
                     args.settings,
                     group,
                     endpoint=args.endpoint,
-                    authority=authorities.encode(),
+                    ca_certificate=authorities.encode(),
                     host=host.container(),
                     secret=SECRET,
                     drain_program=draining.program(),

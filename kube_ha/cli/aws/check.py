@@ -7,74 +7,79 @@ from typing import Final
 from botocore.exceptions import ClientError
 
 from kube_ha.cli.aws import eks, existing_network, free_plan, plugin, quotas
-from kube_ha.cli.aws.session import Aws, explained
-from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, room
+from kube_ha.cli.aws.session import Aws, explain_errors
+from kube_ha.cli.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.aws import needs
-from kube_ha.components.aws.sizes import ROOT_DEVICE, best, lacking, missing
+from kube_ha.components.aws.sizes import ROOT_DEVICE, first_available, unavailable_message, zones_without_types
 from kube_ha.components.registry import Management
-from kube_ha.settings.lasting import POD_IDENTITY
+from kube_ha.settings.immutable import POD_IDENTITY
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 NO_BLOCK: Final = "NoSuchPublicAccessBlockConfiguration"
 
 
-def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
+def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
     """Yield all findings. The cost estimate is included even without credentials."""
-    chosen = needs.first_choice(settings)
+    chosen = needs.preferred_types(settings)
     extended = False
     try:
-        aws = Aws(settings.region, said)
+        aws = Aws(settings.region, provider)
         identity = aws.identity()
         yield fact(f"account {identity.account} in {settings.region}, as {identity.arn}")
-        with explained(aws.profile):
+        with explain_errors(aws.profile):
             checks = {
-                "instance types": machines(aws, settings, chosen),
+                "instance types": check_instance_types(aws, settings, chosen),
                 "instance types on the AWS free plan": free_plan.findings(aws, chosen),
-                settings.machines.image or "image": image(aws, settings),
-                settings.load_balancer.certificate or "certificate": certificate(aws, settings),
+                settings.machines.image or "image": check_image(aws, settings),
+                settings.load_balancer.certificate or "certificate": check_certificate(aws, settings),
             }
-            yield from all_of(checks, ClientError, quotas.refusal)
-            yield from public_buckets(aws, identity.account, settings)
-            initial, grown = needs.needs(settings, chosen), needs.needs(settings, chosen, grown=True)
+            yield from run_checks(checks, ClientError, quotas.describe_error)
+            yield from check_public_access_block(aws, identity.account, settings)
+            initial, grown = (
+                needs.requirements(settings, chosen),
+                needs.requirements(settings, chosen, at_max_size=True),
+            )
             larger = quotas.findings(aws, stack, grown) if grown != initial else ()
-            yield from room(quotas.findings(aws, stack, initial), larger)
+            yield from capacity_findings(quotas.findings(aws, stack, initial), larger)
             if settings.control_plane is Management.MANAGED:
-                version_finding, extended = eks.version(aws, settings)
+                version_finding, extended = eks.check_version(aws, settings)
                 yield version_finding
-                yield from eks.findings(aws, stack, settings, needs.needs(settings, chosen))
+                yield from eks.findings(aws, stack, settings, needs.requirements(settings, chosen))
             else:
                 yield from existing_network.findings(aws, stack, settings)
     except RefusedError as error:
         yield problem(str(error))
-    yield reached(stack, settings)
-    yield from costs(
+    yield describe_api_access(stack, settings)
+    yield from cost_findings(
         *(
-            needs.month(needs.needs(settings, chosen, grown=grown), settings.region, extended=extended)
+            needs.monthly_cost(
+                needs.requirements(settings, chosen, at_max_size=grown), settings.region, extended=extended
+            )
             for grown in (False, True)
         )
     )
 
 
-def machines(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
+def check_instance_types(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[Finding]:
     """Report zones that do not offer the stack's instance types. Update `chosen` with types that all zones offer."""
     control_plane_types = (
-        (setting, names, settings.topology.zones) for setting, names in needs.types(settings).items()
+        (setting, names, settings.topology.zones) for setting, names in needs.candidate_types(settings).items()
     )
-    types, workers = [*control_plane_types, *needs.pool_types(settings)], needs.types_of_workers(settings)
+    types, workers = [*control_plane_types, *needs.pool_types(settings)], needs.worker_types(settings)
     candidates = [*(names for _, names, _ in types), *(names for names, _ in workers.values())]
-    offers = offered(aws, sorted({name for names in candidates for name in names}))
+    offers = zones_by_instance_type(aws, sorted({name for names in candidates for name in names}))
     for setting, names, zones in types:
-        if best_type := best(names, zones, offers):
+        if best_type := first_available(names, zones, offers):
             if chosen[setting] in names:  # Otherwise a group has set its own type.
                 chosen[setting] = best_type
             continue
         yield problem(
-            f"{missing(names, zones, offers)}. Set {NAMESPACE}:{setting} to a type that all of the stack's"
+            f"{unavailable_message(names, zones, offers)}. Set {NAMESPACE}:{setting} to a type that all of the stack's"
             f" zones offer, or change {NAMESPACE}:zones"
         )
     for setting, (names, worker_zones) in workers.items():
-        if unavailable := lacking(names, worker_zones, offers):
+        if unavailable := zones_without_types(names, worker_zones, offers):
             yield problem(
                 f"{', '.join(unavailable)} does not offer {' or '.join(names)}. Add a type that is offered there"
                 f" to {NAMESPACE}:{setting}"
@@ -83,7 +88,7 @@ def machines(aws: Aws, settings: Settings, chosen: dict[str, str]) -> Iterator[F
             chosen[setting] = next(name for name in names if offers[name])
 
 
-def image(aws: Aws, settings: Settings) -> Iterator[Finding]:
+def check_image(aws: Aws, settings: Settings) -> Iterator[Finding]:
     """Report a custom AMI whose root device the stack would not resize or encrypt."""
     image_id = settings.machines.image
     if image_id is None:
@@ -96,7 +101,7 @@ def image(aws: Aws, settings: Settings) -> Iterator[Finding]:
         )
 
 
-def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
+def check_certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
     arn = settings.load_balancer.certificate
     if arn is None:
         return
@@ -112,15 +117,15 @@ def certificate(aws: Aws, settings: Settings) -> Iterator[Finding]:
         )
 
 
-def offered(aws: Aws, names: list[str]) -> Mapping[str, set[str]]:
+def zones_by_instance_type(aws: Aws, names: list[str]) -> Mapping[str, set[str]]:
     zones_by_type = defaultdict(set)
     request = {"LocationType": "availability-zone", "Filters": [{"Name": "instance-type", "Values": names}]}
-    for offering in aws.listed("ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", **request):
+    for offering in aws.list_all("ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", **request):
         zones_by_type[offering["InstanceType"]].add(offering["Location"])
     return zones_by_type
 
 
-def reached(stack: str, settings: Settings) -> Finding:
+def describe_api_access(stack: str, settings: Settings) -> Finding:
     """Describe how the workstation will reach the API. Its public IP address cannot be determined locally."""
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
@@ -130,11 +135,11 @@ def reached(stack: str, settings: Settings) -> Finding:
         )
     message = f"the API will be private. Reach it with `kube-ha connect --stack {stack}`"
     if plugin.find() is None:
-        return note(f"{message}, which needs {plugin.NAME}. To install it: {plugin.how_to_get()}")
+        return note(f"{message}, which needs {plugin.NAME}. To install it: {plugin.install_command()}")
     return fact(message)
 
 
-def public_buckets(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
+def check_public_access_block(aws: Aws, account: str, settings: Settings) -> Iterator[Finding]:
     """Report an account-wide public access block. Pod identity needs a public bucket as its token issuer."""
     if not settings.add_ons.pod_identity:
         return

@@ -9,10 +9,10 @@ from botocore.exceptions import ClientError
 
 from kube_ha.cli.aws import quotas
 from kube_ha.cli.aws.session import Aws
-from kube_ha.cli.finding import Finding, Kind, all_of, fact, note, problem
+from kube_ha.cli.finding import Finding, Kind, fact, note, problem, run_checks
 from kube_ha.components.aws import prices
-from kube_ha.components.aws.managed.levers import LEVERS
-from kube_ha.components.aws.needs import Needs
+from kube_ha.components.aws.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.aws.needs import Requirements
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 WITHOUT_EKS: Final = frozenset({"use1-az3", "usw1-az2", "cac1-az3"})
@@ -23,14 +23,14 @@ EXTENDED: Final = "EXTENDED_SUPPORT"
 CLI: Final = "https://docs.aws.amazon.com/cli/latest/userguide/getting-started-install.html"
 
 
-def findings(aws: Aws, stack: str, settings: Settings, needs: Needs) -> Iterator[Finding]:
+def findings(aws: Aws, stack: str, settings: Settings, needs: Requirements) -> Iterator[Finding]:
     if shutil.which("aws") is None:
         yield problem(f"kubectl needs the `aws` command to get EKS tokens, and it is not installed. See {CLI}")
-    yield from all_of({"EKS support in the zones": zones(aws, settings)}, ClientError, quotas.refusal)
-    yield from surge(aws, stack, needs)
+    yield from run_checks({"EKS support in the zones": check_zones(aws, settings)}, ClientError, quotas.describe_error)
+    yield from check_surge_quota(aws, stack, needs)
 
 
-def zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
+def check_zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
     all_zones = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
     supported = [entry["ZoneName"] for entry in all_zones if entry["ZoneId"] not in WITHOUT_EKS]
     if unsupported := [zone for zone in settings.topology.zones if zone not in supported]:
@@ -40,7 +40,7 @@ def zones(aws: Aws, settings: Settings) -> Iterator[Finding]:
         )
 
 
-def surge(aws: Aws, stack: str, needs: Needs) -> Iterator[Finding]:
+def check_surge_quota(aws: Aws, stack: str, needs: Requirements) -> Iterator[Finding]:
     """Check the quota for node updates. EKS starts up to two new nodes per zone before it replaces the first node."""
     extra_nodes = 2 * len(needs.zones)
     updating = replace(needs, machines={kind: count + extra_nodes for kind, count in needs.machines.items()})
@@ -49,12 +49,12 @@ def surge(aws: Aws, stack: str, needs: Needs) -> Iterator[Finding]:
             yield note(f"a node update runs up to {extra_nodes} extra nodes for a few minutes. {finding.text}")
 
 
-def version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
+def check_version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
     """Return the finding for the Kubernetes version, and whether that version is in paid extended support."""
     try:
         offered = aws.client("eks").describe_cluster_versions()["clusterVersions"]
     except ClientError as error:
-        return note(f"Kubernetes versions: not checked ({quotas.refusal(error)})"), False
+        return note(f"Kubernetes versions: not checked ({quotas.describe_error(error)})"), False
     requested = settings.managed_version
     matching = [
         entry for entry in offered if (entry["clusterVersion"] == requested if requested else entry["defaultVersion"])
@@ -68,15 +68,15 @@ def version(aws: Aws, settings: Settings) -> tuple[Finding, bool]:
         )
         return problem(message), False
     version_info = matching[0]
-    return of_version(version_info, settings), version_info["versionStatus"] == EXTENDED
+    return describe_support(version_info, settings), version_info["versionStatus"] == EXTENDED
 
 
-def of_version(found: dict[str, Any], settings: Settings) -> Finding:
-    name, end = found["clusterVersion"], found["endOfStandardSupportDate"]
+def describe_support(version_info: dict[str, Any], settings: Settings) -> Finding:
+    name, end = version_info["clusterVersion"], version_info["endOfStandardSupportDate"]
     surcharge = f"an extra US$ {prices.EKS_EXTENDED_HOUR * prices.HOURS:,.0f} per month"
-    uses_extended_support = LEVERS[settings.scenario].support == "EXTENDED"
-    if found["versionStatus"] == EXTENDED:
-        last = found["endOfExtendedSupportDate"]
+    uses_extended_support = AVAILABILITY_SETTINGS[settings.scenario].support == "EXTENDED"
+    if version_info["versionStatus"] == EXTENDED:
+        last = version_info["endOfExtendedSupportDate"]
         return note(f"Kubernetes {name} is in extended support until {last:%d %B %Y}, which costs {surcharge}")
     afterwards = f"it costs {surcharge}" if uses_extended_support else "EKS upgrades it automatically"
     return fact(f"Kubernetes {name} is in standard support until {end:%d %B %Y}. After that, {afterwards}")

@@ -26,15 +26,15 @@ def findings(aws: Aws, stack: str, settings: Settings) -> Iterator[Finding]:
         return
     subnets = {zone: existing.private_subnets[zone] for zone in settings.chosen_zones}
     try:
-        yield from taken(aws.client("ec2"), stack, subnets, settings.topology)
+        yield from check_addresses(aws.client("ec2"), stack, subnets, settings.topology)
     except ClientError as error:
         if error.response["Error"]["Code"].startswith("InvalidSubnet"):
             yield problem(f"{SETTING}: {error.response['Error']['Message']}. Use subnets in {aws.region}")
         else:
-            yield note(f"etcd member addresses: not checked ({quotas.refusal(error)})")
+            yield note(f"etcd member addresses: not checked ({quotas.describe_error(error)})")
 
 
-def taken(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) -> Iterator[Finding]:
+def check_addresses(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) -> Iterator[Finding]:
     """Report member addresses that other network interfaces use. `subnets` maps zones to subnet IDs."""
     described = ec2.describe_subnets(SubnetIds=list(subnets.values()))["Subnets"]
     ranges = {entry["SubnetId"]: IPv4Network(entry["CidrBlock"]) for entry in described}
@@ -53,7 +53,7 @@ def taken(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) 
     fixed = addresses.members(reserved, topology)
     for member in topology.members:
         for entry in foreign:
-            if holds(entry, fixed[member.name]):
+            if has_address(entry, fixed[member.name]):
                 yield problem(
                     f"{fixed[member.name]}, the fixed address of {member.name}, is in use by"
                     f" {entry['NetworkInterfaceId']}. Release the address, or choose another subnet in"
@@ -61,7 +61,7 @@ def taken(ec2: Any, stack: str, subnets: Mapping[str, str], topology: Topology) 
                 )
 
 
-def holds(interface: Mapping[str, Any], address: str) -> bool:
+def has_address(interface: Mapping[str, Any], address: str) -> bool:
     """Return whether an interface has the address, either directly or in a delegated prefix as on EKS nodes."""
     held = [entry["PrivateIpAddress"] for entry in interface["PrivateIpAddresses"]]
     held += [entry["Ipv4Prefix"] for entry in interface.get("Ipv4Prefixes", ())]

@@ -16,7 +16,7 @@ from typing import IO, Any, Final
 from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.cli.aws import plugin, session
-from kube_ha.cli.aws.session import Aws, explained
+from kube_ha.cli.aws.session import Aws, explain_errors
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.aws.policies import CLUSTER_TAG, ROLE_TAG
@@ -25,22 +25,22 @@ from kube_ha.node.boot.machine import Role
 DOCUMENT: Final = "AWS-StartPortForwardingSessionToRemoteHost"
 TOKEN: Final = "AWS_SSM_START_SESSION_RESPONSE"  # noqa: S105 - the name of an environment variable
 STOP_SECONDS: Final = 5.0
-ASKED_AT_ONCE: Final = 100
+MAX_INSTANCE_IDS: Final = 100
 """Maximum number of instance IDs in one Session Manager query."""
 TARGETS: Final = "aws:lb/targetGroup:TargetGroup"
 
 
-def of(engine: Engine, host: str, port: int) -> "SessionManager":
+def for_stack(engine: Engine, host: str, port: int) -> "SessionManager":
     """Return the forwarder for a deployed stack. Raise `RefusedError` if the plugin is missing."""
-    return SessionManager(session.of(engine), engine.cluster, plugin.checked(), (host, port))
+    return SessionManager(session.for_stack(engine), engine.cluster, plugin.require(), (host, port))
 
 
-def seen(engine: Engine) -> str:
+def describe_target_health(engine: Engine) -> str:
     groups = [entry["outputs"]["arn"] for entry in engine.resources() if entry["type"] == TARGETS]
     if not groups:
         return ""
-    aws = session.of(engine)
-    with explained(aws.profile):
+    aws = session.for_stack(engine)
+    with explain_errors(aws.profile):
         targets = aws.client("elbv2").describe_target_health(TargetGroupArn=groups[0])["TargetHealthDescriptions"]
     ready = sum(entry["TargetHealth"]["State"] == "healthy" for entry in targets)
     return f"the load balancer reports {ready} of {len(targets)} control plane nodes as healthy; "
@@ -52,8 +52,8 @@ class SessionManager:
     def __init__(self, aws: Aws, stack: str, program: Path, target: tuple[str, int]) -> None:
         self.aws, self.stack, self.program, self.target = aws, stack, program, target
 
-    def open(self, port: int, *, avoid: str) -> "Carrier":
-        with explained(self.aws.profile):
+    def open(self, port: int, *, avoid: str) -> "PluginSession":
+        with explain_errors(self.aws.profile):
             machines = self.machines()
             via = next((machine for machine in machines if machine != avoid), machines[0])
             host, remote = self.target
@@ -63,7 +63,7 @@ class SessionManager:
                 "Parameters": {"host": [host], "portNumber": [str(remote)], "localPortNumber": [str(port)]},
                 "Reason": f"kube-ha: the API of {self.stack}",
             }
-            return Carrier(self.aws, self.program, request)
+            return PluginSession(self.aws, self.program, request)
 
     def machines(self) -> Sequence[str]:
         """Return the stack's instances that are online, control plane nodes first. Raise `RefusedError` if there are
@@ -73,7 +73,7 @@ class SessionManager:
             {"Name": f"tag:{CLUSTER_TAG}", "Values": [self.stack]},
             {"Name": "instance-state-name", "Values": ["running"]},
         ]
-        reservations = self.aws.listed("ec2", "describe_instances", "Reservations", Filters=filters)
+        reservations = self.aws.list_all("ec2", "describe_instances", "Reservations", Filters=filters)
         instances = [instance for reservation in reservations for instance in reservation["Instances"]]
         master = {"Key": ROLE_TAG, "Value": str(Role.MASTER)}
         running = [
@@ -83,9 +83,9 @@ class SessionManager:
         if not running:
             raise RefusedError(f"stack {self.stack} has no running machine in {self.aws.region}")
         # Workers do not support sessions, and there can be a thousand of them.
-        running = running[:ASKED_AT_ONCE]
+        running = running[:MAX_INSTANCE_IDS]
         id_filter = [{"Key": "InstanceIds", "Values": running}]
-        information = self.aws.listed(
+        information = self.aws.list_all(
             "ssm", "describe_instance_information", "InstanceInformationList", Filters=id_filter
         )
         ping_status = {instance["InstanceId"]: instance["PingStatus"] for instance in information}
@@ -99,22 +99,22 @@ class SessionManager:
         return online
 
 
-class Carrier:
+class PluginSession:
     """A Session Manager session and the plugin process that serves it."""
 
-    def __init__(self, aws: Aws, program: Path, asked: dict[str, Any]) -> None:
-        self.via = str(asked["Target"])
+    def __init__(self, aws: Aws, program: Path, request: dict[str, Any]) -> None:
+        self.via = str(request["Target"])
         self._ssm = aws.client("ssm")
-        response = self._ssm.start_session(**asked)
+        response = self._ssm.start_session(**request)
         self._id = response["SessionId"]
         token = json.dumps({name: response[name] for name in ("SessionId", "TokenValue", "StreamUrl")})
-        command = [program, TOKEN, aws.region, "StartSession", "", json.dumps(asked), self._ssm.meta.endpoint_url]
-        self._said: IO[str] = tempfile.TemporaryFile("w+")  # noqa: SIM115 - closed with the session
+        command = [program, TOKEN, aws.region, "StartSession", "", json.dumps(request), self._ssm.meta.endpoint_url]
+        self._output: IO[str] = tempfile.TemporaryFile("w+")  # noqa: SIM115 - closed with the session
         self._process = subprocess.Popen(
             command,
             env={**os.environ, **credentials(aws), TOKEN: token},
             stdin=subprocess.DEVNULL,
-            stdout=self._said,
+            stdout=self._output,
             stderr=subprocess.STDOUT,
             # Keep Ctrl-C away from the plugin, because `close` stops it.
             start_new_session=True,
@@ -124,8 +124,8 @@ class Carrier:
         """Return the plugin's last line of output if it has exited, otherwise None."""
         if self._process.poll() is None:
             return None
-        self._said.seek(0)
-        lines = [line.strip() for line in self._said if line.strip()]
+        self._output.seek(0)
+        lines = [line.strip() for line in self._output if line.strip()]
         return lines[-1] if lines else f"{plugin.NAME} exited with code {self._process.returncode}"
 
     def close(self) -> None:
@@ -137,7 +137,7 @@ class Carrier:
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.wait()
-        self._said.close()
+        self._output.close()
         with suppress(BotoCoreError, ClientError):
             self._ssm.terminate_session(SessionId=self._id)
 

@@ -6,7 +6,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, problem
-from kube_ha.components.aws.sizes import LEAST_NODE_MIB
+from kube_ha.components.aws.sizes import MIN_NODE_MEMORY_MIB
 from kube_ha.settings.stack import NAMESPACE
 
 
@@ -17,11 +17,11 @@ def findings(aws: Aws, chosen: Mapping[str, str]) -> Iterator[Finding]:
     if not is_free(aws):
         return
     filters = [{"Name": "free-tier-eligible", "Values": ["true"]}]
-    eligible = aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
+    eligible = aws.list_all("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
     memory = {entry["InstanceType"]: entry["MemoryInfo"]["SizeInMiB"] for entry in eligible}
     if ineligible := {setting: name for setting, name in chosen.items() if name not in memory}:
         settings = " and ".join(f"{NAMESPACE}:{setting}" for setting in ineligible)
-        large = ", ".join(sorted(name for name, mib in memory.items() if mib >= LEAST_NODE_MIB))
+        large = ", ".join(sorted(name for name, mib in memory.items() if mib >= MIN_NODE_MEMORY_MIB))
         yield problem(
             "the account is on the AWS free plan, which does not allow"
             f" {' or '.join(dict.fromkeys(ineligible.values()))}. Switch to the paid plan (`aws freetier"

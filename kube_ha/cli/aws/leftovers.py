@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from kube_ha.cli.aws.session import Aws, explained
-from kube_ha.cli.deletion import Resource
+from kube_ha.cli.aws.session import Aws, explain_errors
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import Resource
 from kube_ha.components.aws.policies import OWNED, kubernetes_tag
 from kube_ha.policy.clusters import EKS
 
@@ -18,17 +18,17 @@ def sweep(aws: Aws, stack: str, resources: Sequence[Resource]) -> Iterator[str]:
     """Delete a deleted cluster's log group, and yield a line for each pod volume. Raise `RefusedError` on failure."""
     if any(resource["type"] == EKS for resource in resources):
         return
-    with explained(aws.profile):
+    with explain_errors(aws.profile):
         if not any(
             resource["type"] == LOGS and resource["outputs"]["name"] == log_group(stack) for resource in resources
         ):
             remove_logs(aws.client, stack)
-        yield from volumes(aws, stack)
+        yield from describe_volumes(aws, stack)
 
 
-def of_pods(aws: Aws, stack: str) -> Iterator[str]:
-    with explained(aws.profile):
-        yield from volumes(aws, stack)
+def pod_volumes(aws: Aws, stack: str) -> Iterator[str]:
+    with explain_errors(aws.profile):
+        yield from describe_volumes(aws, stack)
 
 
 def log_group(stack: str) -> str:
@@ -50,10 +50,10 @@ def remove_logs(client: Callable[[str], Any], stack: str) -> None:
             logs.delete_log_group(logGroupName=group)
 
 
-def volumes(aws: Aws, stack: str) -> Iterator[str]:
+def describe_volumes(aws: Aws, stack: str) -> Iterator[str]:
     """Yield a line, with the delete command, for each pod volume. Deleting a cluster does not delete these volumes."""
     filters = [{"Name": "tag-key", "Values": [kubernetes_tag(stack)]}]
-    for volume in aws.listed("ec2", "describe_volumes", "Volumes", Filters=filters):
+    for volume in aws.list_all("ec2", "describe_volumes", "Volumes", Filters=filters):
         tags = {tag["Key"]: tag["Value"] for tag in volume["Tags"]}
         claim = "/".join(tags.get(f"kubernetes.io/created-for/pvc/{part}", "?") for part in ("namespace", "name"))
         name = volume["VolumeId"]
@@ -77,7 +77,7 @@ def check_balancers(aws: Aws, stack: str) -> None:
         )
 
 
-def remove_groups(aws: Aws, stack: str) -> None:
+def remove_security_groups(aws: Aws, stack: str) -> None:
     """Delete the security groups of workload load balancers that were deleted by hand. They block the deletion of the
     VPC.
 

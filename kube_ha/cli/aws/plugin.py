@@ -18,7 +18,7 @@ PAGE: Final = (
 )
 
 
-def how_to_get(system: str = platform.system(), machine: str = platform.machine()) -> str:
+def install_command(system: str = platform.system(), machine: str = platform.machine()) -> str:
     if system == "Darwin":
         return "brew install --cask session-manager-plugin"
     folder = "ubuntu_arm64" if machine in {"aarch64", "arm64"} else "ubuntu_64bit"
@@ -30,13 +30,15 @@ def find() -> Path | None:
     return Path(path) if path else None
 
 
-def checked() -> Path:
+def require() -> Path:
     """Return the plugin's path. Raise `RefusedError` if it is missing, or too old to keep the session token private."""
     path = find()
     if path is None:
-        raise RefusedError(f"AWS Session Manager needs {NAME}, which is not installed. To install it: {how_to_get()}")
+        raise RefusedError(
+            f"AWS Session Manager needs {NAME}, which is not installed. To install it: {install_command()}"
+        )
     version = subprocess.run([path, "--version"], capture_output=True, text=True, check=False).stdout.strip()
     parts = version.split(".")
     if not all(part.isdigit() for part in parts) or tuple(map(int, parts)) <= LAST_WITH_TOKEN_IN_ARGUMENTS:
-        raise RefusedError(f"{path}: version {version or 'unknown'} is too old. To update it: {how_to_get()}")
+        raise RefusedError(f"{path}: version {version or 'unknown'} is too old. To update it: {install_command()}")
     return path

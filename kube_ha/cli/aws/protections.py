@@ -5,42 +5,42 @@ from typing import Any, Final
 
 from botocore.exceptions import ClientError
 
-from kube_ha.cli.aws.leftovers import check_balancers, remove_groups
-from kube_ha.cli.aws.session import Aws, explained
-from kube_ha.cli.deletion import Resource, name
+from kube_ha.cli.aws.leftovers import check_balancers, remove_security_groups
+from kube_ha.cli.aws.session import Aws, explain_errors
+from kube_ha.cli.stack_state import Resource, resource_name
 from kube_ha.components.registry import Management
 
 CONTROL_PLANE: Final = "kube-ha:aws:ControlPlane"
-GONE: Final = frozenset({"LoadBalancerNotFound", "ResourceNotFoundException"})
+NOT_FOUND_CODES: Final = frozenset({"LoadBalancerNotFound", "ResourceNotFoundException"})
 
 
-def lift(aws: Aws, resources: Sequence[Resource]) -> None:
+def disable(aws: Aws, resources: Sequence[Resource]) -> None:
     """Turn off every protection that would block the stack's deletion. Raise `RefusedError` on failure."""
     for resource in resources:
         if resource["type"] == CONTROL_PLANE:
-            stack = name(resource)
-            with explained(aws.profile):
+            stack = resource_name(resource)
+            with explain_errors(aws.profile):
                 check_balancers(aws, stack)
                 if resource["inputs"]["controlPlane"] == Management.SELF_MANAGED:
-                    remove_groups(aws, stack)
+                    remove_security_groups(aws, stack)
     for resource in resources:
-        if (unlock := LOCKS.get(resource["type"])) is None:
+        if (unlock := UNLOCKERS.get(resource["type"])) is None:
             continue
-        with explained(aws.profile):
+        with explain_errors(aws.profile):
             try:
                 unlock(aws, resource["outputs"])
             except ClientError as error:
                 # An earlier run may already have deleted the resource.
-                if error.response.get("Error", {}).get("Code") not in GONE:
+                if error.response.get("Error", {}).get("Code") not in NOT_FOUND_CODES:
                     raise
 
 
-def balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
+def unprotect_balancer(aws: Aws, outputs: Mapping[str, Any]) -> None:
     off = [{"Key": "deletion_protection.enabled", "Value": "false"}]
     aws.client("elbv2").modify_load_balancer_attributes(LoadBalancerArn=outputs["arn"], Attributes=off)
 
 
-def hook(aws: Aws, outputs: Mapping[str, Any]) -> None:
+def delete_lifecycle_hook(aws: Aws, outputs: Mapping[str, Any]) -> None:
     """Delete a lifecycle hook. When the whole stack is destroyed, machines have no work to hand over."""
     try:
         aws.client("autoscaling").delete_lifecycle_hook(
@@ -52,7 +52,7 @@ def hook(aws: Aws, outputs: Mapping[str, Any]) -> None:
             raise
 
 
-def cluster(aws: Aws, outputs: Mapping[str, Any]) -> None:
+def unprotect_cluster(aws: Aws, outputs: Mapping[str, Any]) -> None:
     if not outputs.get("deletionProtection"):
         return
     eks = aws.client("eks")
@@ -61,10 +61,10 @@ def cluster(aws: Aws, outputs: Mapping[str, Any]) -> None:
         eks.get_waiter("cluster_active").wait(name=outputs["name"])
 
 
-LOCKS: Final[Mapping[str, Callable[[Aws, Mapping[str, Any]], None]]] = {
-    "aws:autoscaling/lifecycleHook:LifecycleHook": hook,
-    "aws:lb/loadBalancer:LoadBalancer": balancer,
-    "aws:eks/cluster:Cluster": cluster,
+UNLOCKERS: Final[Mapping[str, Callable[[Aws, Mapping[str, Any]], None]]] = {
+    "aws:autoscaling/lifecycleHook:LifecycleHook": delete_lifecycle_hook,
+    "aws:lb/loadBalancer:LoadBalancer": unprotect_balancer,
+    "aws:eks/cluster:Cluster": unprotect_cluster,
 }
 
 KEPT: Final = {
@@ -83,7 +83,7 @@ KEPT: Final = {
 }
 
 
-def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
+def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     """Yield a line, with the delete command, for each retained resource."""
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:

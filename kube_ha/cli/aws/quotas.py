@@ -10,7 +10,7 @@ from botocore.exceptions import ClientError
 
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Finding, note, problem
-from kube_ha.components.aws.needs import Needs
+from kube_ha.components.aws.needs import Requirements
 from kube_ha.components.aws.policies import CLUSTER_TAG
 
 STANDARD: Final = re.compile(r"(a|c|d|h|i|im|is|m|r|t|z)\d")
@@ -26,23 +26,26 @@ class Account:
     aws: Aws
     stack: str
 
-    def others(self, service: str, operation: str, found_in: str, **asked: Any) -> list[dict[str, Any]]:
+    def other_resources(self, service: str, operation: str, result_key: str, **request: Any) -> list[dict[str, Any]]:
         client = self.aws.client(service)
-        pages = client.get_paginator(operation).paginate(**asked) if client.can_paginate(operation) else None
-        responses = pages or [getattr(client, operation)(**asked)]
+        pages = client.get_paginator(operation).paginate(**request) if client.can_paginate(operation) else None
+        responses = pages or [getattr(client, operation)(**request)]
         cluster_tag = {"Key": CLUSTER_TAG, "Value": self.stack}
         return [
-            entry for response in responses for entry in response[found_in] if cluster_tag not in entry.get("Tags", [])
+            entry
+            for response in responses
+            for entry in response[result_key]
+            if cluster_tag not in entry.get("Tags", [])
         ]
 
-    def processors(self, types: Collection[str]) -> Mapping[str, int]:
+    def vcpus_by_type(self, types: Collection[str]) -> Mapping[str, int]:
         """Return the vCPU count of each instance type that the Standard quota covers."""
         counted = sorted(kind for kind in types if STANDARD.match(kind))
         if not counted:
             return {}
         # Use a filter, because requesting an unknown type by name is an error.
         filters = [{"Name": "instance-type", "Values": counted}]
-        described = self.aws.listed("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
+        described = self.aws.list_all("ec2", "describe_instance_types", "InstanceTypes", Filters=filters)
         return {entry["InstanceType"]: entry["VCpuInfo"]["DefaultVCpus"] for entry in described}
 
 
@@ -50,18 +53,18 @@ Amount = tuple[int, int]
 """The stack's demand, and the usage by other resources."""
 
 
-def machines(account: Account, needs: Needs) -> Amount:
-    return processors(account, needs.machines, spot=False)
+def on_demand_vcpus(account: Account, needs: Requirements) -> Amount:
+    return count_vcpus(account, needs.machines, spot=False)
 
 
-def spot_machines(account: Account, needs: Needs) -> Amount:
-    return processors(account, needs.spot, spot=True)
+def spot_vcpus(account: Account, needs: Requirements) -> Amount:
+    return count_vcpus(account, needs.spot, spot=True)
 
 
-def processors(account: Account, wanted: Mapping[str, int], *, spot: bool) -> Amount:
+def count_vcpus(account: Account, needed: Mapping[str, int], *, spot: bool) -> Amount:
     """Count the vCPUs of on-demand or of spot instances, which have separate quotas."""
     filters = [{"Name": "instance-state-name", "Values": ["pending", "running"]}]
-    reservations = account.others("ec2", "describe_instances", "Reservations", Filters=filters)
+    reservations = account.other_resources("ec2", "describe_instances", "Reservations", Filters=filters)
     cluster_tag = {"Key": CLUSTER_TAG, "Value": account.stack}
     instances = [entry for reservation in reservations for entry in reservation["Instances"]]
     others = Counter(
@@ -69,28 +72,29 @@ def processors(account: Account, wanted: Mapping[str, int], *, spot: bool) -> Am
         for entry in instances
         if cluster_tag not in entry.get("Tags", []) and ("InstanceLifecycle" in entry) is spot
     )
-    vcpus = account.processors(wanted.keys() | others.keys())
+    vcpus = account.vcpus_by_type(needed.keys() | others.keys())
 
     def total(counted: Mapping[str, int]) -> int:
         return sum(vcpus.get(kind, 0) * count for kind, count in counted.items())
 
-    return total(wanted), total(others)
+    return total(needed), total(others)
 
 
-def addresses(account: Account, needs: Needs) -> Amount:
-    return needs.gateways, len(account.others("ec2", "describe_addresses", "Addresses"))
+def addresses(account: Account, needs: Requirements) -> Amount:
+    return needs.gateways, len(account.other_resources("ec2", "describe_addresses", "Addresses"))
 
 
-def networks(account: Account, needs: Needs) -> Amount:
-    return needs.networks, len(account.others("ec2", "describe_vpcs", "Vpcs"))
+def networks(account: Account, needs: Requirements) -> Amount:
+    return needs.networks, len(account.other_resources("ec2", "describe_vpcs", "Vpcs"))
 
 
-def gateways(account: Account, needs: Needs) -> Amount:
+def gateways(account: Account, needs: Requirements) -> Amount:
     """Count NAT gateways in the stack's zone that has the most."""
     states = [{"Name": "state", "Values": ["pending", "available"]}]
-    others = account.others("ec2", "describe_nat_gateways", "NatGateways", Filters=states)
+    others = account.other_resources("ec2", "describe_nat_gateways", "NatGateways", Filters=states)
     zones = {
-        entry["SubnetId"]: entry["AvailabilityZone"] for entry in account.others("ec2", "describe_subnets", "Subnets")
+        entry["SubnetId"]: entry["AvailabilityZone"]
+        for entry in account.other_resources("ec2", "describe_subnets", "Subnets")
     }
     used = Counter(zones.get(entry["SubnetId"], "") for entry in others)
     return min(needs.gateways, 1), max(used[zone] for zone in needs.zones)
@@ -100,8 +104,8 @@ def gateways(account: Account, needs: Needs) -> Amount:
 class Quota:
     service: str
     code: str
-    what: str
-    amount: Callable[[Account, Needs], Amount]
+    label: str
+    amount: Callable[[Account, Requirements], Amount]
     default: int = 5
     """Default quota of a new account."""
 
@@ -109,17 +113,17 @@ class Quota:
         return f"https://{region}.console.aws.amazon.com/servicequotas/home/services/{self.service}/quotas/{self.code}"
 
 
-MACHINES: Final = (Quota("ec2", "L-1216C47A", "vCPUs of running on-demand instances", machines),)
+MACHINES: Final = (Quota("ec2", "L-1216C47A", "vCPUs of running on-demand instances", on_demand_vcpus),)
 QUOTAS: Final = (
     *MACHINES,
-    Quota("ec2", "L-34B43A08", "vCPUs of running spot instances", spot_machines),
+    Quota("ec2", "L-34B43A08", "vCPUs of running spot instances", spot_vcpus),
     Quota("ec2", "L-0263D0A3", "Elastic IP addresses", addresses),
     Quota("vpc", "L-F678F1CE", "VPCs", networks),
     Quota("vpc", "L-FE5A380F", "NAT gateways per zone", gateways),
 )
 
 
-def findings(aws: Aws, stack: str, needs: Needs, quotas: Sequence[Quota] = QUOTAS) -> Iterator[Finding]:
+def findings(aws: Aws, stack: str, needs: Requirements, quotas: Sequence[Quota] = QUOTAS) -> Iterator[Finding]:
     """Report quotas that are too low for the stack. A quota that cannot be read is only a note."""
     account = Account(aws, stack)
     for quota in quotas:
@@ -127,13 +131,13 @@ def findings(aws: Aws, stack: str, needs: Needs, quotas: Sequence[Quota] = QUOTA
         try:
             needed, others = quota.amount(account, needs)
         except ClientError as error:
-            yield note(f"{quota.what}: not checked ({refusal(error)}). See the quota at {page}")
+            yield note(f"{quota.label}: not checked ({describe_error(error)}). See the quota at {page}")
             continue
         total = needed + others
         limit, read_error = limit_of(aws, quota)
         if not needed or total <= limit:
             continue
-        usage = f"{quota.what}: the stack needs {needed}, other resources use {others}"
+        usage = f"{quota.label}: the stack needs {needed}, other resources use {others}"
         if read_error:
             yield note(
                 f"{usage}, and the default quota is {limit}. This account's quota cannot be read ({read_error})."
@@ -153,10 +157,10 @@ def limit_of(aws: Aws, quota: Quota) -> tuple[int, str]:
             # The account has never requested an increase.
             response = client.get_aws_default_service_quota(**request)
     except ClientError as error:
-        return quota.default, refusal(error)
+        return quota.default, describe_error(error)
     return int(response["Quota"]["Value"]), ""
 
 
-def refusal(error: ClientError) -> str:
+def describe_error(error: ClientError) -> str:
     """Return the operation and error code, such as `GetServiceQuota: AccessDeniedException`."""
     return f"{error.operation_name}: {error.response.get('Error', {}).get('Code', 'refused')}"

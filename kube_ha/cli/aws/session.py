@@ -20,15 +20,17 @@ from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 
-SPENT: Final = frozenset({"ExpiredToken", "ExpiredTokenException", "RequestExpired"})
-STRANGE: Final = frozenset(
+EXPIRED_CODES: Final = frozenset({"ExpiredToken", "ExpiredTokenException", "RequestExpired"})
+INVALID_CREDENTIAL_CODES: Final = frozenset(
     {"InvalidClientTokenId", "SignatureDoesNotMatch", "UnrecognizedClientException", "AuthFailure"}
 )
 
-PATIENCE: Final = Config(connect_timeout=10, read_timeout=60, retries={"mode": "standard", "total_max_attempts": 4})
+CLIENT_CONFIG: Final = Config(
+    connect_timeout=10, read_timeout=60, retries={"mode": "standard", "total_max_attempts": 4}
+)
 """Short timeouts, so that a workstation without access to AWS gets an error in about half a minute."""
 
-ASSUMED: Final = {
+ASSUME_ROLE_PARAMETERS: Final = {
     "externalId": "ExternalId",
     "policy": "Policy",
     "policyArns": "PolicyArns",
@@ -47,35 +49,35 @@ class Identity:
 
 
 class Aws:
-    def __init__(self, region: str, said: Mapping[str, str]) -> None:
-        self.region, self.said = region, said
-        self.profile = said.get("profile")
-        with explained(self.profile):
+    def __init__(self, region: str, provider: Mapping[str, str]) -> None:
+        self.region, self.provider = region, provider
+        self.profile = provider.get("profile")
+        with explain_errors(self.profile):
             self.session = boto3.Session(
                 profile_name=self.profile,
                 region_name=region,
-                aws_access_key_id=said.get("accessKey"),
-                aws_secret_access_key=said.get("secretKey"),
-                aws_session_token=said.get("token"),
+                aws_access_key_id=provider.get("accessKey"),
+                aws_secret_access_key=provider.get("secretKey"),
+                aws_session_token=provider.get("token"),
             )
-            for role in json.loads(said.get("assumeRoles", "[]")):
-                self.session = assumed(self.session, role)
+            for role in json.loads(provider.get("assumeRoles", "[]")):
+                self.session = assume_role(self.session, role)
 
     def client(self, service: str) -> Any:
-        return self.session.client(service, config=PATIENCE)
+        return self.session.client(service, config=CLIENT_CONFIG)
 
-    def listed(self, service: str, operation: str, found_in: str, **asked: Any) -> list[Any]:
-        pages = self.client(service).get_paginator(operation).paginate(**asked)
-        return [item for page in pages for item in page[found_in]]
+    def list_all(self, service: str, operation: str, result_key: str, **request: Any) -> list[Any]:
+        pages = self.client(service).get_paginator(operation).paginate(**request)
+        return [item for page in pages for item in page[result_key]]
 
     def identity(self) -> Identity:
         """Return the caller's identity. Raise `RefusedError` if the credentials are invalid or the account is not
         allowed.
         """
-        with explained(self.profile):
+        with explain_errors(self.profile):
             response = self.client("sts").get_caller_identity()
-        allowed = json.loads(self.said.get("allowedAccountIds", "[]"))
-        forbidden = json.loads(self.said.get("forbiddenAccountIds", "[]"))
+        allowed = json.loads(self.provider.get("allowedAccountIds", "[]"))
+        forbidden = json.loads(self.provider.get("forbiddenAccountIds", "[]"))
         account = str(response["Account"])
         if (allowed and account not in map(str, allowed)) or account in map(str, forbidden):
             raise RefusedError(
@@ -86,16 +88,16 @@ class Aws:
         return Identity(account, str(response["Arn"]))
 
 
-def of(engine: Engine) -> Aws:
+def for_stack(engine: Engine) -> Aws:
     """Return a stack's session. Raise `RefusedError` if its profile is missing, or `EngineError` if its settings are
     invalid.
     """
-    return Aws(configuration.settings(engine).region, configuration.of(engine, "aws"))
+    return Aws(configuration.load_settings(engine).region, configuration.read_namespace(engine, "aws"))
 
 
-def assumed(session: boto3.Session, role: Mapping[str, Any]) -> boto3.Session:
+def assume_role(session: boto3.Session, role: Mapping[str, Any]) -> boto3.Session:
     """Return a session for an assumed role. Its credentials are refreshed before they expire."""
-    arguments = {ASSUMED[key]: value for key, value in role.items() if key in ASSUMED}
+    arguments = {ASSUME_ROLE_PARAMETERS[key]: value for key, value in role.items() if key in ASSUME_ROLE_PARAMETERS}
     if "Tags" in arguments:
         arguments["Tags"] = [{"Key": key, "Value": value} for key, value in arguments["Tags"].items()]
     if "PolicyArns" in arguments:
@@ -113,7 +115,7 @@ def assumed(session: boto3.Session, role: Mapping[str, Any]) -> boto3.Session:
 
 
 @contextmanager
-def explained(profile: str | None) -> Iterator[None]:
+def explain_errors(profile: str | None) -> Iterator[None]:
     """Convert AWS errors into a `RefusedError` that tells the user what to do."""
     login = f"aws sso login{f' --profile {profile}' if profile else ''}"
     try:
@@ -127,9 +129,9 @@ def explained(profile: str | None) -> Iterator[None]:
         raise RefusedError(f"{error}. List the available profiles with `aws configure list-profiles`") from None
     except ClientError as error:
         code = str(error.response.get("Error", {}).get("Code", ""))
-        if code in SPENT:
+        if code in EXPIRED_CODES:
             raise RefusedError(f"the AWS credentials have expired. Run `{login}`, or get new credentials") from None
-        if code in STRANGE:
+        if code in INVALID_CREDENTIAL_CODES:
             raise RefusedError(f"AWS rejected the credentials ({code}). Run `aws configure` or `{login}`") from None
         raise RefusedError(f"AWS: {error}") from None
     except BotoCoreError as error:

@@ -7,7 +7,7 @@ from typing import Any
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from kube_ha.cli.aws.session import Aws
-from kube_ha.node.agent.clouds.aws_errors import translated
+from kube_ha.node.agent.clouds.aws_errors import translate_errors
 from kube_ha.node.agent.clouds.aws_objects import Objects
 
 
@@ -24,6 +24,6 @@ class AwsStore(Objects):
         KMS key.
         """
         envelope = {name: b64decode(value) for name, value in json.loads(wrapped).items()}
-        with translated("unwrap"):
+        with translate_errors("unwrap"):
             key = self._kms.decrypt(CiphertextBlob=envelope["key"])["Plaintext"]
         return AESGCM(key).decrypt(envelope["nonce"], envelope["content"], None)

@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Sequence
 from typing import Final
 
-from kube_ha.cli.deletion import Resource
+from kube_ha.cli.stack_state import Resource
 from kube_ha.components.aws.policies import CLUSTER_TAG, OWNED, kubernetes_tag
 from kube_ha.components.aws.sizes import ROOT_DEVICE, ROOT_GIB
 from kube_ha.node.boot.machine import Role
@@ -17,7 +17,7 @@ RESERVATION: Final = "aws:ec2/subnetCidrReservation:SubnetCidrReservation"
 """
 
 
-def command(stack: str, region: str, zone: str, profile: str, resources: Sequence[Resource]) -> str:
+def launch_command(stack: str, region: str, zone: str, profile: str, resources: Sequence[Resource]) -> str:
     """Return an example command that uses the control plane's instance type and image.
 
     The command reads its user data from worker.yaml, the saved output of `kube-ha worker`.

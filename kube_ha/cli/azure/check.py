@@ -6,60 +6,62 @@ from typing import Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.cli.azure import existing_network, offers
-from kube_ha.cli.azure.session import Azure, explained, refusal
-from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem
+from kube_ha.cli.azure import availability, existing_network
+from kube_ha.cli.azure.session import Azure, error_code, explain_errors
+from kube_ha.cli.finding import Finding, cost_findings, fact, note, problem, run_checks
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.azure import needs
-from kube_ha.components.azure.managed.levers import LEVERS
+from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS
 from kube_ha.settings.stack import NAMESPACE, Settings
 
-GRANTING: Final = "Microsoft.Authorization/roleAssignments/write"
+ASSIGN_ROLES_ACTION: Final = "Microsoft.Authorization/roleAssignments/write"
 """The permission to assign roles, which the `Contributor` role lacks."""
 
 
-def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
+def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
     """Yield all findings. The cost estimate is included even without credentials."""
-    required, grown = needs.needs(settings), needs.needs(settings, grown=True)
+    required, grown = needs.requirements(settings), needs.requirements(settings, at_max_size=True)
     balanced = True
     try:
-        azure = Azure(settings.region, said)
-        with explained():
+        azure = Azure(settings.region, provider)
+        with explain_errors():
             name = azure.get("", "2022-12-01")["displayName"]
-        yield fact(f"subscription {name} ({azure.subscription}) in {settings.region}, as {azure.who}")
-        look_up = existing_network.looking_up(azure, settings)
+        yield fact(f"subscription {name} ({azure.subscription}) in {settings.region}, as {azure.principal}")
+        look_up = existing_network.network_lookup(azure, settings)
         checks = {
-            "roles": granting(azure),
-            "resource providers": registered(azure, settings),
-            "Kubernetes versions": offers.versions(azure, settings.managed_version),
+            "roles": check_role_assignment(azure),
+            "resource providers": check_resource_providers(azure, settings),
+            "Kubernetes versions": availability.check_version(azure, settings.managed_version),
             "network": existing_network.findings(azure, settings, look_up),
-            "VM sizes and quotas": offers.machines(azure, stack, required, grown),
+            "VM sizes and quotas": availability.check_machines(azure, stack, required, grown),
         }
-        yield from all_of(checks, HttpResponseError, refusal)
-        balanced = existing_network.balanced(settings, look_up)
+        yield from run_checks(checks, HttpResponseError, error_code)
+        balanced = existing_network.uses_outbound_balancer(settings, look_up)
     except RefusedError as error:
         yield problem(str(error))
-    yield reached(stack, settings)
-    yield from costs(*(needs.month(demand, settings.region, balanced=balanced) for demand in (required, grown)))
+    yield describe_api_access(stack, settings)
+    yield from cost_findings(
+        *(needs.monthly_cost(demand, settings.region, has_load_balancer=balanced) for demand in (required, grown))
+    )
 
 
-def granting(azure: Azure) -> Iterator[Finding]:
+def check_role_assignment(azure: Azure) -> Iterator[Finding]:
     """Report if the caller cannot assign roles. The stack assigns roles to its managed identities."""
-    if azure.may(GRANTING):
+    if azure.is_allowed(ASSIGN_ROLES_ACTION):
         return
     yield problem(
-        f"{azure.who} is not allowed to assign roles in the subscription. Ask an owner to run `az role"
+        f"{azure.principal} is not allowed to assign roles in the subscription. Ask an owner to run `az role"
         " assignment create --role 'Role Based Access Control Administrator' --scope"
         f" /subscriptions/{azure.subscription} --assignee …`"
     )
 
 
-def registered(azure: Azure, settings: Settings) -> Iterator[Finding]:
+def check_resource_providers(azure: Azure, settings: Settings) -> Iterator[Finding]:
     """Report unregistered resource providers. Pulumi registers them on first use, but can time out while waiting."""
-    required = needs.namespaces(LEVERS[settings.scenario])
+    required = needs.namespaces(AVAILABILITY_SETTINGS[settings.scenario])
     ready = {
         entry["namespace"].lower()
-        for entry in azure.listed("/providers", "2021-04-01")
+        for entry in azure.list_all("/providers", "2021-04-01")
         if entry["registrationState"] == "Registered"
     }
     if missing := [name for name in required if name.lower() not in ready]:
@@ -70,7 +72,7 @@ def registered(azure: Azure, settings: Settings) -> Iterator[Finding]:
         )
 
 
-def reached(stack: str, settings: Settings) -> Finding:
+def describe_api_access(stack: str, settings: Settings) -> Finding:
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         public_message = (

@@ -5,12 +5,12 @@ from contextlib import AbstractContextManager
 
 from kube_ha.cli import configuration
 from kube_ha.cli import kubeconfig as kubeconfigs
-from kube_ha.cli.azure import check, invoking, protections, session
+from kube_ha.cli.azure import check, command_invoke, protections, session
 from kube_ha.cli.cloud_commands import CloudCommands
-from kube_ha.cli.deletion import Resource
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.kubectl import Kubectl
+from kube_ha.cli.stack_state import Resource
 from kube_ha.settings.stack import Settings
 
 
@@ -19,14 +19,14 @@ class AzureCommands(CloudCommands):
         return list(check.findings(stack, settings, provider))
 
     def explain_remote_kubectl(self, engine: Engine, kubeconfig: str) -> bool:
-        if kubeconfigs.answers(kubeconfig):
+        if kubeconfigs.is_api_reachable(kubeconfig):
             return False
-        invoking.show(engine)
+        command_invoke.print_usage(engine)
         return True
 
     def remote_kubectl(self, engine: Engine) -> AbstractContextManager[Kubectl]:
-        return invoking.administrator(engine)
+        return command_invoke.admin_kubectl(engine)
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        protections.lift(session.of(engine), resources)
-        return list(protections.kept(configuration.settings(engine).region, resources))
+        protections.disable(session.for_stack(engine), resources)
+        return list(protections.describe_retained(configuration.load_settings(engine).region, resources))

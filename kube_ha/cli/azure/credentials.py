@@ -29,11 +29,11 @@ GITHUB: Final = {
 """Settings whose environment variables are set by GitHub Actions and do not follow the ARM_* pattern."""
 AUDIENCE: Final = "api://AzureADTokenExchange"
 
-Said = Callable[[str], str]
+SettingLookup = Callable[[str], str]
 """Function that returns the value of a provider setting such as `clientId`, or "" if it is not set."""
 
 
-def said(file: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> Said:
+def setting_lookup(file: Mapping[str, str], environ: Mapping[str, str] = os.environ) -> SettingLookup:
     """Return a lookup function that prefers the stack file over the environment."""
 
     def find(setting: str) -> str:
@@ -47,42 +47,42 @@ def variable(setting: str) -> str:
     return "ARM_" + "".join(f"_{letter}" if letter.isupper() else letter for letter in setting).upper()
 
 
-def find(said: Said) -> TokenCredential:
+def find(lookup: SettingLookup) -> TokenCredential:
     """Return a credential, trying the methods in the provider's order.
 
     Raises:
         RefusedError: The selected method is missing a required setting.
     """
-    if said("useDefaultAzureCredential") == "true":
+    if lookup("useDefaultAzureCredential") == "true":
         return DefaultAzureCredential()
-    if path := said("clientCertificatePath"):
-        password = said("clientCertificatePassword") or None
-        return CertificateCredential(*application(said), certificate_path=path, password=password)
-    if secret := said("clientSecret"):
-        return ClientSecretCredential(*application(said), client_secret=secret)
-    if said("useOidc") == "true":
-        return ClientAssertionCredential(*application(said), func=assertion(said))
-    if said("useMsi") == "true":
-        return ManagedIdentityCredential(client_id=said("clientId") or None)
-    return AzureCliCredential(subscription=said("subscriptionId") or None)
+    if path := lookup("clientCertificatePath"):
+        password = lookup("clientCertificatePassword") or None
+        return CertificateCredential(*service_principal(lookup), certificate_path=path, password=password)
+    if secret := lookup("clientSecret"):
+        return ClientSecretCredential(*service_principal(lookup), client_secret=secret)
+    if lookup("useOidc") == "true":
+        return ClientAssertionCredential(*service_principal(lookup), func=oidc_token_source(lookup))
+    if lookup("useMsi") == "true":
+        return ManagedIdentityCredential(client_id=lookup("clientId") or None)
+    return AzureCliCredential(subscription=lookup("subscriptionId") or None)
 
 
-def application(said: Said) -> tuple[str, str]:
+def service_principal(lookup: SettingLookup) -> tuple[str, str]:
     for setting in ("tenantId", "clientId"):
-        if not said(setting):
+        if not lookup(setting):
             raise RefusedError(
                 f"service principal credentials are incomplete. Set {variable(setting)} or azure-native:{setting}"
             )
-    return said("tenantId"), said("clientId")
+    return lookup("tenantId"), lookup("clientId")
 
 
-def assertion(said: Said) -> Callable[[], str]:
+def oidc_token_source(lookup: SettingLookup) -> Callable[[], str]:
     """Return a function that gets the OIDC token that `useOidc` exchanges for an Azure token."""
-    if token := said("oidcToken"):
+    if token := lookup("oidcToken"):
         return lambda: token
-    if path := said("oidcTokenFilePath"):
+    if path := lookup("oidcTokenFilePath"):
         return lambda: Path(path).read_text()
-    url, bearer = said("oidcRequestUrl"), said("oidcRequestToken")
+    url, bearer = lookup("oidcRequestUrl"), lookup("oidcRequestToken")
     if not (url and bearer):
         raise RefusedError(
             f"azure-native:useOidc needs an OIDC token. Set {variable('oidcToken')}, or give the GitHub job"
@@ -91,7 +91,7 @@ def assertion(said: Said) -> Callable[[], str]:
 
     def fetch_token() -> str:
         headers = {"Authorization": f"Bearer {bearer}"}
-        request = HttpRequest("GET", url, params={"audience": said("oidcAudience") or AUDIENCE}, headers=headers)
+        request = HttpRequest("GET", url, params={"audience": lookup("oidcAudience") or AUDIENCE}, headers=headers)
         client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient("", policies=[RetryPolicy()])
         with client:
             response = client.send_request(request)

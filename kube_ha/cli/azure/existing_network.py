@@ -13,12 +13,12 @@ from kube_ha.components.azure.virtual_network import (
     KEY,
     Outbound,
     Properties,
-    flat,
-    lacking,
-    outbound,
+    find_problems,
+    find_subnet,
+    flatten,
     route_table,
-    subnet,
 )
+from kube_ha.components.azure.virtual_network import outbound_type as outbound
 from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.stack import Settings
 
@@ -26,9 +26,9 @@ LookUp = Callable[[], tuple[Properties, Sequence[Properties]]]
 """Function that returns the virtual network and the routes of the node subnet."""
 
 VERSION: Final = "2024-05-01"
-GONE: Final = 404
+NOT_FOUND: Final = 404
 
-TAKES: Final[Mapping[str, str]] = {
+REQUIRED_ACTIONS: Final[Mapping[str, str]] = {
     "Microsoft.Network/virtualNetworks/subnets/join/action": "Network Contributor",
     "Microsoft.Authorization/roleAssignments/write": "Role Based Access Control Administrator",
 }
@@ -44,45 +44,45 @@ def findings(azure: Azure, settings: Settings, look_up: LookUp) -> Iterator[Find
     try:
         network, routes = look_up()
     except HttpResponseError as error:
-        if error.status_code != GONE:
+        if error.status_code != NOT_FOUND:
             raise
         yield problem(f"{KEY}.vpc: {existing.vpc} not found")
         return
-    yield from map(problem, lacking(settings, existing, network, routes))
+    yield from map(problem, find_problems(settings, existing, network, routes))
     for name in existing.private_subnets.values():
-        if properties := subnet(network, name):
-            yield from rights(azure, properties["id"])
-    outbound_type = outbound(subnet(network, existing.private_subnets[NODES]), routes)
+        if properties := find_subnet(network, name):
+            yield from check_permissions(azure, properties["id"])
+    outbound_type = outbound(find_subnet(network, existing.private_subnets[NODES]), routes)
     yield fact(f"network {network['name']}: the outbound type is {outbound_type}")
 
 
-def looking_up(azure: Azure, settings: Settings) -> LookUp:
+def network_lookup(azure: Azure, settings: Settings) -> LookUp:
 
     @cache
     def look_up() -> tuple[Properties, Sequence[Properties]]:
         existing = settings.network.existing
         assert existing  # noqa: S101 - only called if a network is configured
-        network = flat(azure.get(existing.vpc, VERSION))
+        network = flatten(azure.get(existing.vpc, VERSION))
         table = route_table(network, existing)
-        return network, flat(azure.get(table, VERSION)).get("routes", []) if table else []
+        return network, flatten(azure.get(table, VERSION)).get("routes", []) if table else []
 
     return look_up
 
 
-def balanced(settings: Settings, look_up: LookUp) -> bool:
+def uses_outbound_balancer(settings: Settings, look_up: LookUp) -> bool:
     """Return whether AKS creates a load balancer for outbound traffic. It does unless the network provides egress."""
     if (existing := settings.network.existing) is None:
         return True
     with suppress(HttpResponseError):
         network, routes = look_up()
-        return outbound(subnet(network, existing.private_subnets[NODES]), routes) is Outbound.LOAD_BALANCER
+        return outbound(find_subnet(network, existing.private_subnets[NODES]), routes) is Outbound.LOAD_BALANCER
     return True
 
 
-def rights(azure: Azure, subnet: str) -> Iterator[Finding]:
-    for action, role in TAKES.items():
-        if not azure.may(action, subnet):
+def check_permissions(azure: Azure, subnet: str) -> Iterator[Finding]:
+    for action, role in REQUIRED_ACTIONS.items():
+        if not azure.is_allowed(action, subnet):
             yield problem(
-                f"{azure.who} lacks {action} on a subnet. Ask the network's owner to run `az role assignment"
+                f"{azure.principal} lacks {action} on a subnet. Ask the network's owner to run `az role assignment"
                 f" create --role '{role}' --scope {subnet} --assignee …`"
             )

@@ -8,15 +8,15 @@ import json
 from collections.abc import Sequence
 from typing import Final
 
-from kube_ha.cli.azure.invoking import administrator
-from kube_ha.cli.deletion import Resource
+from kube_ha.cli.azure.command_invoke import admin_kubectl
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import Resource
 from kube_ha.policy.clusters import AKS
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.progress import print_info
 
 STACK: Final = "pulumi:pulumi:Stack"
-OF_AZURE: Final = ("kube-system", "dataprotection-microsoft")
+EXEMPT_NAMESPACES: Final = ("kube-system", "dataprotection-microsoft")
 """Namespaces of the AKS add-ons and the backup agent, which need the metadata service to log in."""
 
 POLICY: Final = {
@@ -25,7 +25,9 @@ POLICY: Final = {
     "metadata": {"name": "kube-ha-node-identities"},
     "spec": {
         "endpointSelector": {
-            "matchExpressions": [{"key": "k8s:io.kubernetes.pod.namespace", "operator": "NotIn", "values": OF_AZURE}]
+            "matchExpressions": [
+                {"key": "k8s:io.kubernetes.pod.namespace", "operator": "NotIn", "values": EXEMPT_NAMESPACES}
+            ]
         },
         "enableDefaultDeny": {"egress": False, "ingress": False},
         "egressDeny": [{"toCIDR": ["169.254.169.254/32"]}],
@@ -33,7 +35,7 @@ POLICY: Final = {
 }
 
 
-def guard(engine: Engine, before: Sequence[Resource]) -> None:
+def block_metadata_access(engine: Engine, before: Sequence[Resource]) -> None:
     """Apply the network policy if this was an AKS cluster's first complete update. `before` is the state before the
     update.
     """
@@ -42,10 +44,10 @@ def guard(engine: Engine, before: Sequence[Resource]) -> None:
     if not any(resource["type"] == AKS for resource in engine.resources()):
         return
     try:
-        with administrator(engine) as kubectl:
+        with admin_kubectl(engine) as kubectl:
             kubectl.run("apply", "--filename=-", typed=json.dumps(POLICY))
     except RefusedError as error:
-        say(
+        print_info(
             f"could not block pods from using their nodes' identities: {error}. Apply the policy in"
             " docs/managed.md, section Identity for pods"
         )

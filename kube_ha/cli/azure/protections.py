@@ -5,10 +5,10 @@ from typing import Any, Final
 
 from azure.core.exceptions import HttpResponseError
 
-from kube_ha.cli.azure.session import Azure, explained, refusal
-from kube_ha.cli.deletion import Resource
+from kube_ha.cli.azure.session import Azure, error_code, explain_errors
 from kube_ha.cli.refused import RefusedError
-from kube_ha.toolchain.progress import say
+from kube_ha.cli.stack_state import Resource
+from kube_ha.toolchain.progress import print_info
 
 GROUP: Final = "azure-native:resources:ResourceGroup"
 INSTANCE: Final = "azure-native:dataprotection:BackupInstance"
@@ -20,19 +20,19 @@ LOCKS_VERSION: Final = "2020-05-01"
 BACKUP_VERSION: Final = "2025-07-01"
 
 
-def lift(azure: Azure, resources: Sequence[Resource]) -> None:
+def disable(azure: Azure, resources: Sequence[Resource]) -> None:
     """Delete the stack's management locks and suspend its backups. Raise `RefusedError` on failure."""
     groups = {entry["id"].lower() + suffix for entry in resources if entry["type"] == GROUP for suffix in ("", NODES)}
-    with explained():
-        for lock in azure.listed(LOCKS, LOCKS_VERSION):
+    with explain_errors():
+        for lock in azure.list_all(LOCKS, LOCKS_VERSION):
             if "/".join(lock["id"].lower().split("/")[:5]) in groups:
-                unlock(azure, lock)
+                delete_lock(azure, lock)
         for resource in resources:
             if resource["type"] == INSTANCE:
-                suspend(azure, resource["id"])
+                suspend_backups(azure, resource["id"])
 
 
-def unlock(azure: Azure, lock: dict[str, Any]) -> None:
+def delete_lock(azure: Azure, lock: dict[str, Any]) -> None:
     """Delete a lock. A lock on a retained resource would block the deletion of its role assignments."""
     lock_id, level = lock["id"], lock["properties"]["level"]
     try:
@@ -40,31 +40,31 @@ def unlock(azure: Azure, lock: dict[str, Any]) -> None:
     except HttpResponseError as error:
         raise RefusedError(
             f"a management lock ({level}) blocks the deletion, and you could not remove it"
-            f" ({refusal(error)}). Ask an owner to run `az lock delete --ids {lock_id}`"
+            f" ({error_code(error)}). Ask an owner to run `az lock delete --ids {lock_id}`"
         ) from None
-    say(f"removed lock {lock_id} ({level})")
+    print_info(f"removed lock {lock_id} ({level})")
 
 
-def suspend(azure: Azure, instance: str) -> None:
+def suspend_backups(azure: Azure, instance: str) -> None:
     """Suspend backups, which would fail daily without a cluster. Existing backups keep their retention period."""
     try:
         azure.send("POST", f"{instance}/suspendBackups", BACKUP_VERSION)
     except HttpResponseError as error:
-        say(
-            f"could not suspend the backups of {instance.rsplit('/', 1)[1]} ({refusal(error)}). They will keep"
+        print_info(
+            f"could not suspend the backups of {instance.rsplit('/', 1)[1]} ({error_code(error)}). They will keep"
             " running and failing"
         )
 
 
-INSTANCE_GONE: Final = (
+DELETE_INSTANCE_HINT: Final = (
     "backups of the cluster: `az dataprotection backup-instance delete --yes --resource-group {group}"
     " --vault-name {vault} --backup-instance-name {name}`. The vault can be deleted after the backups have"
     " expired"
 )
-GROUP_GONE: Final = "resource group {name} and its contents: `az group delete --name {name}`"
+DELETE_GROUP_HINT: Final = "resource group {name} and its contents: `az group delete --name {name}`"
 
 
-def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
+def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     """Yield a line, with the delete command, for each retained resource, in deletion order.
 
     All other retained resources are inside these resource groups. Names have a random suffix, so a new stack with the
@@ -72,6 +72,6 @@ def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     """
     retained = [entry for entry in resources if entry.get("retainOnDelete")]
     for instance in (entry["id"].split("/") for entry in retained if entry["type"] == INSTANCE):
-        yield INSTANCE_GONE.format(group=instance[4], vault=instance[8], name=instance[10])
+        yield DELETE_INSTANCE_HINT.format(group=instance[4], vault=instance[8], name=instance[10])
     for group in (entry["id"].split("/") for entry in retained if entry["type"] == GROUP):
-        yield GROUP_GONE.format(name=group[4])
+        yield DELETE_GROUP_HINT.format(name=group[4])

@@ -30,15 +30,15 @@ logging.getLogger("azure.identity").setLevel(logging.CRITICAL)
 
 
 class Azure:
-    def __init__(self, region: str, said: Mapping[str, str]) -> None:
+    def __init__(self, region: str, provider: Mapping[str, str]) -> None:
         """Raise `RefusedError` if there are no credentials or no subscription is selected."""
         self.region = region
-        setting = credentials.said(said)
-        with explained():
+        setting = credentials.setting_lookup(provider)
+        with explain_errors():
             credential = credentials.find(setting)
             self._token = credential.get_token(f"{ENDPOINT}/.default").token
         self.subscription = setting("subscriptionId") or (
-            chosen_by_cli() if isinstance(credential, AzureCliCredential) else ""
+            cli_subscription() if isinstance(credential, AzureCliCredential) else ""
         )
         if not self.subscription:
             raise RefusedError(
@@ -48,7 +48,7 @@ class Azure:
         self._client: PipelineClient[HttpRequest, HttpResponse] = PipelineClient(ENDPOINT, policies=[retries])
 
     @property
-    def who(self) -> str:
+    def principal(self) -> str:
         """The caller's user name or application ID."""
         claims = self._token.split(".")[1]
         payload = json.loads(urlsafe_b64decode(claims + "=" * (-len(claims) % 4)))
@@ -70,14 +70,14 @@ class Azure:
     def get(self, path: str, version: str, **query: str) -> Any:
         return self.send("GET", path, version, **query).json()
 
-    def listed(self, path: str, version: str, **query: str) -> Iterator[dict[str, Any]]:
+    def list_all(self, path: str, version: str, **query: str) -> Iterator[dict[str, Any]]:
         page = self.get(path, version, **query)
         yield from page["value"]
         while next_link := page.get("nextLink"):
             page = self._send(HttpRequest("GET", next_link)).json()
             yield from page["value"]
 
-    def may(self, action: str, scope: str = "") -> bool:
+    def is_allowed(self, action: str, scope: str = "") -> bool:
         """Return whether the caller may perform an action on the resource ID `scope`, or on the subscription by
         default.
         """
@@ -86,16 +86,16 @@ class Azure:
             """Match an action against Azure's patterns, which use `*` and ignore case."""
             return any(fnmatch(action.lower(), pattern.lower()) for pattern in patterns)
 
-        roles = self.listed(f"{scope}/providers/Microsoft.Authorization/permissions", "2022-04-01")
+        roles = self.list_all(f"{scope}/providers/Microsoft.Authorization/permissions", "2022-04-01")
         return any(covers(role["actions"]) and not covers(role.get("notActions", [])) for role in roles)
 
 
-def of(engine: Engine) -> Azure:
+def for_stack(engine: Engine) -> Azure:
     """Return a stack's client. Raise `RefusedError` without credentials, or `EngineError` for invalid settings."""
-    return Azure(configuration.settings(engine).region, configuration.provider(engine, Cloud.AZURE))
+    return Azure(configuration.load_settings(engine).region, configuration.provider_config(engine, Cloud.AZURE))
 
 
-def chosen_by_cli() -> str:
+def cli_subscription() -> str:
     process = subprocess.run(
         ["az", "account", "show", "--query", "id", "--output", "tsv"], capture_output=True, text=True, check=False
     )
@@ -103,7 +103,7 @@ def chosen_by_cli() -> str:
 
 
 @contextmanager
-def explained() -> Iterator[None]:
+def explain_errors() -> Iterator[None]:
     """Convert Azure errors into a `RefusedError` that tells the user what to do."""
     try:
         yield
@@ -112,12 +112,12 @@ def explained() -> Iterator[None]:
     except ServiceRequestError as error:
         raise RefusedError(f"cannot reach Azure: {first_line(error)}") from None
     except HttpResponseError as error:
-        raise RefusedError(f"Azure: {refusal(error)}: {first_line(error)}") from None
+        raise RefusedError(f"Azure: {error_code(error)}: {first_line(error)}") from None
     except AzureError as error:
         raise RefusedError(f"Azure: {first_line(error)}") from None
 
 
-def refusal(error: HttpResponseError) -> str:
+def error_code(error: HttpResponseError) -> str:
     """Return the error code, such as `AuthorizationFailed`, or else the HTTP status."""
     return str(getattr(error.error, "code", None) or error.status_code)
 

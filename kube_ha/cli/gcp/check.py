@@ -4,55 +4,55 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kube_ha.cli.finding import Finding, all_of, costs, fact, note, problem, room
+from kube_ha.cli.finding import Finding, capacity_findings, cost_findings, fact, note, problem, run_checks
 from kube_ha.cli.gcp import existing_network, quotas
-from kube_ha.cli.gcp.session import AnswerError, Google
+from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.components.gcp import needs
-from kube_ha.components.gcp.apis import APIS, BEFORE
-from kube_ha.components.gcp.managed.kubeconfig import HOW_TO_GET, PLUGIN
-from kube_ha.components.gcp.managed.levers import LEVERS
+from kube_ha.components.gcp.apis import APIS, PREREQUISITE_APIS
+from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.gcp.managed.kubeconfig import INSTALL_HINT, PLUGIN
 from kube_ha.components.gcp.managed.pools import pools
-from kube_ha.components.gcp.needs import Needs
+from kube_ha.components.gcp.needs import Requirements
 from kube_ha.components.gcp.permissions import roles
 from kube_ha.settings.stack import NAMESPACE, Settings
 
 CONSOLE: Final = "https://console.cloud.google.com"
 
 
-def findings(stack: str, settings: Settings, said: Mapping[str, str]) -> Iterator[Finding]:
+def findings(stack: str, settings: Settings, provider: Mapping[str, str]) -> Iterator[Finding]:
     """Yield all findings. The cost estimate is included even without credentials."""
-    required, grown = needs.needs(settings), needs.needs(settings, grown=True)
+    required, grown = needs.requirements(settings), needs.requirements(settings, at_max_size=True)
     try:
-        google = Google(settings.region, said)
-        yield from identity(google)
+        google = Google(settings.region, provider)
+        yield from check_project(google)
         checks = {
-            "billing": billing(google),
-            "APIs": apis(google),
-            "rights": rights(google, settings),
+            "billing": check_billing(google),
+            "APIs": check_apis(google),
+            "rights": check_permissions(google, settings),
             "network": existing_network.findings(google, settings),
-            "Kubernetes versions": versions(google, stack, settings),
-            "machine types and quotas": machines(google, stack, settings, required, grown),
+            "Kubernetes versions": check_version(google, stack, settings),
+            "machine types and quotas": check_machines(google, stack, settings, required, grown),
         }
-        yield from all_of(checks, AnswerError, str)
+        yield from run_checks(checks, ApiError, str)
     except RefusedError as error:
         yield problem(str(error))
-    yield reached(settings)
-    yield from costs(needs.month(required, settings.region), needs.month(grown, settings.region))
+    yield describe_api_access(settings)
+    yield from cost_findings(needs.monthly_cost(required, settings.region), needs.monthly_cost(grown, settings.region))
 
 
-def identity(google: Google) -> Iterator[Finding]:
+def check_project(google: Google) -> Iterator[Finding]:
     """Yield the project and the caller. Raise `RefusedError` if the project is inaccessible or being deleted."""
     project = google.project
     try:
-        response = google.ask("cloudresourcemanager", google.home)
-    except AnswerError as error:
-        if error.off:
+        response = google.request("cloudresourcemanager", google.project_path)
+    except ApiError as error:
+        if error.is_api_disabled:
             raise RefusedError(
-                f"{error}. The program requires this API. Enable it with {switch_on(google, BEFORE)}"
+                f"{error}. The program requires this API. Enable it with {enable_command(google, PREREQUISITE_APIS)}"
             ) from None
         raise RefusedError(
-            f"project {project} does not exist, or {google.who} has no access to it ({error}). List your"
+            f"project {project} does not exist, or {google.principal} has no access to it ({error}). List your"
             " projects with `gcloud projects list`, and select one with `pulumi config set gcp:project <id>`"
             " or GOOGLE_PROJECT"
         ) from None
@@ -60,53 +60,53 @@ def identity(google: Google) -> Iterator[Finding]:
         raise RefusedError(
             f"project {project} is being deleted. Run `gcloud projects undelete {project}`, or choose another project"
         )
-    yield fact(f"project {project} in {google.region}, as {google.who}")
+    yield fact(f"project {project} in {google.region}, as {google.principal}")
 
 
-def billing(google: Google) -> Iterator[Finding]:
+def check_billing(google: Google) -> Iterator[Finding]:
     """Report a missing billing account. Paid APIs cannot be enabled without one."""
-    if not google.ask("cloudbilling", f"{google.home}/billingInfo").get("billingEnabled"):
+    if not google.request("cloudbilling", f"{google.project_path}/billingInfo").get("billingEnabled"):
         yield problem(
             f"project {google.project} has no billing account. Link one at"
             f" {CONSOLE}/billing/linkedaccount?project={google.project}"
         )
 
 
-def apis(google: Google) -> Iterator[Finding]:
+def check_apis(google: Google) -> Iterator[Finding]:
     """Report disabled APIs. The program enables the APIs that it needs, except those that it uses to enable them."""
-    names = [("names", f"{google.home}/services/{name}.googleapis.com") for name in (*BEFORE, *APIS)]
-    response = google.ask("serviceusage", f"{google.home}/services:batchGet", params=names)["services"]
+    names = [("names", f"{google.project_path}/services/{name}.googleapis.com") for name in (*PREREQUISITE_APIS, *APIS)]
+    response = google.request("serviceusage", f"{google.project_path}/services:batchGet", params=names)["services"]
     disabled = [entry["name"].rpartition("/")[2].partition(".")[0] for entry in response if entry["state"] != "ENABLED"]
-    if missing := [name for name in disabled if name in BEFORE]:
+    if missing := [name for name in disabled if name in PREREQUISITE_APIS]:
         yield problem(
-            f"the APIs that the program uses to enable other APIs are disabled. Run {switch_on(google, missing)}"
+            f"the APIs that the program uses to enable other APIs are disabled. Run {enable_command(google, missing)}"
         )
     if later := [name for name in disabled if name in APIS]:
         yield fact(f"the update will enable these APIs: {', '.join(later)}")
 
 
-def switch_on(google: Google, names: Sequence[str]) -> str:
+def enable_command(google: Google, names: Sequence[str]) -> str:
     services = " ".join(f"{name}.googleapis.com" for name in names)
     return f"`gcloud services enable {services} --project {google.project}`"
 
 
-def rights(google: Google, settings: Settings) -> Iterator[Finding]:
+def check_permissions(google: Google, settings: Settings) -> Iterator[Finding]:
     required = roles(own_network=settings.network.existing is None)
     needed = sorted(permission for needed in required.values() for permission in needed)
-    path = f"{google.home}:testIamPermissions"
-    granted = google.ask("cloudresourcemanager", path, "POST", json={"permissions": needed}).get("permissions", [])
+    path = f"{google.project_path}:testIamPermissions"
+    granted = google.request("cloudresourcemanager", path, "POST", json={"permissions": needed}).get("permissions", [])
     for role, permissions in required.items():
         if lacking := [permission for permission in permissions if permission not in granted]:
             yield problem(
-                f"{google.who} lacks {', '.join(lacking)}. Ask a project owner to run `gcloud projects"
-                f" add-iam-policy-binding {google.project} --role {role} --member {google.who}`"
+                f"{google.principal} lacks {', '.join(lacking)}. Ask a project owner to run `gcloud projects"
+                f" add-iam-policy-binding {google.project} --role {role} --member {google.principal}`"
             )
 
 
-def versions(google: Google, stack: str, settings: Settings) -> Iterator[Finding]:
+def check_version(google: Google, stack: str, settings: Settings) -> Iterator[Finding]:
     """Check that the release channel offers the stack's version. An existing cluster may keep an older version."""
-    response = google.ask("container", f"{google.home}/locations/{google.region}/serverConfig")
-    required, channel = settings.managed_version, LEVERS[settings.scenario].release_channel
+    response = google.request("container", f"{google.project_path}/locations/{google.region}/serverConfig")
+    required, channel = settings.managed_version, AVAILABILITY_SETTINGS[settings.scenario].release_channel
     offer = next(entry for entry in response["channels"] if entry["channel"] == channel)
     minors = sorted(
         {".".join(entry.split(".")[:2]) for entry in offer["validVersions"]}, key=lambda entry: int(entry[2:])
@@ -120,12 +120,14 @@ def versions(google: Google, stack: str, settings: Settings) -> Iterator[Finding
         yield fact(f"Kubernetes {required or offer['defaultVersion']} from GKE's {channel} channel")
 
 
-def machines(google: Google, stack: str, settings: Settings, wanted: Needs, grown: Needs) -> Iterator[Finding]:
-    kinds = sorted({machine.kind for machine in wanted.machines})
+def check_machines(
+    google: Google, stack: str, settings: Settings, required: Requirements, grown: Requirements
+) -> Iterator[Finding]:
+    kinds = sorted({machine.kind for machine in required.machines})
     query = {"filter": " OR ".join(f'(name = "{kind}")' for kind in kinds)}
     offers: dict[str, set[str]] = {kind: set() for kind in kinds}
     vcpus = {}
-    for place, entry in google.everywhere("machineTypes", **query):
+    for place, entry in google.list_aggregated("machineTypes", **query):
         offers[entry["name"]].add(place.removeprefix("zones/"))
         vcpus[entry["name"]] = entry["guestCpus"]
     for pool in pools(settings):
@@ -134,16 +136,16 @@ def machines(google: Google, stack: str, settings: Settings, wanted: Needs, grow
                 f"{', '.join(lacking)} does not offer {pool.machine_type}. Set {NAMESPACE}:{pool.setting} to"
                 f" a type that all of the stack's zones offer, or change {NAMESPACE}:zones"
             )
-    larger = quotas.findings(google, stack, grown, vcpus) if grown != wanted else ()
-    yield from room(quotas.findings(google, stack, wanted, vcpus), larger)
+    larger = quotas.findings(google, stack, grown, vcpus) if grown != required else ()
+    yield from capacity_findings(quotas.findings(google, stack, required, vcpus), larger)
 
 
-def reached(settings: Settings) -> Finding:
+def describe_api_access(settings: Settings) -> Finding:
     if settings.load_balancer.public:
         ranges = ", ".join(map(str, settings.load_balancer.cidrs))
         message = f"the API will accept connections from {ranges} ({NAMESPACE}:loadBalancer.cidrs)"
     else:
         message = "the API will be reachable through GKE's DNS endpoint, controlled by IAM"
     if shutil.which(PLUGIN) is None:
-        return note(f"{message}. kubectl needs {PLUGIN}, which is not installed: {HOW_TO_GET}")
+        return note(f"{message}. kubectl needs {PLUGIN}, which is not installed: {INSTALL_HINT}")
     return fact(f"{message}. kubectl uses your identity from `gcloud auth login`")

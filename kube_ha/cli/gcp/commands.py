@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 
 from kube_ha.cli import configuration
 from kube_ha.cli.cloud_commands import CloudCommands
-from kube_ha.cli.deletion import Resource
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.finding import Finding
 from kube_ha.cli.gcp import check, leftovers, node_pools, protections, session
+from kube_ha.cli.stack_state import Resource
 from kube_ha.settings.stack import Settings
 
 
@@ -16,11 +16,11 @@ class GcpCommands(CloudCommands):
         return list(check.findings(stack, settings, provider))
 
     def finish_upgrade(self, engine: Engine, version: str) -> None:
-        node_pools.follow(engine, version)
+        node_pools.upgrade_all(engine, version)
 
     def unlock(self, engine: Engine, resources: Sequence[Resource]) -> list[str]:
-        protections.lift(session.of(engine), resources)
-        return list(protections.kept(configuration.settings(engine).region, resources))
+        protections.disable(session.for_stack(engine), resources)
+        return list(protections.describe_retained(configuration.load_settings(engine).region, resources))
 
     def sweep(self, engine: Engine) -> list[str]:
-        return list(leftovers.sweep(session.of(engine), engine.stack, engine.resources()))
+        return list(leftovers.sweep(session.for_stack(engine), engine.stack, engine.resources()))

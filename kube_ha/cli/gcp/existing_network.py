@@ -4,15 +4,15 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
-from kube_ha.cli.gcp.session import AnswerError, Google
-from kube_ha.components.gcp.vpc_network import KEY, host, lacking, subnetworks
+from kube_ha.cli.gcp.session import ApiError, Google
+from kube_ha.components.gcp.vpc_network import KEY, find_problems, host_project, subnetworks
 from kube_ha.settings.existing_network import NODES
 from kube_ha.settings.network import ExistingNetworkSettings
 from kube_ha.settings.stack import Settings
 
-GONE: Final = 404
-USING: Final = "compute.subnetworks.use"
-USER: Final = "roles/compute.networkUser"
+NOT_FOUND: Final = 404
+USE_PERMISSION: Final = "compute.subnetworks.use"
+NETWORK_USER_ROLE: Final = "roles/compute.networkUser"
 
 TAKEN: Final[Mapping[str, frozenset[str]]] = {
     "podRange": frozenset({"IN_USE_SERVICE", "IN_USE_MANAGED_POD"}),
@@ -30,44 +30,50 @@ def findings(google: Google, settings: Settings) -> Iterator[Finding]:
     subnets = {}
     for use, name in names.items():
         try:
-            subnets[use] = google.ask("compute", name)
-        except AnswerError as error:
-            if error.status != GONE:
+            subnets[use] = google.request("compute", name)
+        except ApiError as error:
+            if error.status != NOT_FOUND:
                 raise
             yield problem(f"{KEY}.privateSubnets.{use}: {name} not found")
     if subnets.keys() != names.keys():
         return
-    yield from map(problem, lacking(settings, existing, subnets))
+    yield from map(problem, find_problems(settings, existing, subnets))
     for name in names.values():
-        request = {"permissions": [USING]}
-        if USING not in google.ask("compute", f"{name}/testIamPermissions", "POST", json=request).get(
+        request = {"permissions": [USE_PERMISSION]}
+        if USE_PERMISSION not in google.request("compute", f"{name}/testIamPermissions", "POST", json=request).get(
             "permissions", []
         ):
-            yield problem(f"{google.who} lacks {USING}. {grant(name, google.who)}")
-    yield from usable(google, existing, names[NODES])
-    yield from way_out(google, existing, names[NODES])
+            yield problem(f"{google.principal} lacks {USE_PERMISSION}. {grant_instructions(name, google.principal)}")
+    yield from check_usable_by_gke(google, existing, names[NODES])
+    yield from check_cloud_nat(google, existing, names[NODES])
 
 
-def grant(subnetwork: str, member: str) -> str:
+def grant_instructions(subnetwork: str, member: str) -> str:
     _, project, _, region, _, name = subnetwork.split("/")
     return (
         f"Ask an owner of {project} to run `gcloud compute networks subnets add-iam-policy-binding {name}"
-        f" --project {project} --region {region} --role {USER} --member {member}`"
+        f" --project {project} --region {region} --role {NETWORK_USER_ROLE} --member {member}`"
     )
 
 
-def usable(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterator[Finding]:
+def check_usable_by_gke(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
     """Check the node subnetwork against GKE's list of usable subnetworks."""
-    project = host(named.vpc)
+    project = host_project(existing.vpc)
     shared = project != google.project
-    path = f"{google.home}/aggregated/usableSubnetworks"
+    path = f"{google.project_path}/aggregated/usableSubnetworks"
     pages = google.pages("container", path, filter=f"networkProjectId={project}")
     try:
         subnet = next(
-            (entry for page in pages for entry in page.get("subnetworks", []) if entry["subnetwork"] == nodes), None
+            (
+                entry
+                for page in pages
+                for entry in page.get("subnetworks", [])
+                if entry["subnetwork"] == node_subnetwork
+            ),
+            None,
         )
-    except AnswerError as error:
-        if not (error.off and shared):
+    except ApiError as error:
+        if not (error.is_api_disabled and shared):
             raise
         yield problem(
             f"host project {project} can grant GKE access only after the GKE API is enabled in this project."
@@ -76,32 +82,33 @@ def usable(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterat
         )
         return
     if subnet is None:
-        number = google.ask("cloudresourcemanager", google.home)["projectNumber"]
+        number = google.request("cloudresourcemanager", google.project_path)["projectNumber"]
         agent = f"serviceAccount:service-{number}@container-engine-robot.iam.gserviceaccount.com"
         yield problem(
-            f"GKE is not allowed to use {nodes}. {grant(nodes, agent)}, the same command for"
+            f"GKE is not allowed to use {node_subnetwork}. {grant_instructions(node_subnetwork, agent)}, the same"
+            " command for"
             f" serviceAccount:{number}@cloudservices.gserviceaccount.com, and `gcloud projects"
             f" add-iam-policy-binding {project} --role roles/container.hostServiceAgentUser --member {agent}`"
         )
         return
     states = {entry["rangeName"]: entry.get("status") for entry in subnet.get("secondaryIpRanges", [])}
-    for key, name in {"podRange": named.pod_range, "serviceRange": named.service_range}.items():
+    for key, name in {"podRange": existing.pod_range, "serviceRange": existing.service_range}.items():
         if states.get(name) in TAKEN[key]:
             yield problem(f"{KEY}.{key}: {name} is in use by another cluster ({states[name]}). Choose another range")
 
 
-def way_out(google: Google, named: ExistingNetworkSettings, nodes: str) -> Iterator[Finding]:
+def check_cloud_nat(google: Google, existing: ExistingNetworkSettings, node_subnetwork: str) -> Iterator[Finding]:
     """Check for Cloud NAT, because nodes have no public address. This is only a note, since a firewall can provide
     egress too.
     """
-    region = nodes.rpartition("/subnetworks/")[0]
-    for router in google.ask("compute", f"{region}/routers").get("items", []):
-        if router["network"].endswith(f"/{named.vpc}"):
+    region = node_subnetwork.rpartition("/subnetworks/")[0]
+    for router in google.request("compute", f"{region}/routers").get("items", []):
+        if router["network"].endswith(f"/{existing.vpc}"):
             for gateway in router.get("nats", []):
                 listed = [entry["name"] for entry in gateway.get("subnetworks", [])]
-                if not listed or any(entry.endswith(f"/{nodes}") for entry in listed):
+                if not listed or any(entry.endswith(f"/{node_subnetwork}") for entry in listed):
                     return
     yield note(
-        f"{nodes} has no Cloud NAT. Unless another route provides internet access, pods can reach only Google"
+        f"{node_subnetwork} has no Cloud NAT. Unless another route provides internet access, pods can reach only Google"
         " APIs, and images can be pulled only from Artifact Registry"
     )

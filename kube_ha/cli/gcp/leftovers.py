@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator, Sequence
 
-from kube_ha.cli.deletion import Resource
-from kube_ha.cli.gcp.session import AnswerError, Google
+from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
-from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.cli.stack_state import Resource
+from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.policy.clusters import GKE
 
 
@@ -17,26 +17,26 @@ def sweep(google: Google, stack: str, resources: Sequence[Resource]) -> Iterator
         # A cluster from another Pulumi state may have the same label.
         if google.clusters(stack):
             return
-        end_plans(google, stack)
-        yield from disks(google, stack)
-    except AnswerError as error:
+        deactivate_backup_plans(google, stack)
+        yield from describe_disks(google, stack)
+    except ApiError as error:
         # If the API is disabled, the project cannot have any leftovers.
-        if not error.off:
+        if not error.is_api_disabled:
             raise RefusedError(f"Google Cloud: {error}") from None
 
 
-def end_plans(google: Google, stack: str) -> None:
+def deactivate_backup_plans(google: Google, stack: str) -> None:
     """Deactivate retained backup plans, which would keep trying to back up a deleted cluster. This is permanent."""
-    plans = google.ask("gkebackup", f"{google.home}/locations/-/backupPlans").get("backupPlans", [])
+    plans = google.request("gkebackup", f"{google.project_path}/locations/-/backupPlans").get("backupPlans", [])
     for plan in plans:
         if plan.get("labels", {}).get(CLUSTER_LABEL) == stack and not plan.get("deactivated"):
             query = {"updateMask": "deactivated"}
-            google.ask("gkebackup", plan["name"], "PATCH", params=query, json={"deactivated": True})
+            google.request("gkebackup", plan["name"], "PATCH", params=query, json={"deactivated": True})
 
 
-def disks(google: Google, stack: str) -> Iterator[str]:
+def describe_disks(google: Google, stack: str) -> Iterator[str]:
     """Yield a line, with the delete command, for each pod disk. GKE does not always delete these disks."""
-    for place, disk in google.everywhere("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
+    for place, disk in google.list_aggregated("disks", filter=f'labels.{CLUSTER_LABEL} = "{stack}"'):
         location_flag = place.replace("zones/", "--zone=").replace("regions/", "--region=")
         name = disk["name"]
         yield f"disk {name}: `gcloud compute disks delete {name} {location_flag} --project={google.project}`"

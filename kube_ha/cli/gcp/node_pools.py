@@ -9,36 +9,36 @@ from typing import Any, Final
 
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.gcp import session
-from kube_ha.cli.gcp.session import AnswerError, Google
+from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
 from kube_ha.settings.kubernetes_version import minor
 from kube_ha.toolchain.progress import step
 
-OF_CONTROL_PLANE: Final = "-"
+CONTROL_PLANE_VERSION: Final = "-"
 """GKE's alias for the control plane's version."""
-LOOK_SECONDS: Final = 15.0
+POLL_SECONDS: Final = 15.0
 
 
-def follow(engine: Engine, target: str) -> None:
+def upgrade_all(engine: Engine, target: str) -> None:
     """Upgrade the node pools that are older than `target`, one at a time. Raise `RefusedError` if an upgrade fails."""
-    google = session.of(engine)
+    google = session.for_stack(engine)
     try:
         for cluster in google.clusters(engine.cluster):
             outdated = [pool["name"] for pool in cluster.get("nodePools", ()) if minor(pool["version"]) < minor(target)]
             for number, pool in enumerate(outdated, 1):
                 with step(f"upgrading node pool {pool} to {target} ({number} of {len(outdated)})"):
-                    upgrade(google, cluster, pool)
-    except (AnswerError, RefusedError) as error:
+                    upgrade_pool(google, cluster, pool)
+    except (ApiError, RefusedError) as error:
         raise RefusedError(f"{error}. To resume, run `kube-ha upgrade --stack {engine.stack} --to {target}`") from None
 
 
-def upgrade(google: Google, cluster: dict[str, Any], pool: str) -> None:
+def upgrade_pool(google: Google, cluster: dict[str, Any], pool: str) -> None:
     """Upgrade one pool and wait. GKE gives each node an hour to drain. May raise `ApiError` or `RefusedError`."""
-    place = f"{google.home}/locations/{cluster['location']}"
-    update = {"desiredNodePoolId": pool, "desiredNodeVersion": OF_CONTROL_PLANE}
-    operation = google.ask("container", f"{place}/clusters/{cluster['name']}", "PUT", json={"update": update})
+    place = f"{google.project_path}/locations/{cluster['location']}"
+    update = {"desiredNodePoolId": pool, "desiredNodeVersion": CONTROL_PLANE_VERSION}
+    operation = google.request("container", f"{place}/clusters/{cluster['name']}", "PUT", json={"update": update})
     while operation["status"] != "DONE":
-        time.sleep(LOOK_SECONDS)
-        operation = google.ask("container", f"{place}/operations/{operation['name']}")
+        time.sleep(POLL_SECONDS)
+        operation = google.request("container", f"{place}/operations/{operation['name']}")
     if error := operation.get("error"):
         raise RefusedError(f"node pool {pool}: {error.get('message')}")

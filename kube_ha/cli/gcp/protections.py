@@ -4,24 +4,24 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kube_ha.cli.deletion import Resource
-from kube_ha.cli.gcp.session import AnswerError, Google
+from kube_ha.cli.gcp.session import ApiError, Google
 from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import Resource
 from kube_ha.policy.clusters import GKE
 from kube_ha.toolchain.progress import step
 
 PLAN: Final = "gcp:gkebackup/backupPlan:BackupPlan"
 NETWORK: Final = "gcp:compute/network:Network"
 
-LONGEST_SECONDS: Final = 900
-LOOK_SECONDS: Final = 5
-GONE: Final = 404
+TIMEOUT_SECONDS: Final = 900
+POLL_SECONDS: Final = 5
+NOT_FOUND: Final = 404
 
-MADE_BY_GKE: Final = ("gke-", "k8s-", "k8s2-")
+GKE_RULE_PREFIXES: Final = ("gke-", "k8s-", "k8s2-")
 """Name prefixes of the firewall rules that GKE creates. The program itself creates none."""
 
 
-def lift(google: Google, resources: Sequence[Resource]) -> None:
+def disable(google: Google, resources: Sequence[Resource]) -> None:
     """Delete the backups and firewall rules that would block the stack's deletion. Raise `RefusedError` on failure."""
     has_cluster = any(resource["type"] == GKE for resource in resources)
     try:
@@ -30,30 +30,30 @@ def lift(google: Google, resources: Sequence[Resource]) -> None:
                 delete_backups(google, resource["outputs"]["id"])
             if resource["type"] == NETWORK and not has_cluster:
                 delete_rules(google, resource["outputs"]["selfLink"])
-    except AnswerError as error:
+    except ApiError as error:
         raise RefusedError(f"Google Cloud: {error}. To resume, run the same command again") from None
 
 
 def delete_backups(google: Google, plan: str) -> None:
     """Delete a plan's backups. A plan that has backups cannot be deleted."""
-    if not backups(google, plan):
+    if not list_backups(google, plan):
         return
     with step(f"deleting the backups of {plan.rpartition('/')[2]}"):
-        deadline = time.monotonic() + LONGEST_SECONDS
-        while remaining := backups(google, plan):
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        while remaining := list_backups(google, plan):
             if time.monotonic() > deadline:
                 raise RefusedError(f"the backups of {plan} are still being deleted. Run the same command again later")
             for backup in remaining:
                 if backup.get("state") != "DELETING":
-                    google.ask("gkebackup", backup["name"], "DELETE", params={"force": "true"})
-            time.sleep(LOOK_SECONDS)
+                    google.request("gkebackup", backup["name"], "DELETE", params={"force": "true"})
+            time.sleep(POLL_SECONDS)
 
 
-def backups(google: Google, plan: str) -> list[dict[str, str]]:
+def list_backups(google: Google, plan: str) -> list[dict[str, str]]:
     try:
-        items: list[dict[str, str]] = google.ask("gkebackup", f"{plan}/backups").get("backups", [])
-    except AnswerError as error:
-        if error.status == GONE:
+        items: list[dict[str, str]] = google.request("gkebackup", f"{plan}/backups").get("backups", [])
+    except ApiError as error:
+        if error.status == NOT_FOUND:
             return []
         raise
     return items
@@ -61,10 +61,10 @@ def backups(google: Google, plan: str) -> list[dict[str, str]]:
 
 def delete_rules(google: Google, network: str) -> None:
     """Delete the firewall rules that GKE left in the stack's network. They block the deletion of the network."""
-    rules = google.ask("compute", f"{google.home}/global/firewalls").get("items", [])
+    rules = google.request("compute", f"{google.project_path}/global/firewalls").get("items", [])
     for rule in rules:
-        if rule["network"] == network and rule["name"].startswith(MADE_BY_GKE):
-            google.ask("compute", f"{google.home}/global/firewalls/{rule['name']}", "DELETE")
+        if rule["network"] == network and rule["name"].startswith(GKE_RULE_PREFIXES):
+            google.request("compute", f"{google.project_path}/global/firewalls/{rule['name']}", "DELETE")
 
 
 KEPT: Final = {
@@ -79,7 +79,7 @@ KEPT: Final = {
 }
 
 
-def kept(region: str, resources: Sequence[Resource]) -> Iterator[str]:
+def describe_retained(region: str, resources: Sequence[Resource]) -> Iterator[str]:
     """Yield a line, with the delete command, for each retained resource."""
     for resource in resources:
         if resource.get("retainOnDelete") and resource["type"] in KEPT:

@@ -7,14 +7,14 @@ from typing import Final
 
 from kube_ha.cli.finding import Finding, note, problem
 from kube_ha.cli.gcp.session import Google
-from kube_ha.components.gcp.marks import description
-from kube_ha.components.gcp.needs import Machine, Needs
+from kube_ha.components.gcp.needs import Machine, Requirements
+from kube_ha.components.gcp.ownership import network_description
 
-EVERYWHERE: Final = "CPUS_ALL_REGIONS"
+GLOBAL_CPUS: Final = "CPUS_ALL_REGIONS"
 SPOT: Final = "PREEMPTIBLE_CPUS"
 DISKS: Final = "SSD_TOTAL_GB"
 NETWORKS: Final = "NETWORKS"
-WORDS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
+LABELS: Final = {DISKS: "GB of SSD and balanced disks", NETWORKS: "networks"}
 """Labels of the metrics that do not count vCPUs. Addresses that Cloud NAT allocates automatically use no quota."""
 
 
@@ -36,7 +36,7 @@ class Region:
         """Return the metrics that a machine counts against. Spot VMs use their own quota only if one was granted."""
         family = machine.kind.partition("-")[0].upper()
         has_spot_quota = machine.spot and SPOT in self.quotas and self.quotas[SPOT].limit > 0
-        return SPOT if has_spot_quota else "CPUS" if family in ("E2", "N1") else f"{family}_CPUS", EVERYWHERE
+        return SPOT if has_spot_quota else "CPUS" if family in ("E2", "N1") else f"{family}_CPUS", GLOBAL_CPUS
 
     def amounts(self, machines: Mapping[Machine, int], disk_gb: int) -> Counter[str]:
         totals = Counter({DISKS: disk_gb})
@@ -45,7 +45,7 @@ class Region:
                 totals[metric] += self.processors.get(machine.kind, 0) * count
         return totals
 
-    def surge(self, needs: Needs) -> Counter[str]:
+    def surge(self, needs: Requirements) -> Counter[str]:
         """Return the extra demand during an upgrade: one additional node, in one pool at a time."""
         totals = Counter({DISKS: needs.largest_disk_gb})
         for machine in needs.machines:
@@ -54,16 +54,16 @@ class Region:
         return totals
 
 
-def findings(google: Google, stack: str, needs: Needs, processors: Mapping[str, int]) -> Iterator[Finding]:
+def findings(google: Google, stack: str, needs: Requirements, processors: Mapping[str, int]) -> Iterator[Finding]:
     """Report quotas that are too low for the stack or for a node upgrade. May raise `ApiError`."""
-    region = Region(quotas(google), processors)
-    current, surge = region.amounts(*there(google, stack)), region.surge(needs)
+    region = Region(read_quotas(google), processors)
+    current, surge = region.amounts(*current_usage(google, stack)), region.surge(needs)
     creates_network = needs.own_network and not has_network(google, stack)
     demand = region.amounts(needs.machines, needs.disk_gb) + Counter({NETWORKS: int(creates_network)})
     page = f"https://console.cloud.google.com/iam-admin/quotas?project={google.project}"
     for metric, amount in demand.items():
         if (quota := region.quotas.get(metric)) is None:
-            if metric != EVERYWHERE:
+            if metric != GLOBAL_CPUS:
                 yield note(
                     f"vCPUs ({metric}): the stack needs {amount}. The API does not report this family's quota, so"
                     f" check it at {page}"
@@ -72,7 +72,7 @@ def findings(google: Google, stack: str, needs: Needs, processors: Mapping[str, 
         others = quota.usage - current[metric]
         total, extra = amount + others, surge[metric]
         message = (
-            f"{WORDS.get(metric, 'vCPUs')} ({metric}): the stack needs {amount}, other resources use"
+            f"{LABELS.get(metric, 'vCPUs')} ({metric}): the stack needs {amount}, other resources use"
             f" {others}, and the quota is {quota.limit}. Request at least {total + extra} at {page}"
         )
         if total > quota.limit:
@@ -83,13 +83,13 @@ def findings(google: Google, stack: str, needs: Needs, processors: Mapping[str, 
             )
 
 
-def quotas(google: Google) -> Mapping[str, Quota]:
-    places = (google.home, f"{google.home}/regions/{google.region}")
-    entries = [entry for place in places for entry in google.ask("compute", place)["quotas"]]
+def read_quotas(google: Google) -> Mapping[str, Quota]:
+    places = (google.project_path, f"{google.project_path}/regions/{google.region}")
+    entries = [entry for place in places for entry in google.request("compute", place)["quotas"]]
     return {entry["metric"]: Quota(int(entry["limit"]), int(entry["usage"])) for entry in entries}
 
 
-def there(google: Google, stack: str) -> tuple[Counter[Machine], int]:
+def current_usage(google: Google, stack: str) -> tuple[Counter[Machine], int]:
     """Return the machines and disk GB that the stack already uses, so that they are not counted twice."""
     machines: Counter[Machine] = Counter()
     disk = 0
@@ -102,5 +102,5 @@ def there(google: Google, stack: str) -> tuple[Counter[Machine], int]:
 
 
 def has_network(google: Google, stack: str) -> bool:
-    query = {"filter": f'description = "{description(stack)}"'}
-    return bool(google.ask("compute", f"{google.home}/global/networks", params=query).get("items"))
+    query = {"filter": f'description = "{network_description(stack)}"'}
+    return bool(google.request("compute", f"{google.project_path}/global/networks", params=query).get("items"))

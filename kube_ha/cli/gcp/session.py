@@ -22,7 +22,7 @@ from requests.exceptions import RequestException
 from kube_ha.cli import configuration
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
-from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 
 SCOPES: Final = (
     "https://www.googleapis.com/auth/cloud-platform",
@@ -37,38 +37,38 @@ VARIABLES: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """Environment variables that the provider reads for each `gcp:` key that the stack file does not set."""
 
-PATIENCE: Final = 30
+TIMEOUT_SECONDS: Final = 30
 
 LOGIN: Final = "`gcloud auth application-default login`"
-OFF: Final = frozenset({"SERVICE_DISABLED", "accessNotConfigured"})
+API_DISABLED_REASONS: Final = frozenset({"SERVICE_DISABLED", "accessNotConfigured"})
 
 
-class AnswerError(Exception):
+class ApiError(Exception):
     """A Google Cloud API returned an error. The message is a single line."""
 
-    def __init__(self, asked: str, status: int, answer: Mapping[str, Any]) -> None:
-        error = answer.get("error", {})
+    def __init__(self, request: str, status: int, response: Mapping[str, Any]) -> None:
+        error = response.get("error", {})
         details = [*error.get("details", []), *error.get("errors", [])]
         reasons = {entry["reason"] for entry in details if "reason" in entry}
-        self.status, self.off = status, bool(reasons & OFF)
-        message = "this API is not enabled" if self.off else error.get("message") or f"HTTP {status}"
-        super().__init__(f"{asked}: {' '.join(str(message).split())}")
+        self.status, self.is_api_disabled = status, bool(reasons & API_DISABLED_REASONS)
+        message = "this API is not enabled" if self.is_api_disabled else error.get("message") or f"HTTP {status}"
+        super().__init__(f"{request}: {' '.join(str(message).split())}")
 
 
 class Google:
-    def __init__(self, region: str, said: Mapping[str, str]) -> None:
+    def __init__(self, region: str, provider: Mapping[str, str]) -> None:
         """Raise `RefusedError` if no project is selected or there are no credentials."""
         self.region = region
-        self.project = setting(said, "project")
+        self.project = setting(provider, "project")
         if not self.project:
             raise RefusedError(
                 "no Google Cloud project is selected. Run `pulumi config set gcp:project <id>`, or set GOOGLE_PROJECT"
             )
-        self.home = f"projects/{self.project}"
-        with explained():
-            self.session = AuthorizedSession(credentials(said, self.project))
+        self.project_path = f"projects/{self.project}"
+        with explain_errors():
+            self.session = AuthorizedSession(credentials(provider, self.project))
 
-    def ask(self, service: str, path: str, method: str = "GET", **asked: Any) -> dict[str, Any]:
+    def request(self, service: str, path: str, method: str = "GET", **options: Any) -> dict[str, Any]:
         """Call an API and return its JSON response, as in `request("compute", "projects/p/regions/r")`.
 
         Raises:
@@ -76,25 +76,25 @@ class Google:
             RefusedError: The credentials are invalid, or the API is unreachable.
         """
         url = f"https://{service}.googleapis.com/{'compute/' if service == 'compute' else ''}v1/{path}"
-        with explained():
-            response = self.session.request(method, url, timeout=PATIENCE, **asked)
+        with explain_errors():
+            response = self.session.request(method, url, timeout=TIMEOUT_SECONDS, **options)
         if response.status_code == 401:
             raise RefusedError(f"the Google Cloud credentials are invalid or have expired. Run {LOGIN}")
         body: dict[str, Any] = json.loads(response.text or "{}") if "json" in response.headers["Content-Type"] else {}
         if not response.ok:
-            raise AnswerError(f"{method} {service} {path}", response.status_code, body)
+            raise ApiError(f"{method} {service} {path}", response.status_code, body)
         return body
 
     def pages(self, service: str, path: str, **parameters: str) -> Iterator[dict[str, Any]]:
         while True:
-            yield (page := self.ask(service, path, params=parameters))
+            yield (page := self.request(service, path, params=parameters))
             if not (next_token := page.get("nextPageToken")):
                 return
             parameters["pageToken"] = next_token
 
-    def everywhere(self, kind: str, **parameters: str) -> Iterator[tuple[str, dict[str, Any]]]:
+    def list_aggregated(self, kind: str, **parameters: str) -> Iterator[tuple[str, dict[str, Any]]]:
         """Yield (location, resource) for all Compute Engine resources of a kind, such as `disks`."""
-        for page in self.pages("compute", f"{self.home}/aggregated/{kind}", **parameters):
+        for page in self.pages("compute", f"{self.project_path}/aggregated/{kind}", **parameters):
             yield from (
                 (place, entry) for place, scoped in page.get("items", {}).items() for entry in scoped.get(kind, [])
             )
@@ -102,50 +102,50 @@ class Google:
     def clusters(self, stack: str) -> list[dict[str, Any]]:
         """Return the GKE clusters that have the stack's label, whichever Pulumi state they belong to."""
         try:
-            all_clusters = self.ask("container", f"{self.home}/locations/-/clusters").get("clusters", [])
-        except AnswerError as error:
-            if error.off:
+            all_clusters = self.request("container", f"{self.project_path}/locations/-/clusters").get("clusters", [])
+        except ApiError as error:
+            if error.is_api_disabled:
                 return []
             raise
         return [entry for entry in all_clusters if entry.get("resourceLabels", {}).get(CLUSTER_LABEL) == stack]
 
     @cached_property
-    def who(self) -> str:
+    def principal(self) -> str:
         """The caller as an IAM member, or a placeholder if the token does not reveal the email address."""
         try:
-            address = str(self.ask("openidconnect", "userinfo")["email"])
-        except (AnswerError, RefusedError, KeyError):
+            address = str(self.request("openidconnect", "userinfo")["email"])
+        except (ApiError, RefusedError, KeyError):
             return "user:<address>"
         return f"{'serviceAccount' if address.endswith('.gserviceaccount.com') else 'user'}:{address}"
 
 
-def of(engine: Engine) -> Google:
+def for_stack(engine: Engine) -> Google:
     """Return a stack's client. Raise `RefusedError` without credentials, or `EngineError` for invalid settings."""
-    return Google(configuration.settings(engine).region, configuration.of(engine, "gcp"))
+    return Google(configuration.load_settings(engine).region, configuration.read_namespace(engine, "gcp"))
 
 
-def setting(said: Mapping[str, str], key: str) -> str | None:
+def setting(provider: Mapping[str, str], key: str) -> str | None:
     """Return a provider setting from the stack file, or else from the environment."""
-    return said.get(key) or next((value for name in VARIABLES[key] if (value := os.environ.get(name))), None)
+    return provider.get(key) or next((value for name in VARIABLES[key] if (value := os.environ.get(name))), None)
 
 
-def credentials(said: Mapping[str, str], project: str) -> Any:
+def credentials(provider: Mapping[str, str], project: str) -> Any:
     """Return the credentials that the provider would use."""
-    if token := setting(said, "accessToken"):
-        result: Any = Token(contents(token))
-    elif key := setting(said, "credentials"):
-        result, _ = google.auth.load_credentials_from_dict(json.loads(contents(key)), scopes=SCOPES)
+    if token := setting(provider, "accessToken"):
+        result: Any = Token(read_if_path(token))
+    elif key := setting(provider, "credentials"):
+        result, _ = google.auth.load_credentials_from_dict(json.loads(read_if_path(key)), scopes=SCOPES)
     else:
         result, _ = google.auth.default(scopes=SCOPES)
-    if account := setting(said, "impersonateServiceAccount"):
-        delegates = json.loads(said.get("impersonateServiceAccountDelegates", "[]"))
+    if account := setting(provider, "impersonateServiceAccount"):
+        delegates = json.loads(provider.get("impersonateServiceAccountDelegates", "[]"))
         result = impersonated_credentials.Credentials(result, account, SCOPES, delegates)
-    if said.get("userProjectOverride") == "true":
-        result = result.with_quota_project(said.get("billingProject") or project)
+    if provider.get("userProjectOverride") == "true":
+        result = result.with_quota_project(provider.get("billingProject") or project)
     return result
 
 
-def contents(text: str) -> str:
+def read_if_path(text: str) -> str:
     if text.lstrip().startswith("{"):
         return text
     path = Path(text).expanduser()
@@ -153,7 +153,7 @@ def contents(text: str) -> str:
 
 
 @contextmanager
-def explained() -> Iterator[None]:
+def explain_errors() -> Iterator[None]:
     """Convert authentication and network errors into a `RefusedError` that tells the user what to do."""
     try:
         yield
@@ -164,15 +164,15 @@ def explained() -> Iterator[None]:
         ) from None
     except RefreshError as error:
         raise RefusedError(
-            f"the Google Cloud login has expired or was rejected ({first(error)}). Run {LOGIN}"
+            f"the Google Cloud login has expired or was rejected ({one_line_message(error)}). Run {LOGIN}"
         ) from None
     except json.JSONDecodeError:
         raise RefusedError(
             "gcp:credentials or GOOGLE_CREDENTIALS is invalid: expected the path of a key file, or its JSON content"
         ) from None
     except (GoogleAuthError, RequestException) as error:
-        raise RefusedError(f"Google Cloud: {first(error)}") from None
+        raise RefusedError(f"Google Cloud: {one_line_message(error)}") from None
 
 
-def first(error: Exception) -> str:
+def one_line_message(error: Exception) -> str:
     return " ".join(str(error.args[0] if error.args else error).split())

@@ -7,17 +7,17 @@ from importlib.util import find_spec
 
 from kube_ha.commands import STACK
 from kube_ha.local.host_check import problems, report
-from kube_ha.places import project
+from kube_ha.places import find_project
 from kube_ha.toolchain import python_environment
 
 
-def of_python() -> Iterator[problems.Problem]:
+def python_problems() -> Iterator[problems.Problem]:
     # Debian and Ubuntu package this part of the standard library separately.
-    if find_spec("ensurepip") is None and not python_environment.is_usable(project() / ".venv"):
+    if find_spec("ensurepip") is None and not python_environment.is_usable(find_project() / ".venv"):
         yield problems.Problem("Python cannot create virtual environments", python_environment.INSTALL_VENV)
 
 
 if __name__ == "__main__":
     (stack,) = STACK.words(os.environ)
-    is_local = "local" in problems.value(report.stack_file(stack), "cloud")
-    sys.exit(int(is_local and not report.passes(stack, of_python())))
+    is_local = "local" in problems.setting_values(report.read_stack_file(stack), "cloud")
+    sys.exit(int(is_local and not report.check_host(stack, python_problems())))

@@ -110,11 +110,11 @@ def kernel_configuration(release: str, root: Path) -> set[str]:
 
 
 def missing_packages() -> tuple[str, ...]:
-    needed = (tool for tool in versions.TOOLS if not tool.on_demand and tool.name not in versions.FOR_TESTS)
+    needed = (tool for tool in versions.TOOLS if not tool.on_demand and tool.name not in versions.TEST_ONLY_TOOLS)
     path = on_path.search_path()
     return tuple(
         source.package
         for tool in needed
-        for source in tool.ways
+        for source in tool.install_methods
         if isinstance(source, DebianPackage) and not all(shutil.which(name, path=path) for name in tool.binaries)
     )

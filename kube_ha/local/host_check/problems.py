@@ -30,7 +30,7 @@ INSTALLERS: Final[Mapping[str, tuple[str, Mapping[str, str]]]] = {
 
 @dataclass(frozen=True)
 class Problem:
-    what: str
+    description: str
     fix: str
 
 
@@ -45,8 +45,8 @@ def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
     if not facts.is_root:
         suffix = "" if stack == "local" else f" --stack {shlex.quote(stack)}"
         yield Problem("local machines need root for their mounts, namespaces and cgroups", f"sudo kube-ha up{suffix}")
-    yield from of_kernel(facts)
-    yield from of_packages(facts)
+    yield from kernel_problems(facts)
+    yield from package_problems(facts)
     if not facts.is_running and (needed := memory_mb(stack_file)) > facts.memory_mb:
         smaller = ", or run the one-node stack: sudo kube-ha up --stack local-development"
         yield Problem(
@@ -60,7 +60,7 @@ def find(facts: Facts, stack: str, stack_file: str) -> Iterator[Problem]:
         )
 
 
-def of_kernel(facts: Facts) -> Iterator[Problem]:
+def kernel_problems(facts: Facts) -> Iterator[Problem]:
     if facts.missing_modules:
         yield Problem(f"kernel {facts.kernel} lacks {', '.join(facts.missing_modules)}", kernel_fix(facts))
     if facts.missing_controllers:
@@ -83,7 +83,7 @@ def kernel_fix(facts: Facts) -> str:
     return "reboot into your distribution's standard kernel"
 
 
-def of_packages(facts: Facts) -> Iterator[Problem]:
+def package_problems(facts: Facts) -> Iterator[Problem]:
     family = next((name for name in INSTALLERS if name in facts.distributions), None)
     if "ubuntu" in facts.distributions:
         family = "debian"
@@ -104,7 +104,7 @@ def of_packages(facts: Facts) -> Iterator[Problem]:
         yield Problem(f"these packages are not installed: {packages}", fix + automatic)
 
 
-def value(stack_file: str, key: str) -> list[str]:
+def setting_values(stack_file: str, key: str) -> list[str]:
     """Return all scalar values of a key in a stack file. This uses a regular expression because no YAML library is
     installed yet.
     """
@@ -114,9 +114,9 @@ def value(stack_file: str, key: str) -> list[str]:
 
 def memory_mb(stack_file: str) -> int:
     """Return the minimum memory that a stack's machines need. The provider checks the exact amount later."""
-    scenario = next(iter(value(stack_file, "scenario")), "")
+    scenario = next(iter(setting_values(stack_file, "scenario")), "")
     if scenario not in SCENARIO_MB:
         return 0  # The Pulumi program reports the invalid scenario.
-    workers = sum(int(count) for count in value(stack_file, "count") if count.isdecimal())
-    balancers = scenario != "development" and not value(stack_file, "endpoint")
+    workers = sum(int(count) for count in setting_values(stack_file, "count") if count.isdecimal())
+    balancers = scenario != "development" and not setting_values(stack_file, "endpoint")
     return SCENARIO_MB[scenario] + BALANCERS_MB * balancers + WORKER_MB * workers

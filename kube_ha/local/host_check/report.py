@@ -6,27 +6,27 @@ from collections.abc import Iterable
 
 from kube_ha.local.host_check import facts, problems
 from kube_ha.local.provider import processors
-from kube_ha.places import project, typed
+from kube_ha.places import adapt_commands, find_project
 
 
-def passes(stack: str, known: Iterable[problems.Problem] = ()) -> bool:
+def check_host(stack: str, known: Iterable[problems.Problem] = ()) -> bool:
     """Print every problem and its fix, including the `known` problems. Return True if there are none."""
-    all_problems = [*problems.find(facts.collect(stack), stack, stack_file(stack)), *known]
+    all_problems = [*problems.find(facts.collect(stack), stack, read_stack_file(stack)), *known]
     try:
-        processors.extended(1)
+        processors.scale_timeout(1)
     except ValueError as error:
         all_problems.append(problems.Problem(str(error), f"unset {processors.TIMEOUT_FACTOR}"))
     if all_problems:
-        lines = [f"  - {problem.what}\n    fix: {problem.fix}" for problem in all_problems]
+        lines = [f"  - {problem.description}\n    fix: {problem.fix}" for problem in all_problems]
         head = f"error: this host cannot run stack {stack} yet. Nothing was changed."
-        print(typed("\n".join([head, *lines])), file=sys.stderr)
+        print(adapt_commands("\n".join([head, *lines])), file=sys.stderr)
     return not all_problems
 
 
-def stack_file(stack: str) -> str:
+def read_stack_file(stack: str) -> str:
     """Return the content of a stack's configuration file, or an empty string if the file cannot be read."""
     try:
-        content = (project() / "stacks" / f"Pulumi.{stack}.yaml").read_bytes()
+        content = (find_project() / "stacks" / f"Pulumi.{stack}.yaml").read_bytes()
     except OSError:
         return ""
     is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))

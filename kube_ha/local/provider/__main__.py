@@ -14,7 +14,7 @@ def main() -> None:
             return plugin()
     from kube_ha.toolchain import interruption  # noqa: PLC0415 - sys.path must be set first
 
-    interruption.end_in_one_line()
+    interruption.install_interrupt_hook()
     from kube_ha.local.provider.command_line import main as run  # noqa: PLC0415 - as above
 
     return run()
@@ -22,9 +22,9 @@ def main() -> None:
 
 def plugin() -> None:
     """Serve the Pulumi engine at the given address. This is the entry point of `pulumi-resource-local`."""
-    from kube_ha.local.provider.interrupts import end_at_once  # noqa: PLC0415 - must come before slow imports
+    from kube_ha.local.provider.interrupts import exit_on_signal  # noqa: PLC0415 - must come before slow imports
 
-    end_at_once()
+    exit_on_signal()
     from kube_ha.local.provider.provider import serve  # noqa: PLC0415 - as above
 
     serve(next(argument for argument in sys.argv[1:] if not argument.startswith("-")))

@@ -10,7 +10,7 @@ Action = Literal["list", "read", "write", "delete"]
 CLUSTER: Final = "clusters/[^/]+"
 
 
-def balancer_may(machine: str, action: Action, key: str) -> bool:
+def is_balancer_allowed(machine: str, action: Action, key: str) -> bool:
     """Return whether the load balancer `machine` may perform `action` on `key`. For `list`, the key is the prefix."""
     allowed = {
         "list": rf"{CLUSTER}/machines/",

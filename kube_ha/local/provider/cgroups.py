@@ -29,8 +29,8 @@ MOUNTS = Path("/proc/self/mounts")
 JOIN = 'while [ "$1" != -- ]; do echo $$ > "$1" || exit; shift; done; shift; exec "$@"'
 """Shell script that joins the cgroups listed before `--`, then executes the command after it."""
 
-_weighing = threading.Lock()
-_making = threading.Lock()
+_weight_lock = threading.Lock()
+_create_lock = threading.Lock()
 
 
 class ControllerError(OSError):
@@ -56,7 +56,7 @@ def missing_controllers() -> tuple[str, ...]:
     return tuple(name for name in REQUIRED if name not in available)
 
 
-def make(name: str, memory_mb: int) -> list[Path]:
+def create(name: str, memory_mb: int) -> list[Path]:
     """Create a machine's cgroups with a memory limit, and return their `cgroup.procs` files.
 
     The machine has idle CPU priority until `set_idle_priority` changes that.
@@ -73,18 +73,18 @@ def make(name: str, memory_mb: int) -> list[Path]:
     procs_files = []
     for hierarchy in hierarchies():
         group = hierarchy / PARENT / name
-        with _making:
-            _make_parent(hierarchy)
+        with _create_lock:
+            _create_parent(hierarchy)
             group.mkdir(exist_ok=True)
         for file, limit in limits.items():
             if (group / file).exists():
                 (group / file).write_text(str(limit))
         procs_files.append(group / "cgroup.procs")
-    yielding(name, only_idle=True)
+    set_idle_priority(name, only_idle=True)
     return procs_files
 
 
-def _make_parent(hierarchy: Path) -> None:
+def _create_parent(hierarchy: Path) -> None:
     parent = hierarchy / PARENT
     parent.mkdir(exist_ok=True)
     if (hierarchy / "cgroup.controllers").exists():
@@ -116,38 +116,38 @@ def _delegate(group: Path) -> None:
                 ) from error
 
 
-def yielding(name: str, *, only_idle: bool) -> None:
+def set_idle_priority(name: str, *, only_idle: bool) -> None:
     """Give a machine idle or normal CPU priority. Do nothing for a machine that is not running.
 
     A low weight is not enough: a running task finishes its time slice first, so a request that passes through ten
     processes waits ten times (docs/timeouts.md).
     """
-    with _weighing:
+    with _weight_lock:
         for hierarchy in hierarchies():
             if (file := hierarchy / PARENT / name / "cpu.idle").exists():
                 # The kernel resets the weight to its default.
                 file.write_text(str(int(only_idle)))
-            _weigh_all(hierarchy / PARENT)
+            _update_parent_weight(hierarchy / PARENT)
 
 
-def weigh(name: str, weight: int) -> None:
+def set_weight(name: str, weight: int) -> None:
     """Set the CPU weight of a cgroup that has normal priority. Other cgroups have the weight `DEFAULT`."""
     for hierarchy in hierarchies():
-        _weigh(hierarchy / PARENT / name, weight)
+        _write_weight(hierarchy / PARENT / name, weight)
 
 
-def _weigh_all(group: Path) -> None:
-    _weigh(group, DEFAULT if any(_yields(file) for file in group.glob("*/cpu.idle")) else HEAVY)
+def _update_parent_weight(group: Path) -> None:
+    _write_weight(group, DEFAULT if any(_is_idle(file) for file in group.glob("*/cpu.idle")) else HEAVY)
 
 
-def _weigh(group: Path, weight: int) -> None:
+def _write_weight(group: Path, weight: int) -> None:
     # 1024 shares in v1 equal the default weight of 100 in v2.
     for file, value in (("cpu.weight", weight), ("cpu.shares", weight * 1024 // 100)):
         if (group / file).exists():
             (group / file).write_text(str(value))
 
 
-def _yields(idle: Path) -> bool:
+def _is_idle(idle: Path) -> bool:
     try:
         return idle.read_text().strip() == "1"
     except OSError:
@@ -162,9 +162,9 @@ def remove(name: str) -> None:
         # Killed processes stay in their cgroup until the kernel has cleaned them up.
         while group.exists() and not _remove_tree(group) and time.monotonic() < deadline:
             time.sleep(0.05)
-        with _weighing:
-            _weigh_all(hierarchy / PARENT)
-        with _making, contextlib.suppress(OSError):
+        with _weight_lock:
+            _update_parent_weight(hierarchy / PARENT)
+        with _create_lock, contextlib.suppress(OSError):
             (hierarchy / PARENT).rmdir()
 
 

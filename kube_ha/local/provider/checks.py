@@ -21,20 +21,20 @@ quota.
 """
 
 
-def conflict(resource: Resource, existing: Sequence[Resource]) -> str | None:
+def first_conflict(resource: Resource, existing: Sequence[Resource]) -> str | None:
     """Return the first reason why a resource conflicts with the existing resources, or None."""
     others = [other for other in existing if other.id != resource.id]
-    return next((f"{name}: {reason}" for name, reason in fit(resource, others)), None)
+    return next((f"{name}: {reason}" for name, reason in find_conflicts(resource, others)), None)
 
 
-def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
+def find_conflicts(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
     """Yield every conflict between a resource and `others`, which must not include the resource itself."""
     for other in others:
         if other.identity == resource.identity:
-            yield "key" if resource.kind is Kind.BUCKET_OBJECT else "name", _taken(resource, other)
+            yield "key" if resource.kind is Kind.BUCKET_OBJECT else "name", _already_exists_message(resource, other)
     spec = resource.spec
     if isinstance(spec, specs.Network):
-        yield from _network(spec, others)
+        yield from _check_network(spec, others)
     elif isinstance(spec, specs.BucketObject):
         if not any(isinstance(o.spec, specs.Bucket) and o.spec.name == spec.bucket for o in others):
             yield "bucket", f"bucket {spec.bucket!r} not found"
@@ -45,12 +45,12 @@ def fit(resource: Resource, others: Sequence[Resource]) -> Iterator[Failure]:
             network_names = ", ".join(sorted(candidate.name for candidate in networks)) or "none"
             yield "network", f"network {spec.network!r} not found. Existing networks: {network_names}"
         elif isinstance(spec, specs.Volume):
-            yield from _zone("zone", spec.zone, network)
+            yield from _check_zone("zone", spec.zone, network)
         elif isinstance(spec, MachineGroup):
-            yield from _slots(spec, network, others)
+            yield from _check_slots(spec, network, others)
 
 
-def users(resource: Resource, others: Iterable[Resource]) -> list[Resource]:
+def dependents(resource: Resource, others: Iterable[Resource]) -> list[Resource]:
     spec = resource.spec
     if isinstance(spec, specs.Network):
         return [o for o in others if o.id != resource.id and o.network == spec.name]
@@ -91,7 +91,7 @@ def _volumes(resource: Resource) -> set[str]:
     return {slot.volume for slot in slots_of(resource) if slot.volume}
 
 
-def _taken(resource: Resource, other: Resource) -> str:
+def _already_exists_message(resource: Resource, other: Resource) -> str:
     message = f"{resource.kind} {' '.join(resource.identity[1:])!r} already exists as {other.owner.urn}"
     stack = other.owner.stack
     if other.backend and other.backend != resource.backend:
@@ -105,18 +105,18 @@ def _taken(resource: Resource, other: Resource) -> str:
     )
 
 
-def _network(spec: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
+def _check_network(spec: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
     for other in others:
         if isinstance(other.spec, specs.Network) and IPv4Network(spec.cidr).overlaps(IPv4Network(other.spec.cidr)):
             yield "cidr", f"{spec.cidr} overlaps {other.spec.cidr} of network {other.spec.name!r} ({other.owner.urn})"
 
 
-def _zone(name: str, zone: str, network: specs.Network) -> Iterator[Failure]:
+def _check_zone(name: str, zone: str, network: specs.Network) -> Iterator[Failure]:
     if zone not in network.zones:
         yield name, f"zone {zone!r} not found in network {network.name!r}. Available zones: {', '.join(network.zones)}"
 
 
-def _slots(spec: MachineGroup, network: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
+def _check_slots(spec: MachineGroup, network: specs.Network, others: Sequence[Resource]) -> Iterator[Failure]:
     neighbours = [slot for other in others if other.network == network.name for slot in slots_of(other)]
     machines = Counter(slot.machine for slot in [*spec.slots, *neighbours])
     addresses = Counter(slot.address for slot in [*spec.slots, *neighbours])
@@ -132,25 +132,25 @@ def _slots(spec: MachineGroup, network: specs.Network, others: Sequence[Resource
         if addresses[slot.address] > 1:
             yield f"{path}.address", f"{slot.address} is already used by another machine"
         if slot.volume:
-            yield from _volume(f"{path}.volume", slot, volumes.get(slot.volume), attached[slot.volume])
-        zone_failures = list(_zone(f"{path}.zone", slot.zone, network))
-        yield from zone_failures or _address(f"{path}.address", slot, network)
+            yield from _check_volume(f"{path}.volume", slot, volumes.get(slot.volume), attached[slot.volume])
+        zone_failures = list(_check_zone(f"{path}.zone", slot.zone, network))
+        yield from zone_failures or _check_address(f"{path}.address", slot, network)
 
 
-def _volume(at: str, slot: Slot, volume: specs.Volume | None, machines: int) -> Iterator[Failure]:
+def _check_volume(path: str, slot: Slot, volume: specs.Volume | None, machines: int) -> Iterator[Failure]:
     if volume is None:
-        yield at, f"volume {slot.volume!r} not found"
+        yield path, f"volume {slot.volume!r} not found"
     elif volume.zone != slot.zone:
-        yield at, f"volume {slot.volume!r} is in {volume.zone}, but the machine is in {slot.zone}"
+        yield path, f"volume {slot.volume!r} is in {volume.zone}, but the machine is in {slot.zone}"
     if machines > 1:
-        yield at, f"volume {slot.volume!r} is already used by another machine"
+        yield path, f"volume {slot.volume!r} is already used by another machine"
 
 
-def _address(at: str, slot: Slot, network: specs.Network) -> Iterator[Failure]:
+def _check_address(path: str, slot: Slot, network: specs.Network) -> Iterator[Failure]:
     segment = Addresses(network).segment(slot)
     if slot.address not in segment.cidr or int(slot.address) & 0xFF in RESERVED_HOSTS:
         yield (
-            at,
+            path,
             f"{slot.address} is not a valid machine address in {segment.name}: expected an address in"
             f" {segment.cidr}, except .0, .1 and .255",
         )

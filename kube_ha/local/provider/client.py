@@ -62,25 +62,25 @@ class Client:
         self.socket = self.root / "supervisor.sock"
 
     @property
-    def has_anything(self) -> bool:
+    def has_state(self) -> bool:
         return (self.root / "state.json").exists() or self.socket.exists()
 
     # -- resources -----------------------------------------------------------------------------------------------
 
     def put(self, resource_id: str, body: dict[str, Any]) -> dict[str, Any]:
-        return dict(self._ask("PUT", f"/v1/resources/{resource_id}", body))
+        return dict(self._call("PUT", f"/v1/resources/{resource_id}", body))
 
     def confirm(self, resource_id: str) -> None:
         """Confirm that the provider received the created resource, so that the resource outlives the provider."""
-        self._ask("POST", f"/v1/resources/{resource_id}/confirm")
+        self._call("POST", f"/v1/resources/{resource_id}/confirm")
 
-    def settle(self, resource_id: str) -> None:
+    def mark_recorded(self, resource_id: str) -> None:
         """Record that the Pulumi engine knows the resource."""
-        self._ask("POST", f"/v1/resources/{resource_id}/settle")
+        self._call("POST", f"/v1/resources/{resource_id}/settle")
 
     def read(self, resource_id: str) -> dict[str, Any] | None:
         try:
-            return dict(self._ask("GET", f"/v1/resources/{resource_id}"))
+            return dict(self._call("GET", f"/v1/resources/{resource_id}"))
         except CloudRefusalError as error:
             if error.status == http.HTTPStatus.NOT_FOUND:
                 return None
@@ -88,42 +88,42 @@ class Client:
 
     def remove(self, resource_id: str) -> None:
         """Delete a resource. A missing resource is not an error."""
-        self._ask("DELETE", f"/v1/resources/{resource_id}")
+        self._call("DELETE", f"/v1/resources/{resource_id}")
 
     def resources(self) -> list[dict[str, Any]]:
         """Return all resources, without secret values."""
-        return list(self._ask("GET", "/v1/resources"))
+        return list(self._call("GET", "/v1/resources"))
 
     # -- machines ------------------------------------------------------------------------------------------------
 
     def machines(self, *, stack: str = "", network: str = "") -> list[MachineView]:
         query = urlencode({"stack": stack, "network": network})
-        return [MachineView.model_validate(view) for view in self._ask("GET", f"/v1/machines?{query}")]
+        return [MachineView.model_validate(view) for view in self._call("GET", f"/v1/machines?{query}")]
 
     def console(self, network: str, machine: str, lines: int = 20) -> dict[str, Any]:
         """Return the last lines of a machine's console (`lines`) and the path of the full log (`file`)."""
-        return dict(self._ask("GET", f"/v1/networks/{network}/machines/{machine}/console?lines={lines}"))
+        return dict(self._call("GET", f"/v1/networks/{network}/machines/{machine}/console?lines={lines}"))
 
     # -- faults --------------------------------------------------------------------------------------------------
 
-    def order(self, stack: str, machine: str, order: str) -> None:
+    def send_order(self, stack: str, machine: str, order: str) -> None:
         """Send `kill` or `power-off` to a machine."""
-        self._ask("POST", f"/v1/stacks/{stack}/machines/{machine}/{order}")
+        self._call("POST", f"/v1/stacks/{stack}/machines/{machine}/{order}")
 
     def cut(self, stack: str, target: str, kind: str) -> None:
-        self._ask("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
+        self._call("POST", f"/v1/stacks/{stack}/cut", {"target": target, "kind": kind})
 
     def heal(self, stack: str) -> list[str]:
         """Undo all network cuts and return their targets."""
-        return list(self._ask("POST", f"/v1/stacks/{stack}/heal"))
+        return list(self._call("POST", f"/v1/stacks/{stack}/heal"))
 
     def wipe(self, stack: str, volume: str) -> None:
         """Erase a volume. The machine that uses the volume is killed first."""
-        self._ask("POST", f"/v1/stacks/{stack}/volumes/{volume}/wipe")
+        self._call("POST", f"/v1/stacks/{stack}/volumes/{volume}/wipe")
 
     def purge(self, stack: str) -> list[str]:
         """Delete all resources of a stack and return their URNs."""
-        return list(self._ask("DELETE", f"/v1/stacks/{quote(stack)}"))
+        return list(self._call("DELETE", f"/v1/stacks/{quote(stack)}"))
 
     # -- the connection ------------------------------------------------------------------------------------------
 
@@ -133,7 +133,7 @@ class Client:
         Raises:
             UnreachableError: The supervisor did not start. The message includes the end of its log.
         """
-        if self._answers():
+        if self._is_responding():
             return
         self.root.mkdir(parents=True, exist_ok=True, mode=0o700)
         log = self.root / "supervisor.log"
@@ -148,13 +148,13 @@ class Client:
                 start_new_session=True,
             )
         deadline = time.monotonic() + START_TIMEOUT
-        while not self._answers():
+        while not self._is_responding():
             if time.monotonic() > deadline or child.poll():
                 tail = "\n".join(log.read_text(errors="replace").splitlines()[-20:])
                 raise UnreachableError(f"the supervisor did not start. Last lines of {log}:\n{tail}")
             time.sleep(0.05)
 
-    def _answers(self) -> bool:
+    def _is_responding(self) -> bool:
         try:
             self._request("GET", "/v1/resources", None)
         except UnreachableError:
@@ -173,7 +173,7 @@ class Client:
             supervisor.wait(START_TIMEOUT)
             self.ensure_running()
 
-    def _ask(self, method: str, path: str, body: object = None) -> Any:
+    def _call(self, method: str, path: str, body: object = None) -> Any:
         try:
             if not self._is_current:
                 self._replace_outdated()
@@ -184,7 +184,7 @@ class Client:
             return self._request(method, path, body)
 
     def _request(self, method: str, path: str, body: object) -> Any:
-        with self._answer(method, path, json.dumps(body).encode() if body is not None else None, {}) as response:
+        with self._open(method, path, json.dumps(body).encode() if body is not None else None, {}) as response:
             return json.loads(response.read())
 
     @contextmanager
@@ -199,11 +199,11 @@ class Client:
         """
         if not self._is_current:
             self.resources()
-        with self._answer(method, path, body, headers or {}) as response:
+        with self._open(method, path, body, headers or {}) as response:
             yield response
 
     @contextmanager
-    def _answer(
+    def _open(
         self, method: str, path: str, body: bytes | IO[bytes] | None, headers: Mapping[str, str]
     ) -> Iterator[http.client.HTTPResponse]:
         connection = _Connection(self.socket, REQUEST_TIMEOUT)

@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Any
 
 from kube_ha.local.provider import specs, state
-from kube_ha.local.provider.checks import conflict, users
-from kube_ha.local.provider.cuts import Cut, CutKind, check
-from kube_ha.local.provider.differences import replacing
+from kube_ha.local.provider.checks import dependents, first_conflict
+from kube_ha.local.provider.cuts import Cut, CutKind, validate_cut
+from kube_ha.local.provider.differences import replacement_properties
 from kube_ha.local.provider.hardware import Hardware, MissingError
 from kube_ha.local.provider.keeper import Keeper, Order
 from kube_ha.local.provider.objects import Bucket
@@ -61,10 +61,10 @@ class Cloud:
             ConflictError: The name is in use, or the resource is not valid in its network.
         """
         with self.lock:
-            self.lock.wait_for(lambda: not self._is_leaving(resource), REMOVAL_TIMEOUT)
+            self.lock.wait_for(lambda: not self._is_being_deleted(resource), REMOVAL_TIMEOUT)
             resources = self.state.resources
-            unrecorded = next((other for other in resources.values() if is_lost(other, resource)), None)
-            reason = conflict(resource, [other for other in resources.values() if other is not unrecorded])
+            unrecorded = next((other for other in resources.values() if is_unrecorded(other, resource)), None)
+            reason = first_conflict(resource, [other for other in resources.values() if other is not unrecorded])
             if reason:
                 raise ConflictError(reason)
             old = (
@@ -75,11 +75,11 @@ class Cloud:
             resources[resource.id] = resource
             self.save()
         try:
-            self.hardware.realise(resource.spec)
+            self.hardware.apply(resource.spec)
         except BaseException:
             self._roll_back(resource, old)
             raise
-        return resource.spec.wire() | outputs(resource.spec, self.root)
+        return resource.spec.to_properties() | outputs(resource.spec, self.root)
 
     def _roll_back(self, resource: Resource, old: Resource | None) -> None:
         if old is None:
@@ -96,7 +96,7 @@ class Cloud:
             self.state.resources[resource_id] = resource.model_copy(update={"creator": None})
             self.save()
 
-    def settle(self, resource_id: str) -> None:
+    def mark_recorded(self, resource_id: str) -> None:
         """Record that the Pulumi engine knows the resource."""
         with self.lock:
             resource = self._resource(resource_id)
@@ -113,7 +113,7 @@ class Cloud:
             spec = self._resource(resource_id).spec
         if not self.hardware.exists(spec):
             raise MissingError(f"resource {resource_id} is in the state but no longer exists on this host")
-        return spec.wire() | outputs(spec, self.root)
+        return spec.to_properties() | outputs(spec, self.root)
 
     def remove(self, resource_id: str) -> None:
         """Delete a resource and its content. A missing resource is not an error.
@@ -125,12 +125,12 @@ class Cloud:
             resource = self.state.resources.get(resource_id)
             if resource is None:
                 return
-            using = users(resource, self.state.resources.values())
+            using = dependents(resource, self.state.resources.values())
             if using:
                 raise ConflictError(f"{resource.owner.urn} is used by {', '.join(user.owner.urn for user in using)}")
             self._removing.add(resource_id)
         try:
-            self.hardware.unmake(resource.spec)
+            self.hardware.delete(resource.spec)
             with self.lock:
                 self.state.resources.pop(resource_id, None)
                 self.state.cuts = [c for c in self.state.cuts if c.network in self._network_names()]
@@ -140,10 +140,10 @@ class Cloud:
                 self._removing.discard(resource_id)
                 self.lock.notify_all()
 
-    def remove_all(self, which: Callable[[Resource], bool]) -> list[str]:
+    def remove_all(self, predicate: Callable[[Resource], bool]) -> list[str]:
         """Delete the matching resources, dependents first, and return their URNs."""
         with self.lock:
-            resources = [resource for resource in self.state.removal_order() if which(resource)]
+            resources = [resource for resource in self.state.removal_order() if predicate(resource)]
         for resource in resources:
             self.remove(resource.id)
         return [resource.owner.urn for resource in resources]
@@ -153,7 +153,7 @@ class Cloud:
             raise MissingError(f"resource {resource_id} not found")
         return self.state.resources[resource_id]
 
-    def _is_leaving(self, resource: Resource) -> bool:
+    def _is_being_deleted(self, resource: Resource) -> bool:
         others = [other for other in self.state.resources.values() if other.identity == resource.identity]
         return any(other.id in self._removing or other.is_orphan for other in others)
 
@@ -217,10 +217,10 @@ class Cloud:
             template=last.template if last else "",
             desired_template=group.template,
             rolling=keeper.rolling,
-            cuts=tuple(cut.kind for cut in self.state.cuts if cut.hits(name, slot)),
+            cuts=tuple(cut.kind for cut in self.state.cuts if cut.affects(name, slot)),
         )
 
-    def roll(self) -> None:
+    def replace_next_outdated(self) -> None:
         """In each network, replace the next machine that has no agent and an outdated template."""
         views = self.machines() if any(keeper.rolling for keeper in list(self.hardware.keepers.values())) else []
         for name in {view.network for view in views}:
@@ -236,7 +236,7 @@ class Cloud:
             MissingError, UnknownTargetError: The target does not exist or does not support this kind of cut.
         """
         name = self._network_with(stack, target)
-        check(self.hardware.cables(name, target), target, kind)
+        validate_cut(self.hardware.cables(name, target), target, kind)
         cut = Cut(network=name, target=target, kind=kind)
         with self.lock:
             self.state.cuts = [*self.state.cuts, cut]
@@ -298,7 +298,7 @@ class Cloud:
         return name
 
 
-def is_lost(old: Resource, new: Resource) -> bool:
+def is_unrecorded(old: Resource, new: Resource) -> bool:
     """Return whether the engine that requests `new` created `old` in its previous operation but never recorded it."""
     return (
         old.id != new.id
@@ -307,5 +307,5 @@ def is_lost(old: Resource, new: Resource) -> bool:
         and old.creator is None
         and old.unseen_by is not None
         and old.unseen_by == new.unseen_by
-        and not replacing(new.kind, old.spec.wire(), new.spec.wire())
+        and not replacement_properties(new.kind, old.spec.to_properties(), new.spec.to_properties())
     )

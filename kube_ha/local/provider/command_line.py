@@ -17,12 +17,12 @@ from kube_ha.local.provider import supervisor
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError, root
 from kube_ha.local.provider.cuts import CutKind
 from kube_ha.local.provider.faults import Faults, NotRunningError
-from kube_ha.local.provider.ownership import StrangerError, own, refuse
+from kube_ha.local.provider.ownership import OwnershipError, check_ownership, current_backend
 from kube_ha.local.provider.purge import purge as purge_stack
-from kube_ha.local.provider.purge import wait_until_ended
+from kube_ha.local.provider.purge import wait_for_supervisor_exit
 from kube_ha.local.provider.specs import WORKER
 from kube_ha.local.provider.view import MachineView
-from kube_ha.places import typed
+from kube_ha.places import adapt_commands
 
 app = App(name="python -m kube_ha.local.provider", help=__doc__)
 
@@ -31,12 +31,12 @@ Machine = Annotated[str, Parameter(help="Name of a machine, as listed by `machin
 
 MACHINE_PATH = "/opt/kube-ha/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-REFUSALS = (CloudRefusalError, UnreachableError, NotRunningError, StrangerError, supervisor.AlreadyRunningError)
+EXPECTED_ERRORS = (CloudRefusalError, UnreachableError, NotRunningError, OwnershipError, supervisor.AlreadyRunningError)
 
 
 def fail(message: object) -> NoReturn:
     """Print an error without a traceback and exit with status 1."""
-    print(typed(str(message)), file=sys.stderr)
+    print(adapt_commands(str(message)), file=sys.stderr)
     sys.exit(1)
 
 
@@ -50,14 +50,23 @@ def machines(*, stack: Stack = "local") -> None:
     for view in client.machines(stack=stack):
         since = time.strftime("%H:%M:%S", time.localtime(view.up_since)) if view.up_since else "-"
         cut = f"cut ({', '.join(view.cuts)}) " if view.cuts else ""
-        row = (view.machine, view.role, view.zone, view.address, str(view.incarnation), since, shown(view), view.phase)
+        row = (
+            view.machine,
+            view.role,
+            view.zone,
+            view.address,
+            str(view.incarnation),
+            since,
+            format_readiness(view),
+            view.phase,
+        )
         table.add_row(*row, escape(cut + view.message))
     # Redirected output does not need to fit a terminal's width.
     Console(width=None if sys.stdout.isatty() else 240).print(table)
     print(f"supervisor: socket {client.socket}, log {client.root / 'supervisor.log'}", file=sys.stderr)
 
 
-def shown(view: MachineView) -> str:
+def format_readiness(view: MachineView) -> str:
     """Format the `ready` column. A worker that the user added does not report readiness and shows `-`."""
     if view.role == WORKER and not view.rolling:
         return "-"
@@ -67,7 +76,7 @@ def shown(view: MachineView) -> str:
 @app.command
 def kill(machine: Machine, *, stack: Stack = "local") -> None:
     """Kill a machine to simulate a power failure. Its group boots a replacement."""
-    _own(stack)
+    _check_ownership(stack)
     Faults(stack).kill(machine)
     print(f"killed {machine}")
 
@@ -94,7 +103,7 @@ def cut(
     if len(chosen) > 1:
         fail(f"{' and '.join(f'--{kind}' for kind in chosen)} cannot be combined. Choose one")
     kind = chosen[0]
-    _own(stack)
+    _check_ownership(stack)
     Faults(stack).cut(target, kind)
     print(f"cut {target} ({kind})")
 
@@ -102,7 +111,7 @@ def cut(
 @app.command
 def heal(*, stack: Stack = "local") -> None:
     """Undo all network cuts."""
-    _own(stack)
+    _check_ownership(stack)
     healed = Faults(stack).heal()
     print(f"healed {', '.join(healed)}" if healed else "no network cuts to undo")
 
@@ -131,7 +140,7 @@ def execute(
     machine: Machine, *argv: Annotated[str, Parameter(allow_leading_hyphen=True)], stack: Stack = "local"
 ) -> None:
     """Run a command in a machine, or a shell if no command is given. This also works during a network cut."""
-    _own(stack)
+    _check_ownership(stack)
     command = Faults(stack).command(machine, *(argv or ("/bin/sh", "-i")))
     nsenter = shutil.which(command[0]) or command[0]
     # The host's PATH does not apply inside the machine.
@@ -143,10 +152,10 @@ def execute(
 def purge(*, stack: Stack = "local") -> None:
     """Delete all resources and data of this clone's stack from this host, regardless of the recorded state."""
     client = Client()
-    refuse(client.root, stack, own())
+    check_ownership(client.root, stack, current_backend())
     for urn in purge_stack(client, stack):
         print(f"removed {urn}")
-    if not client.has_anything or wait_until_ended(client.root, 10):
+    if not client.has_state or wait_for_supervisor_exit(client.root, 10):
         print("the local cloud is empty")
 
 
@@ -158,18 +167,18 @@ def supervise() -> None:
 
 def _client(stack: str) -> Client:
     client = Client()
-    if not client.has_anything:
+    if not client.has_state:
         fail(f"stack {stack!r} has no resources on this host: the local cloud is empty")
     return client
 
 
-def _own(stack: str) -> None:
-    refuse(_client(stack).root, stack, own())
+def _check_ownership(stack: str) -> None:
+    check_ownership(_client(stack).root, stack, current_backend())
 
 
 def main() -> None:
     """Run the command line. Print expected errors without a traceback."""
     try:
         app()
-    except REFUSALS as error:
+    except EXPECTED_ERRORS as error:
         fail(error)

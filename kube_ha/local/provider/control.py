@@ -12,7 +12,7 @@ from kube_ha.local.provider.keeper import Order
 from kube_ha.local.provider.object_api import ObjectApi
 from kube_ha.local.provider.objects import Bucket, PreconditionError, RetainedError
 from kube_ha.local.provider.state import Resource
-from kube_ha.local.provider.web import Answer, Request, Response, Route, Server
+from kube_ha.local.provider.web import AnyResponse, Request, Response, Route, Server
 from kube_ha.local.provider.wrapping import WrappingError
 
 STATUSES: dict[type[Exception], int] = {
@@ -27,10 +27,10 @@ STATUSES: dict[type[Exception], int] = {
 ORDERS = {"kill": Order.KILL, "power-off": Order.REPLACE}
 
 
-class Control:
+class ControlApi:
     def __init__(self, cloud: Cloud) -> None:
         self._cloud = cloud
-        self._sources = sources()
+        self._sources = source_fingerprint()
 
     def server(self, path: Path) -> Server:
         """Return a server on a Unix socket that only root can open."""
@@ -61,36 +61,36 @@ class Control:
             Route("POST", "/v1/unwrap", self._unwrap),
         ]
 
-    def _supervisor(self, request: Request) -> Answer:
+    def _supervisor(self, request: Request) -> AnyResponse:
         # A newer client may send requests that this supervisor does not support, so clients restart an outdated
         # supervisor.
-        return Response({"outdated": sources() != self._sources})
+        return Response({"outdated": source_fingerprint() != self._sources})
 
-    def _list(self, request: Request) -> Answer:
+    def _list(self, request: Request) -> AnyResponse:
         with self._cloud.lock:
             resources = list(self._cloud.state.resources.values())
         return Response([_without_secrets(resource) for resource in resources])
 
-    def _put(self, request: Request, resource_id: str) -> Answer:
+    def _put(self, request: Request, resource_id: str) -> AnyResponse:
         resource = Resource.model_validate(request.json() | {"id": resource_id})
         return Response(self._cloud.put(resource))
 
-    def _read(self, request: Request, resource_id: str) -> Answer:
+    def _read(self, request: Request, resource_id: str) -> AnyResponse:
         return Response(self._cloud.read(resource_id))
 
-    def _remove(self, request: Request, resource_id: str) -> Answer:
+    def _remove(self, request: Request, resource_id: str) -> AnyResponse:
         self._cloud.remove(resource_id)
         return Response()
 
-    def _confirm(self, request: Request, resource_id: str) -> Answer:
+    def _confirm(self, request: Request, resource_id: str) -> AnyResponse:
         self._cloud.confirm(resource_id)
         return Response()
 
-    def _settle(self, request: Request, resource_id: str) -> Answer:
-        self._cloud.settle(resource_id)
+    def _settle(self, request: Request, resource_id: str) -> AnyResponse:
+        self._cloud.mark_recorded(resource_id)
         return Response()
 
-    def _machines(self, request: Request) -> Answer:
+    def _machines(self, request: Request) -> AnyResponse:
         views = self._cloud.machines()
         if stack := request.query.get("stack"):
             names = self._cloud.networks_of(stack)
@@ -99,38 +99,38 @@ class Control:
             views = [view for view in views if view.network == name]
         return Response([view.model_dump(mode="json") for view in views])
 
-    def _console(self, request: Request, network: str, machine: str) -> Answer:
+    def _console(self, request: Request, network: str, machine: str) -> AnyResponse:
         keeper = self._cloud.hardware.keepers.get((network, machine))
         if keeper is None:
             raise MissingError(f"network {network!r} has no machine {machine!r}")
         lines = keeper.place.disk.last_lines(int(request.query.get("lines", "20")))
         return Response({"file": str(keeper.place.disk.console), "lines": lines})
 
-    def _order(self, request: Request, stack: str, machine: str, order: str) -> Answer:
+    def _order(self, request: Request, stack: str, machine: str, order: str) -> AnyResponse:
         if order not in ORDERS:
             raise MissingError(f"invalid order {order!r}: expected one of {', '.join(ORDERS)}")
         self._cloud.keeper(stack, machine).order(ORDERS[order])
         return Response()
 
-    def _cut(self, request: Request, stack: str) -> Answer:
+    def _cut(self, request: Request, stack: str) -> AnyResponse:
         body = request.json()
         self._cloud.cut(stack, str(body["target"]), CutKind(body["kind"]))
         return Response()
 
-    def _heal(self, request: Request, stack: str) -> Answer:
+    def _heal(self, request: Request, stack: str) -> AnyResponse:
         return Response(self._cloud.heal(stack))
 
-    def _wipe(self, request: Request, stack: str, volume: str) -> Answer:
+    def _wipe(self, request: Request, stack: str, volume: str) -> AnyResponse:
         self._cloud.wipe(stack, volume)
         return Response()
 
-    def _purge(self, request: Request, stack: str) -> Answer:
+    def _purge(self, request: Request, stack: str) -> AnyResponse:
         return Response(self._cloud.remove_all(lambda resource: resource.owner.stack == stack))
 
     def _bucket(self, request: Request, stack: str, bucket: str) -> Bucket:
         return self._cloud.bucket(stack, bucket)
 
-    def _unwrap(self, request: Request) -> Answer:
+    def _unwrap(self, request: Request) -> AnyResponse:
         return Response(self._cloud.hardware.wrapping.unwrap(request.body.read(request.length)))
 
 
@@ -141,7 +141,7 @@ def _without_secrets(resource: Resource) -> dict[str, Any]:
     return data
 
 
-def sources() -> str:
+def source_fingerprint() -> str:
     """Return a hash of this directory's modules on disk, or an empty string if the directory no longer exists."""
     digest = hashlib.sha256()
     files = sorted(Path(__file__).parent.glob("*.py"))

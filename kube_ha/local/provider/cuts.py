@@ -36,7 +36,7 @@ class Cut(BaseModel):
     target: str
     kind: CutKind
 
-    def hits(self, network: str, slot: Slot) -> bool:
+    def affects(self, network: str, slot: Slot) -> bool:
         return self.network == network and self.target in (slot.machine, slot.zone)
 
 
@@ -73,12 +73,12 @@ def cables(addresses: Addresses, slots: Sequence[Slot], target: str) -> list[Cab
     )
 
 
-def check(found: Sequence[Cable], target: str, kind: CutKind) -> None:
-    if kind is CutKind.PEERS and not any(cable.peers for cable in found):
+def validate_cut(target_cables: Sequence[Cable], target: str, kind: CutKind) -> None:
+    if kind is CutKind.PEERS and not any(cable.peers for cable in target_cables):
         raise UnknownTargetError(f"{target!r} has no peers to disconnect from. Choose a machine that has a volume")
 
 
-def make(cable: Cable, kind: CutKind) -> list[list[str]]:
+def cut_commands(cable: Cable, kind: CutKind) -> list[list[str]]:
     """Return idempotent commands that cut a link."""
     match kind:
         case CutKind.LINK:
@@ -92,16 +92,16 @@ def make(cable: Cable, kind: CutKind) -> list[list[str]]:
                 _nft(cable, "add", "chain", "netdev", TABLE, cable.interface, _hook(cable, "egress", "drop")),
             ]
         case CutKind.PEERS:
-            return [_nft(cable, "add", "table", "netdev", TABLE), *_from_peers(cable)]
+            return [_nft(cable, "add", "table", "netdev", TABLE), *_peer_drop_commands(cable)]
 
 
-def undo(cable: Cable) -> list[list[str]]:
+def heal_commands(cable: Cable) -> list[list[str]]:
     return [
         _nft(cable, "add", "table", "netdev", TABLE),
         # Add each chain first, so that deleting it cannot fail. nft in Debian 12 has no `delete if exists`.
         *(
             _nft(cable, change, "chain", "netdev", TABLE, chain)
-            for chain in (cable.interface, _incoming(cable))
+            for chain in (cable.interface, _ingress_chain(cable))
             for change in ("add", "delete")
         ),
         ["ip", "-n", cable.namespace, "link", "set", cable.interface, "master", "bridge", "up"],
@@ -120,13 +120,13 @@ def _hook(cable: Cable, side: str, policy: str) -> str:
     return f'{{ type filter hook {side} device "{cable.interface}" priority 0; policy {policy}; }}'
 
 
-def _peers(slots: Sequence[Slot], mine: Slot) -> tuple[IPv4Address, ...]:
-    return tuple(slot.address for slot in slots if slot.volume and slot != mine) if mine.volume else ()
+def _peers(slots: Sequence[Slot], own_slot: Slot) -> tuple[IPv4Address, ...]:
+    return tuple(slot.address for slot in slots if slot.volume and slot != own_slot) if own_slot.volume else ()
 
 
-def _from_peers(cable: Cable) -> list[list[str]]:
+def _peer_drop_commands(cable: Cable) -> list[list[str]]:
     peers = "{ " + ", ".join(str(peer) for peer in cable.peers) + " }"
-    sides = ((cable.interface, "egress", "saddr"), (_incoming(cable), "ingress", "daddr"))
+    sides = ((cable.interface, "egress", "saddr"), (_ingress_chain(cable), "ingress", "daddr"))
     return [
         command
         for chain, side, address in sides
@@ -137,5 +137,5 @@ def _from_peers(cable: Cable) -> list[list[str]]:
     ]
 
 
-def _incoming(cable: Cable) -> str:
+def _ingress_chain(cable: Cable) -> str:
     return f"{cable.interface}-in"

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from kube_ha.local.provider.specs import Kind
 
-REPLACING: Final[Mapping[Kind, frozenset[str]]] = {
+IMMUTABLE_PROPERTIES: Final[Mapping[Kind, frozenset[str]]] = {
     Kind.NETWORK: frozenset({"name", "cidr", "zones"}),
     Kind.VOLUME: frozenset({"name", "network", "zone"}),
     Kind.MACHINE_GROUP: frozenset({"name", "network", "role"}),
@@ -16,13 +16,13 @@ REPLACING: Final[Mapping[Kind, frozenset[str]]] = {
 }
 
 
-def changed(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
+def changed_properties(old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
     """Return the names of the properties that differ. An unknown value counts as different."""
     return sorted(name for name in {*old, *new} if old.get(name) != new.get(name))
 
 
-def replacing(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
-    names = [name for name in changed(old, new) if name in REPLACING[kind]]
+def replacement_properties(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
+    names = [name for name in changed_properties(old, new) if name in IMMUTABLE_PROPERTIES[kind]]
     if kind is Kind.NETWORK and _zones_added(old.get("zones"), new.get("zones")):
         names.remove("zones")
     return names
@@ -33,7 +33,7 @@ def _zones_added(old: Any, new: Any) -> bool:
     return isinstance(old, list) and isinstance(new, list) and old != new and new[: len(old)] == old
 
 
-def shrinks(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> str | None:
+def shrink_error(kind: Kind, old: Mapping[str, Any], new: Mapping[str, Any]) -> str | None:
     before, after = old.get("sizeMb"), new.get("sizeMb")
     if kind is Kind.VOLUME and isinstance(before, int) and isinstance(after, int) and after < before:
         return f"{after} is less than the current size ({before}). A volume cannot shrink"

@@ -21,11 +21,11 @@ class Faults:
 
     def kill(self, machine: str) -> None:
         """Kill a machine to simulate a power failure. Its group boots a replacement immediately."""
-        self._client.order(self.stack, machine, "kill")
+        self._client.send_order(self.stack, machine, "kill")
 
     def power_off(self, machine: str) -> None:
         """Shut down a machine gracefully. Its group boots a replacement."""
-        self._client.order(self.stack, machine, "power-off")
+        self._client.send_order(self.stack, machine, "power-off")
 
     def cut(self, target: str, kind: CutKind = CutKind.LINK) -> None:
         self._client.cut(self.stack, target, kind)
@@ -40,10 +40,10 @@ class Faults:
 
     def command(self, machine: str, *argv: str) -> list[str]:
         """Return a host command that runs `argv` inside a machine. The command also works during a network cut."""
-        init = self._init(machine)
+        init = self._init_pid(machine)
         return ["nsenter", f"--target={init}", "--mount", "--uts", "--ipc", "--net", "--pid", "--", *argv]
 
-    def _init(self, machine: str) -> int:
+    def _init_pid(self, machine: str) -> int:
         views = self.machines()
         for view in views:
             if view.machine == machine and view.init_pid is not None:

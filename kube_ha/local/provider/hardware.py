@@ -10,18 +10,18 @@ from pathlib import Path
 
 from kube_ha.local.provider import netns, network, specs, volumes
 from kube_ha.local.provider.addresses import Addresses
-from kube_ha.local.provider.cuts import Cable, Cut, cables, make, undo
+from kube_ha.local.provider.cuts import Cable, Cut, cables, cut_commands, heal_commands
+from kube_ha.local.provider.disks import Disk
 from kube_ha.local.provider.keeper import POWER_OFF_TIMEOUT, Hooks, Keeper, Order, Status, sweep
 from kube_ha.local.provider.machine_api import MachineApi
-from kube_ha.local.provider.machines import Incarnation, Place
+from kube_ha.local.provider.machines import Incarnation, MachineLocation
 from kube_ha.local.provider.objects import Bucket, sha256
 from kube_ha.local.provider.outputs import network_folder, volume_file
-from kube_ha.local.provider.roots import Disk
 from kube_ha.local.provider.specs import MASTER, AnySpec, Kind, MachineGroup, Slot
 from kube_ha.local.provider.state import State
-from kube_ha.local.provider.wrapping import Wrapping
+from kube_ha.local.provider.wrapping import KeyWrapper
 
-LEAVING_POLL = 0.2
+SHUTDOWN_POLL_SECONDS = 0.2
 
 
 class MissingError(Exception):
@@ -37,7 +37,7 @@ class Hardware:
         self.lock = lock
         self.keepers: dict[tuple[str, str], Keeper] = {}
         self.buckets: dict[str, Bucket] = {}
-        self.wrapping = Wrapping(root / "wrapping.key")
+        self.wrapping = KeyWrapper(root / "wrapping.key")
         self._save = save
         self._apis: dict[str, MachineApi] = {}
 
@@ -70,7 +70,7 @@ class Hardware:
 
     # -- creation and deletion -----------------------------------------------------------------------------------
 
-    def realise(self, spec: AnySpec) -> None:
+    def apply(self, spec: AnySpec) -> None:
         """Create or update the host's objects so that they match `spec`."""
         match spec:
             case specs.Network():
@@ -81,7 +81,7 @@ class Hardware:
             case specs.Volume():
                 volumes.create(volume_file(self.root, spec.network, spec.name), spec.size_mb)
             case specs.MachineGroup():
-                self._keep(spec)
+                self._reconcile_group(spec)
             case specs.Bucket():
                 self.buckets[spec.name] = Bucket(self._bucket_folder(spec))
             case specs.BucketObject():
@@ -94,9 +94,9 @@ class Hardware:
         match spec:
             case specs.Bucket():
                 if self._bucket_folder(spec).is_dir():
-                    self.realise(spec)
+                    self.apply(spec)
             case specs.Network() | specs.MachineGroup():
-                self.realise(spec)
+                self.apply(spec)
             case _:
                 pass
 
@@ -116,7 +116,7 @@ class Hardware:
             case _:
                 return True
 
-    def unmake(self, spec: AnySpec) -> None:
+    def delete(self, spec: AnySpec) -> None:
         """Delete a resource and its content from the host. A missing resource is not an error."""
         match spec:
             case specs.Network():
@@ -126,7 +126,7 @@ class Hardware:
             case specs.Volume():
                 volumes.remove(volume_file(self.root, spec.network, spec.name))
             case specs.MachineGroup():
-                self._let_go(spec.network, {slot.machine for slot in spec.slots})
+                self._remove_machines(spec.network, {slot.machine for slot in spec.slots})
             case specs.Secret():
                 with self.lock:
                     self.state.written.pop(f"{spec.network}/{spec.name}", None)
@@ -160,13 +160,15 @@ class Hardware:
 
     # -- machines ------------------------------------------------------------------------------------------------
 
-    def _keep(self, group: MachineGroup) -> None:
+    def _reconcile_group(self, group: MachineGroup) -> None:
         with self.lock:
             current_keepers = {key: keeper for key, keeper in self.keepers.items() if key[0] == group.network}
         desired_slots = {slot.machine: slot for slot in group.slots}
         moved = {m for (_, m), k in current_keepers.items() if m in desired_slots and k.place.slot != desired_slots[m]}
         owned = {machine for other in self.groups(group.network) for machine in (s.machine for s in other.slots)}
-        self._let_go(group.network, moved | {machine for _, machine in current_keepers if machine not in owned})
+        self._remove_machines(
+            group.network, moved | {machine for _, machine in current_keepers if machine not in owned}
+        )
         for slot in group.slots:
             if (group.network, slot.machine) not in self.keepers:
                 self._start_keeper(group.network, slot)
@@ -189,15 +191,17 @@ class Hardware:
         last = self.state.incarnations.get(label)
 
         keeper = Keeper(
-            place=Place(self.addresses(name), slot, Disk(network_folder(self.root, name) / "machines" / slot.machine)),
+            place=MachineLocation(
+                self.addresses(name), slot, Disk(network_folder(self.root, name) / "machines" / slot.machine)
+            ),
             volume=volume_file(self.root, name, slot.volume) if slot.volume else None,
             last=last,
             hooks=Hooks(
                 group=lambda: self.slot(name, slot.machine)[0],
                 booted=booted,
                 reported=reported,
-                plugged=lambda: self._cut_again(name, slot),
-                cut_off=lambda: any(cut.hits(name, slot) for cut in self.state.cuts),
+                plugged=lambda: self._reapply_cuts(name, slot),
+                cut_off=lambda: any(cut.affects(name, slot) for cut in self.state.cuts),
             ),
             rolling=self.slot(name, slot.machine)[0].rolling is True,
         )
@@ -206,10 +210,10 @@ class Hardware:
             self.keepers[name, slot.machine] = keeper
         keeper.start()
 
-    def _let_go(self, name: str, machines: set[str]) -> None:
+    def _remove_machines(self, name: str, machines: set[str]) -> None:
         with self.lock:
             leaving = [self.keepers.pop((name, m)) for m in sorted(machines) if (name, m) in self.keepers]
-        threads = [threading.Thread(target=self._end, args=(name, keeper)) for keeper in leaving]
+        threads = [threading.Thread(target=self._stop_machine, args=(name, keeper)) for keeper in leaving]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -219,17 +223,17 @@ class Hardware:
                 removed = self.state.incarnations.pop(f"{name}/{keeper.place.slot.machine}", None)
                 self.state.statuses.pop(removed.id if removed else "", None)
                 if netns.path(keeper.place.addresses.router_namespace).exists():
-                    network.unroute(keeper.place.addresses, keeper.place.slot)
+                    network.delete_slot_routes(keeper.place.addresses, keeper.place.slot)
             self._save()
 
-    def _end(self, name: str, keeper: Keeper) -> None:
+    def _stop_machine(self, name: str, keeper: Keeper) -> None:
         """Stop a machine permanently. A worker shuts down gracefully as long as a control plane node exists."""
         if keeper.rolling:
             keeper.order(Order.LEAVE)
             until = time.monotonic() + POWER_OFF_TIMEOUT
             while keeper.is_alive() and self._has_master(name) and time.monotonic() < until:
-                keeper.join(LEAVING_POLL)
-        keeper.end()
+                keeper.join(SHUTDOWN_POLL_SECONDS)
+        keeper.stop()
 
     def _has_master(self, name: str) -> bool:
         with self.lock:
@@ -244,24 +248,24 @@ class Hardware:
 
     def cut(self, cut: Cut) -> None:
         for cable in self.cables(cut.network, cut.target):
-            network.rewire(cable, make(cable, cut.kind))
-        for keeper in self._hit(cut):
-            keeper.weigh()
+            network.rewire(cable, cut_commands(cable, cut.kind))
+        for keeper in self._affected_keepers(cut):
+            keeper.update_cpu_priority()
 
     def heal(self, cut: Cut) -> None:
         for cable in self.cables(cut.network, cut.target):
-            network.rewire(cable, undo(cable))
-        for keeper in self._hit(cut):
+            network.rewire(cable, heal_commands(cable))
+        for keeper in self._affected_keepers(cut):
             keeper.heal()
 
-    def _hit(self, cut: Cut) -> list[Keeper]:
+    def _affected_keepers(self, cut: Cut) -> list[Keeper]:
         keepers = ((slot, self.keepers.get((cut.network, slot.machine))) for slot in self.slots(cut.network))
-        return [keeper for slot, keeper in keepers if keeper and cut.hits(cut.network, slot)]
+        return [keeper for slot, keeper in keepers if keeper and cut.affects(cut.network, slot)]
 
-    def _cut_again(self, name: str, slot: Slot) -> None:
+    def _reapply_cuts(self, name: str, slot: Slot) -> None:
         with self.lock:
             cuts = [cut for cut in self.state.cuts if cut.network == name]
         for cut in cuts:
             if cut.target == slot.machine or (slot.edge and cut.target == slot.zone):
                 for cable in self.cables(name, slot.machine):
-                    network.rewire(cable, make(cable, cut.kind))
+                    network.rewire(cable, cut_commands(cable, cut.kind))

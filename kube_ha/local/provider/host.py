@@ -28,7 +28,7 @@ class Host:
     """Required commands that are not installed."""
 
 
-def look(root: Path) -> Host:
+def inspect_host(root: Path) -> Host:
     existing_dir = next(folder for folder in (root, *root.parents) if folder.exists())
     memory = next(line for line in Path("/proc/meminfo").read_text().splitlines() if line.startswith("MemAvailable:"))
     routes = json.loads(run("ip", "-json", "-4", "route", "show")) if shutil.which("ip") else []
@@ -44,7 +44,7 @@ def look(root: Path) -> Host:
     )
 
 
-def lacks(
+def unmet_requirements(
     resource: Resource, planned: Sequence[Resource], existing: Sequence[Resource], host: Host
 ) -> Iterator[Failure]:
     """Yield each requirement of a resource that the host does not meet, counting the other planned resources."""

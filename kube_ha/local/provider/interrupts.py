@@ -5,12 +5,12 @@ import signal
 from queue import Empty, SimpleQueue
 from typing import Final
 
-ENDING: Final = (signal.SIGINT, signal.SIGTERM)
+STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 
-def end_at_once() -> None:
+def exit_on_signal() -> None:
     """Exit immediately on SIGINT or SIGTERM. Call this before slow imports, because a signal can arrive at any time."""
-    for number in ENDING:
+    for number in STOP_SIGNALS:
         signal.signal(number, lambda *_: os._exit(0))
 
 
@@ -23,14 +23,14 @@ class Interrupts:
     """
 
     def __init__(self) -> None:
-        self._told: SimpleQueue[int] = SimpleQueue()
-        for number in ENDING:
-            signal.signal(number, lambda signal_number, _: self._told.put(signal_number))
+        self._signals: SimpleQueue[int] = SimpleQueue()
+        for number in STOP_SIGNALS:
+            signal.signal(number, lambda signal_number, _: self._signals.put(signal_number))
 
     def wait(self, seconds: float) -> bool:
         """Wait up to `seconds` for a signal, and return whether a signal arrived."""
         try:
-            self._told.get(timeout=seconds)
+            self._signals.get(timeout=seconds)
         except Empty:
             return False
         return True

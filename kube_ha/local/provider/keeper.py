@@ -14,9 +14,9 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict
 
-from kube_ha.local.provider import cgroups, machines, netns, network, processors, roots, volumes
+from kube_ha.local.provider import cgroups, disks, machines, netns, network, processors, volumes
 from kube_ha.local.provider.commands import CommandError
-from kube_ha.local.provider.machines import BootError, Incarnation, Place
+from kube_ha.local.provider.machines import BootError, Incarnation, MachineLocation
 from kube_ha.local.provider.processes import POWER_OFF_SIGNAL
 from kube_ha.local.provider.specs import MachineGroup
 
@@ -27,7 +27,7 @@ QUICK_DEATH = 10.0
 """A machine that stops within this many seconds counts as a failed boot."""
 MAX_BACK_OFF = 30.0
 """Maximum seconds between boot attempts."""
-BOOT_YIELDS = 60.0
+BOOT_IDLE_SECONDS = 60.0
 """Seconds for which a booting machine that is not ready has idle CPU priority.
 
 Without a limit, the machine would never become ready on a busy host. A control plane node needs 10 to 30 seconds. With
@@ -35,7 +35,7 @@ a lower limit, a slow node gets normal priority just as its API server starts, w
 host the machine gets normal priority immediately, because a running but starved node delays a third of all clients
 (docs/timeouts.md).
 """
-HEAL_YIELDS = 2.0
+HEAL_IDLE_SECONDS = 2.0
 """Seconds for which a machine keeps idle CPU priority after a network cut ends. Reopening its watches and catching up
 its etcd member take 2 s of CPU time, which would delay clients (docs/timeouts.md).
 """
@@ -82,21 +82,27 @@ def back_off(quick_deaths: int) -> float:
     return 0.0 if quick_deaths <= 1 else min(MAX_BACK_OFF, 2.0 ** (quick_deaths - 2))
 
 
-def yields(*, cut_off: bool, healed: float, ready: bool, age: float, crowded: bool) -> bool:
+def needs_idle_priority(*, cut_off: bool, seconds_since_heal: float, ready: bool, age: float, crowded: bool) -> bool:
     """Return whether a machine should have idle CPU priority.
 
     Local machines share the host's CPUs, so these machines must not slow down those that serve clients: a booting
     machine, a disconnected machine (its API server reopens watches in a loop while etcd has no leader), and a machine
     that is catching up after a cut. `seconds_since_heal` and `age` are in seconds.
     """
-    return cut_off or healed < HEAL_YIELDS or (not ready and age < BOOT_YIELDS and not crowded)
+    return cut_off or seconds_since_heal < HEAL_IDLE_SECONDS or (not ready and age < BOOT_IDLE_SECONDS and not crowded)
 
 
 class Keeper(threading.Thread):
     """Thread that keeps a machine running in one slot."""
 
     def __init__(
-        self, place: Place, volume: Path | None, last: Incarnation | None, hooks: Hooks, *, rolling: bool = False
+        self,
+        place: MachineLocation,
+        volume: Path | None,
+        last: Incarnation | None,
+        hooks: Hooks,
+        *,
+        rolling: bool = False,
     ) -> None:
         super().__init__(name=f"keeper {place.label}", daemon=True)
         self.place = place
@@ -108,11 +114,11 @@ class Keeper(threading.Thread):
         self.phase, self.message = "waiting", ""
         self.started = False
         """Whether the current machine has started cloud-init."""
-        self._weighing = threading.Lock()
-        self._healed = -math.inf
+        self._priority_lock = threading.Lock()
+        self._healed_at = -math.inf
         self._hooks = hooks
         self._order = Order.NONE
-        self._ending = False
+        self._stopping = False
         self.quick_deaths = 0
         """Number of consecutive boots that failed or ended within `QUICK_DEATH` seconds."""
         self._wake = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
@@ -130,56 +136,58 @@ class Keeper(threading.Thread):
         if status != self.status and self.incarnation:
             self.status = status
             if status.ready:
-                self.weigh()
+                self.update_cpu_priority()
             self._hooks.reported(self.incarnation, status)
 
-    def weigh(self) -> None:
+    def update_cpu_priority(self) -> None:
         # The lock prevents an outdated priority from overwriting a newer one.
-        with self._weighing:
+        with self._priority_lock:
             age = time.time() - self.incarnation.booted if self.incarnation else 0.0
             ready = self.status is not None and self.status.ready
-            healed = time.monotonic() - self._healed
-            crowded = processors.crowded(len(cgroups.names()))
-            only_idle = yields(cut_off=self._hooks.cut_off(), healed=healed, ready=ready, age=age, crowded=crowded)
-            cgroups.yielding(self.place.label, only_idle=only_idle)
+            healed = time.monotonic() - self._healed_at
+            crowded = processors.is_overloaded(len(cgroups.names()))
+            only_idle = needs_idle_priority(
+                cut_off=self._hooks.cut_off(), seconds_since_heal=healed, ready=ready, age=age, crowded=crowded
+            )
+            cgroups.set_idle_priority(self.place.label, only_idle=only_idle)
 
     def heal(self) -> None:
         """Record that a network cut ended, and wake the thread to update the CPU priority."""
-        self._healed = time.monotonic()
+        self._healed_at = time.monotonic()
         os.eventfd_write(self._wake, 1)
 
-    def end(self) -> None:
+    def stop(self) -> None:
         """Stop the machine permanently and delete its files, except its volume."""
-        self._ending = True
+        self._stopping = True
         os.eventfd_write(self._wake, 1)
         self.join()
         self.place.disk.remove()
 
     def run(self) -> None:
         """Adopt or boot a machine, watch it and clean up after it, until `stop` is called."""
-        while not self._ending:
+        while not self._stopping:
             try:
                 incarnation = self._adopt() or self._boot()
                 self._watch(incarnation)
-                self._clear(incarnation)
+                self._clean_up(incarnation)
                 if self._order is Order.WIPE and self.volume:
                     volumes.wipe(self.volume)
-                self._ending = self._ending or self._order is Order.LEAVE
-                self._count_death(incarnation)
+                self._stopping = self._stopping or self._order is Order.LEAVE
+                self._record_exit(incarnation)
             except (BootError, CommandError, volumes.VolumeBusyError, OSError) as error:
                 self.quick_deaths += 1
                 self.message = str(error)
                 self._log(f"boot failed: {error}")
-            self._rest()
+            self._back_off()
         with contextlib.suppress(CommandError, volumes.VolumeBusyError):
-            self._clear(self.incarnation)
+            self._clean_up(self.incarnation)
 
     def _adopt(self) -> Incarnation | None:
         incarnation = self.running
         if incarnation and netns.path(self.place.addresses.machine_namespace(self.place.slot.machine)).exists():
             self.phase = "running"
             return incarnation
-        self._clear(self.incarnation)
+        self._clean_up(self.incarnation)
         return None
 
     def _boot(self) -> Incarnation:
@@ -197,13 +205,13 @@ class Keeper(threading.Thread):
 
     def _watch(self, incarnation: Incarnation) -> None:
         power_off_by: float | None = None
-        while not incarnation.container.wait(self._patience(incarnation, power_off_by), self._wake):
+        while not incarnation.container.wait(self._poll_timeout(incarnation, power_off_by), self._wake):
             with contextlib.suppress(BlockingIOError):
                 os.eventfd_read(self._wake)
             self.place.disk.limit_console()
-            self.weigh()
+            self.update_cpu_priority()
             overdue = power_off_by is not None and time.monotonic() > power_off_by
-            if overdue or self._ending or self._order in (Order.KILL, Order.WIPE):
+            if overdue or self._stopping or self._order in (Order.KILL, Order.WIPE):
                 # Disconnect first, as in a power failure. Otherwise the dying processes would still send packets.
                 network.unplug(self.place.addresses, self.place.slot.machine)
                 machines.kill(incarnation)
@@ -214,32 +222,32 @@ class Keeper(threading.Thread):
                 incarnation.init.send(POWER_OFF_SIGNAL)
             self.started = self.started or self._cloud_init_started(incarnation)
 
-    def _patience(self, incarnation: Incarnation, power_off_by: float | None) -> float:
+    def _poll_timeout(self, incarnation: Incarnation, power_off_by: float | None) -> float:
         if power_off_by is not None:
             return max(0.0, power_off_by - time.monotonic()) + 0.01
         if not self.started:
             return WATCH_STARTED
-        booting = incarnation.booted + BOOT_YIELDS - time.time()
-        healing = self._healed + HEAL_YIELDS - time.monotonic()
+        booting = incarnation.booted + BOOT_IDLE_SECONDS - time.time()
+        healing = self._healed_at + HEAL_IDLE_SECONDS - time.monotonic()
         return min((seconds + 0.01 for seconds in (booting, healing) if seconds > 0), default=WATCH_CONSOLE)
 
     def _cloud_init_started(self, incarnation: Incarnation) -> bool:
         # The machine has its own /run, which is visible only through one of the machine's processes.
         return Path(f"/proc/{incarnation.init.pid}/root/run/cloud-init").exists()
 
-    def _clear(self, incarnation: Incarnation | None) -> None:
+    def _clean_up(self, incarnation: Incarnation | None) -> None:
         if incarnation and (incarnation.container.alive() or incarnation.init.alive()):
             incarnation.container.send(signal.SIGKILL)
             machines.kill(incarnation)
         network.unplug(self.place.addresses, self.place.slot.machine)
-        machines.forget(self.place)
+        machines.remove_runtime_files(self.place)
         self.place.disk.discard()
         if self.volume:
             volumes.detach(self.volume)
         cgroups.remove(self.place.label)
 
-    def _count_death(self, incarnation: Incarnation) -> None:
-        was_requested = self._ending or self._order is not Order.NONE
+    def _record_exit(self, incarnation: Incarnation) -> None:
+        was_requested = self._stopping or self._order is not Order.NONE
         self._log(f"incarnation {incarnation.number} stopped {'on request' if was_requested else 'unexpectedly'}")
         quick = time.time() - incarnation.booted < QUICK_DEATH
         self.quick_deaths = self.quick_deaths + 1 if quick and not was_requested else 0
@@ -248,9 +256,9 @@ class Keeper(threading.Thread):
     def _log(self, event: str) -> None:
         print(f"{time.strftime('%F %T')} {self.place.label}: {event}", flush=True)
 
-    def _rest(self) -> None:
+    def _back_off(self) -> None:
         seconds = back_off(self.quick_deaths)
-        if seconds and not self._ending:
+        if seconds and not self._stopping:
             self.phase = "waiting"
             self.message += f"; {self.quick_deaths} failed boots in a row, next attempt in {seconds:.0f} s"
             select.select([self._wake], [], [], seconds)
@@ -265,6 +273,6 @@ def sweep(network_name: str, folder: Path) -> None:
         for name in remaining:
             cgroups.remove(name)
     network.sweep(network_name)
-    roots.sweep(folder / "machines")
+    disks.sweep(folder / "machines")
     volumes.sweep(folder)
-    roots.sweep(folder)
+    disks.sweep(folder)

@@ -8,21 +8,21 @@ import socket
 from collections.abc import Callable
 from typing import Final
 
-LOOK_SECONDS: Final = 1.0
-ANSWER_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 1.0
+CONNECT_TIMEOUT: Final = 1.0
 
 
-def follow(engine: str, told: Callable[[float], bool | None]) -> None:
+def wait_for_engine_exit(engine: str, wait_for_stop: Callable[[float], bool | None]) -> None:
     """Block until the engine (host:port) stops listening or `wait_for_stop(seconds)` returns true."""
-    while not told(LOOK_SECONDS) and listens(engine):
+    while not wait_for_stop(POLL_SECONDS) and is_listening(engine):
         pass
 
 
-def listens(engine: str) -> bool:
+def is_listening(engine: str) -> bool:
     """Return whether the engine accepts connections. An engine that is too busy to respond counts as listening."""
     host, _, port = engine.rpartition(":")
     try:
-        socket.create_connection((host, int(port)), timeout=ANSWER_SECONDS).close()
+        socket.create_connection((host, int(port)), timeout=CONNECT_TIMEOUT).close()
     except ConnectionRefusedError:
         return False
     except OSError:

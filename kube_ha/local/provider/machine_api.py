@@ -44,26 +44,26 @@ from typing import Protocol
 
 from kube_ha.local.provider import netns, network, specs, volumes
 from kube_ha.local.provider.addresses import Addresses
-from kube_ha.local.provider.bucket_access import Action, balancer_may
+from kube_ha.local.provider.bucket_access import Action, is_balancer_allowed
 from kube_ha.local.provider.keeper import Keeper, Order, Status
 from kube_ha.local.provider.network import METADATA_ADDRESS
 from kube_ha.local.provider.object_api import ObjectApi
 from kube_ha.local.provider.objects import Bucket, PreconditionError, RetainedError
 from kube_ha.local.provider.specs import BALANCER, MASTER, WORKER, Kind, MachineGroup, Slot
 from kube_ha.local.provider.state import State
-from kube_ha.local.provider.web import Answer, RefusalError, Request, Response, Route, Server
-from kube_ha.local.provider.wrapping import Wrapping
+from kube_ha.local.provider.web import AnyResponse, HttpError, Request, Response, Route, Server
+from kube_ha.local.provider.wrapping import KeyWrapper
 
 STATUSES: dict[type[Exception], int] = {PreconditionError: 412, RetainedError: 403, ValueError: 400}
 
 
-class Surroundings(Protocol):
+class CloudView(Protocol):
     """The machine API's view of the cloud."""
 
     state: State
     keepers: dict[tuple[str, str], Keeper]
     buckets: dict[str, Bucket]
-    wrapping: Wrapping
+    wrapping: KeyWrapper
 
     def write_secret(self, name: str, secret: str, value: str) -> None:
         """Overwrite the value of a secret in the network `name`."""
@@ -76,10 +76,10 @@ class Surroundings(Protocol):
 
 
 class MachineApi:
-    def __init__(self, surroundings: Surroundings, name: str) -> None:
-        self._cloud = surroundings
+    def __init__(self, cloud: CloudView, name: str) -> None:
+        self._cloud = cloud
         self._name = name
-        listener = netns.inside(surroundings.addresses(name).router_namespace, _listen)
+        listener = netns.run_inside(cloud.addresses(name).router_namespace, _listen)
         self._server = Server(listener, self._routes(), STATUSES)
         threading.Thread(target=self._server.serve_forever, name=f"machine API of {name}", daemon=True).start()
 
@@ -107,7 +107,7 @@ class MachineApi:
 
     # -- the caller ----------------------------------------------------------------------------------------------
 
-    def _there(self) -> Iterator[tuple[MachineGroup, Slot, Keeper]]:
+    def _booted_machines(self) -> Iterator[tuple[MachineGroup, Slot, Keeper]]:
         for group in self._cloud.groups(self._name):
             for slot in group.slots:
                 keeper = self._cloud.keepers.get((self._name, slot.machine))
@@ -115,12 +115,12 @@ class MachineApi:
                     yield group, slot, keeper
 
     def _caller(self, request: Request) -> tuple[MachineGroup, Slot, Keeper]:
-        for group, slot, keeper in self._there():
+        for group, slot, keeper in self._booted_machines():
             if str(slot.address) == request.client:
                 return group, slot, keeper
-        raise RefusalError(403, f"{request.client} is not a machine of network {self._name!r}")
+        raise HttpError(403, f"{request.client} is not a machine of network {self._name!r}")
 
-    def _instance(self, request: Request) -> Answer:
+    def _instance(self, request: Request) -> AnyResponse:
         group, slot, keeper = self._caller(request)
         assert keeper.incarnation
         return Response(
@@ -135,61 +135,61 @@ class MachineApi:
             }
         )
 
-    def _report(self, request: Request) -> Answer:
+    def _report(self, request: Request) -> AnyResponse:
         _, _, keeper = self._caller(request)
         keeper.report(Status.model_validate(request.json()))
         return Response()
 
-    def _replace(self, request: Request) -> Answer:
+    def _replace(self, request: Request) -> AnyResponse:
         _, slot, keeper = self._caller(request)
-        reason = _text(request.json(), "reason")
+        reason = _string_field(request.json(), "reason")
         print(f"{slot.machine} requested its own replacement: {reason}", flush=True)
         keeper.order(Order.REPLACE)
         return Response(status=202)
 
-    def _attach(self, request: Request) -> Answer:
+    def _attach(self, request: Request) -> AnyResponse:
         _, slot, keeper = self._caller(request)
         incarnation = keeper.running
         if keeper.volume is None or incarnation is None:
-            raise RefusalError(404, f"{slot.machine} has no volume")
+            raise HttpError(404, f"{slot.machine} has no volume")
         return Response({"device": volumes.attach(keeper.volume, incarnation)})
 
     # -- routes --------------------------------------------------------------------------------------------------
 
-    def _list_routes(self, request: Request) -> Answer:
-        self._master(request)
+    def _list_routes(self, request: Request) -> AnyResponse:
+        self._require_master(request)
         routes = network.routes(self._cloud.addresses(self._name))
         return Response([{"cidr": str(cidr), "via": str(via)} for cidr, via in sorted(routes.items())])
 
-    def _route(self, request: Request) -> Answer:
+    def _route(self, request: Request) -> AnyResponse:
         body = request.json()
-        slot, cidr = self._master(request), self._pods(body)
+        slot, cidr = self._require_master(request), self._pod_cidr(body)
         if "via" in body:
-            slot = self._slot_at(IPv4Address(_text(body, "via")))
+            slot = self._slot_at(IPv4Address(_string_field(body, "via")))
         network.route(self._cloud.addresses(self._name), cidr, slot)
         return Response()
 
-    def _blackhole(self, request: Request) -> Answer:
-        self._master(request)
-        network.blackhole(self._cloud.addresses(self._name), self._pods(request.json()))
+    def _blackhole(self, request: Request) -> AnyResponse:
+        self._require_master(request)
+        network.blackhole(self._cloud.addresses(self._name), self._pod_cidr(request.json()))
         return Response()
 
-    def _pods(self, body: object) -> IPv4Network:
-        cidr, network_cidr = IPv4Network(_text(body, "cidr")), self._cloud.addresses(self._name).cidr
+    def _pod_cidr(self, body: object) -> IPv4Network:
+        cidr, network_cidr = IPv4Network(_string_field(body, "cidr")), self._cloud.addresses(self._name).cidr
         if cidr.overlaps(network_cidr):
-            raise RefusalError(400, f"{cidr} overlaps the network's range {network_cidr}")
+            raise HttpError(400, f"{cidr} overlaps the network's range {network_cidr}")
         return cidr
 
-    def _unroute(self, request: Request) -> Answer:
-        self._master(request)
-        cidr, via = (_text(dict(request.query), name) for name in ("cidr", "via"))
-        network.end_route(self._cloud.addresses(self._name), IPv4Network(cidr), IPv4Address(via))
+    def _unroute(self, request: Request) -> AnyResponse:
+        self._require_master(request)
+        cidr, via = (_string_field(dict(request.query), name) for name in ("cidr", "via"))
+        network.delete_route(self._cloud.addresses(self._name), IPv4Network(cidr), IPv4Address(via))
         return Response()
 
-    def _master(self, request: Request) -> Slot:
+    def _require_master(self, request: Request) -> Slot:
         group, slot, _ = self._caller(request)
         if group.role != MASTER:
-            raise RefusalError(403, f"this request is not allowed for the role {group.role!r}")
+            raise HttpError(403, f"this request is not allowed for the role {group.role!r}")
         return slot
 
     def _slot_at(self, address: IPv4Address) -> Slot:
@@ -197,10 +197,10 @@ class MachineApi:
             for slot in group.slots:
                 if slot.address == address:
                     return slot
-        raise RefusalError(404, f"network {self._name!r} has no machine at {address}")
+        raise HttpError(404, f"network {self._name!r} has no machine at {address}")
 
-    def _machines(self, request: Request) -> Answer:
-        self._master(request)
+    def _machines(self, request: Request) -> AnyResponse:
+        self._require_master(request)
         # Use the saved state, because some keepers are missing while a new supervisor starts.
         instance_ids = {
             label.partition("/"): instance.id for label, instance in list(self._cloud.state.incarnations.items())
@@ -213,57 +213,57 @@ class MachineApi:
             ]
         )
 
-    def _replace_worker(self, request: Request, instance: str) -> Answer:
-        caller = self._master(request)
-        for group, slot, keeper in self._there():
+    def _replace_worker(self, request: Request, instance: str) -> AnyResponse:
+        caller = self._require_master(request)
+        for group, slot, keeper in self._booted_machines():
             if group.role == WORKER and keeper.incarnation and keeper.incarnation.id == instance:
                 print(f"{caller.machine} requested the replacement of {slot.machine}", flush=True)
                 keeper.order(Order.REPLACE)
                 return Response(status=202)
-        raise RefusalError(404, f"worker {instance!r} not found in network {self._name!r}")
+        raise HttpError(404, f"worker {instance!r} not found in network {self._name!r}")
 
     # -- stores --------------------------------------------------------------------------------------------------
 
-    def _secret(self, request: Request, name: str) -> Answer:
+    def _secret(self, request: Request, name: str) -> AnyResponse:
         group, _, _ = self._caller(request)
-        secret = self._secret_called(name)
+        secret = self._find_secret(name)
         if group.role not in secret.readers:
-            raise RefusalError(403, f"the role {group.role!r} is not allowed to read secret {name!r}")
+            raise HttpError(403, f"the role {group.role!r} is not allowed to read secret {name!r}")
         value = self._cloud.state.written.get(f"{self._name}/{name}", secret.value)
         if not value:
-            raise RefusalError(404, f"secret {name!r} has no value yet")
+            raise HttpError(404, f"secret {name!r} has no value yet")
         return Response(value.encode())
 
-    def _write_secret(self, request: Request, name: str) -> Answer:
+    def _write_secret(self, request: Request, name: str) -> AnyResponse:
         group, _, _ = self._caller(request)
-        if group.role not in (self._secret_called(name).writers or ()):
-            raise RefusalError(403, f"the role {group.role!r} is not allowed to write secret {name!r}")
+        if group.role not in (self._find_secret(name).writers or ()):
+            raise HttpError(403, f"the role {group.role!r} is not allowed to write secret {name!r}")
         self._cloud.write_secret(self._name, name, request.body.read(request.length).decode())
         return Response()
 
-    def _secret_called(self, name: str) -> specs.Secret:
+    def _find_secret(self, name: str) -> specs.Secret:
         for resource in self._cloud.state.of_kind(Kind.SECRET):
             spec = resource.spec
             if isinstance(spec, specs.Secret) and (spec.network, spec.name) == (self._name, name):
                 return spec
-        raise RefusalError(404, f"secret {name!r} not found")
+        raise HttpError(404, f"secret {name!r} not found")
 
-    def _wrap(self, request: Request) -> Answer:
-        self._no_worker(request)
+    def _wrap(self, request: Request) -> AnyResponse:
+        self._reject_worker(request)
         return Response(self._cloud.wrapping.wrap(request.body.read(request.length)))
 
-    def _no_worker(self, request: Request) -> None:
+    def _reject_worker(self, request: Request) -> None:
         group, slot, _ = self._caller(request)
         if group.role == WORKER:
-            raise RefusalError(403, f"{slot.machine} is a worker. Only control plane machines may make this request")
+            raise HttpError(403, f"{slot.machine} is a worker. Only control plane machines may make this request")
 
     def _permit(self, request: Request, action: Action, key: str) -> None:
         group, slot, _ = self._caller(request)
-        if group.role == BALANCER and not balancer_may(slot.machine, action, key):
-            raise RefusalError(403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r}")
+        if group.role == BALANCER and not is_balancer_allowed(slot.machine, action, key):
+            raise HttpError(403, f"{slot.machine} is a load balancer and is not allowed to {action} {key!r}")
 
     def _bucket(self, request: Request, name: str) -> Bucket:
-        self._no_worker(request)
+        self._reject_worker(request)
         for resource in self._cloud.state.of_kind(Kind.BUCKET):
             if (
                 resource.network == self._name
@@ -271,14 +271,14 @@ class MachineApi:
                 and resource.spec.name == name
             ):
                 return self._cloud.buckets[name]
-        raise RefusalError(404, f"bucket {name!r} not found")
+        raise HttpError(404, f"bucket {name!r} not found")
 
 
 def _listen() -> socket.socket:
     return socket.create_server((METADATA_ADDRESS, 80), backlog=128, reuse_port=False)
 
 
-def _text(body: object, name: str) -> str:
+def _string_field(body: object, name: str) -> str:
     if isinstance(body, dict) and isinstance(body.get(name), str):
         return str(body[name])
-    raise RefusalError(400, f'the request body has no "{name}": expected {{"{name}": "…"}}')
+    raise HttpError(400, f'the request body has no "{name}": expected {{"{name}": "…"}}')

@@ -15,17 +15,17 @@ from pydantic import BaseModel, ConfigDict
 
 from kube_ha.local.provider import cgroups, host_kernel
 from kube_ha.local.provider.addresses import Addresses
+from kube_ha.local.provider.disks import Disk, seed_files, unmount
 from kube_ha.local.provider.netns import path as namespace_path
 from kube_ha.local.provider.processes import POWER_OFF_SIGNAL, Process, arguments, children, process
-from kube_ha.local.provider.processors import extended
-from kube_ha.local.provider.roots import Disk, seed, unmount
+from kube_ha.local.provider.processors import scale_timeout
 from kube_ha.local.provider.specs import MachineGroup, Slot
 from kube_ha.node.kubernetes import local_storage
 
 NSPAWN_RUN = Path("/run/systemd/nspawn")
 INIT_TIMEOUT = 20.0
 """Seconds to wait for nspawn to start the machine's init. This takes 0.1 s on an idle host."""
-INIT_YIELDS = 4.0
+INIT_IDLE_SECONDS = 4.0
 """Seconds after which a machine whose init has not started gets normal CPU priority. With idle priority, init would
 never start on a busy host.
 """
@@ -53,7 +53,7 @@ class Incarnation(BaseModel):
 
 
 @dataclass(frozen=True)
-class Place:
+class MachineLocation:
     addresses: Addresses
     slot: Slot
     disk: Disk
@@ -64,7 +64,7 @@ class Place:
         return f"kha-{self.addresses.name}.{self.slot.machine}"
 
 
-def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
+def boot(place: MachineLocation, group: MachineGroup, number: int) -> Incarnation:
     """Boot a new machine. Its network namespace must already be connected.
 
     Raises:
@@ -75,14 +75,14 @@ def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
     host_kernel.prepare()
     instance_id = f"i-{secrets.token_hex(6)}"
     slot, gateway = place.slot, place.addresses.segment(place.slot).gateway
-    place.disk.prepare(Path(group.image), seed(slot, instance_id, str(gateway), group.user_data))
+    place.disk.prepare(Path(group.image), seed_files(slot, instance_id, str(gateway), group.user_data))
     place.disk.volumes.mkdir(exist_ok=True)
-    procs_files = [str(file) for file in cgroups.make(place.label, group.memory_mb)]
+    procs_files = [str(file) for file in cgroups.create(place.label, group.memory_mb)]
     with place.disk.console.open("ab") as console:
         console.write(f"--- {slot.machine}, incarnation {number}, {instance_id} ---\n".encode())
         console.flush()
         started = subprocess.Popen(
-            ["sh", "-c", cgroups.JOIN, "sh", *procs_files, "--", *_nspawn(place)],
+            ["sh", "-c", cgroups.JOIN, "sh", *procs_files, "--", *_nspawn_command(place)],
             stdin=subprocess.DEVNULL,
             stdout=console,
             stderr=subprocess.STDOUT,
@@ -95,11 +95,11 @@ def boot(place: Place, group: MachineGroup, number: int) -> Incarnation:
         template=group.template,
         booted=time.time(),
         container=container,
-        init=_init(place, container),
+        init=_wait_for_init(place, container),
     )
 
 
-def _nspawn(place: Place) -> Iterator[str]:
+def _nspawn_command(place: MachineLocation) -> Iterator[str]:
     machine = place.slot.machine
     yield from ("systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit", "--settings=no")
     yield from (f"--directory={place.disk.root}", f"--machine={place.label}", f"--hostname={machine}")
@@ -114,11 +114,11 @@ def _nspawn(place: Place) -> Iterator[str]:
     yield from ("systemd.journald.forward_to_console=1", "systemd.journald.max_level_console=info")
 
 
-def _init(place: Place, container: Process) -> Process:
+def _wait_for_init(place: MachineLocation, container: Process) -> Process:
     start_time = time.monotonic()
-    while container.alive() and time.monotonic() < start_time + extended(INIT_TIMEOUT):
-        if time.monotonic() > start_time + INIT_YIELDS:
-            cgroups.yielding(place.label, only_idle=False)
+    while container.alive() and time.monotonic() < start_time + scale_timeout(INIT_TIMEOUT):
+        if time.monotonic() > start_time + INIT_IDLE_SECONDS:
+            cgroups.set_idle_priority(place.label, only_idle=False)
         for pid in children(container.pid):
             # The first child sets up the machine and is still named systemd-nspawn. PID 1 has a different name.
             argv = arguments(pid)
@@ -154,7 +154,7 @@ def kill(incarnation: Incarnation) -> None:
         incarnation.container.wait(10)
 
 
-def forget(place: Place) -> None:
+def remove_runtime_files(place: MachineLocation) -> None:
     """Remove the files that nspawn leaves in /run after a kill. The machine's root must still be mounted."""
     with contextlib.suppress(FileNotFoundError):
         (NSPAWN_RUN / "propagate" / place.label).rmdir()

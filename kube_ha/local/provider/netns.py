@@ -40,7 +40,7 @@ def remove(name: str) -> None:
         run("ip", "netns", "delete", name)
 
 
-def inside(name: str, call: Callable[[], T]) -> T:
+def run_inside(name: str, call: Callable[[], T]) -> T:
     """Run `call` in a namespace and return the result. Sockets that `call` opens stay in the namespace."""
     result: list[T] = []
     failure: list[BaseException] = []

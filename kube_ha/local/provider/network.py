@@ -11,7 +11,7 @@ import json
 from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network
 
-from kube_ha.local.provider import netns, outside
+from kube_ha.local.provider import egress, netns
 from kube_ha.local.provider.addresses import Addresses, Segment, host_interface, port, prefix, router
 from kube_ha.local.provider.commands import CommandError, ip, run
 from kube_ha.local.provider.cuts import UPLINK, Cable
@@ -24,12 +24,12 @@ METADATA_ADDRESS = "169.254.169.254"
 def ensure(addresses: Addresses) -> None:
     """Create the missing parts of a network, without affecting machines or their traffic."""
     if not netns.path(addresses.router_namespace).exists():
-        _make_router(addresses)
+        _create_router(addresses)
     for segment in addresses.segments:
         if not netns.path(segment.namespace).exists():
-            _make_segment(addresses, segment)
+            _create_segment(addresses, segment)
     try:
-        outside.open_for(addresses)
+        egress.enable(addresses)
     except (CommandError, OSError) as error:
         # A cluster can run without internet access, using its preloaded images.
         print(f"network {addresses.name} has no internet access: {error}", flush=True)
@@ -41,7 +41,7 @@ def remove(addresses: Addresses) -> None:
 
 def sweep(network: str) -> None:
     """Remove all namespaces with the network's prefix, and the host's link to the network."""
-    outside.close_for(router(network))
+    egress.disable(router(network))
     for name in netns.names(prefix(network)):
         netns.remove(name)
     # A connection closed after its peer disappeared keeps the namespace, and so the link, alive for minutes.
@@ -49,10 +49,10 @@ def sweep(network: str) -> None:
         run("ip", "link", "delete", host_interface(network))
 
 
-def _make_router(addresses: Addresses) -> None:
+def _create_router(addresses: Addresses) -> None:
     namespace = addresses.router_namespace
     # A leftover slirp4netns process of an earlier router would be mistaken for this router's process.
-    outside.close_for(namespace)
+    egress.disable(namespace)
     netns.add(namespace)
     run("ip", "netns", "exec", namespace, "sysctl", "-qw", "net.ipv4.ip_forward=1")
     ip(namespace, [f"address add {METADATA_ADDRESS}/32 dev lo"])
@@ -71,7 +71,7 @@ def _make_router(addresses: Addresses) -> None:
     ip(None, [f"route add {addresses.cidr} via {addresses.router_link} dev {link} src {addresses.host_link}"])
 
 
-def _make_segment(addresses: Addresses, segment: Segment) -> None:
+def _create_segment(addresses: Addresses, segment: Segment) -> None:
     netns.add(segment.namespace)
     ip(
         segment.namespace,
@@ -164,12 +164,12 @@ def routes(addresses: Addresses) -> dict[IPv4Network, IPv4Address]:
     }
 
 
-def end_route(addresses: Addresses, cidr: IPv4Network, via: IPv4Address) -> None:
+def delete_route(addresses: Addresses, cidr: IPv4Network, via: IPv4Address) -> None:
     """Delete the route to `cidr` if its gateway is `via`. A missing route is not an error."""
     if routes(addresses).get(cidr) == via:
         with contextlib.suppress(CommandError):
             ip(addresses.router_namespace, [f"route delete {cidr} via {via}"])
 
 
-def unroute(addresses: Addresses, slot: Slot) -> None:
+def delete_slot_routes(addresses: Addresses, slot: Slot) -> None:
     ip(addresses.router_namespace, [f"route flush via {slot.address}"])

@@ -5,7 +5,7 @@ from datetime import datetime
 
 from kube_ha.local.provider.bucket_access import Action
 from kube_ha.local.provider.objects import Bucket, Condition
-from kube_ha.local.provider.web import Answer, Download, RefusalError, Request, Response, Route
+from kube_ha.local.provider.web import AnyResponse, Download, HttpError, Request, Response, Route
 
 FindBucket = Callable[..., Bucket]
 """Function that takes the request and the path parameters before `/objects`. It raises if the caller has no such
@@ -30,37 +30,37 @@ class ObjectApi:
             Route("DELETE", object_path, self._delete),
         ]
 
-    def _list(self, request: Request, *where: str) -> Answer:
+    def _list(self, request: Request, *path_params: str) -> AnyResponse:
         prefix = request.query.get("prefix", "")
         self._permit(request, "list", prefix)
-        entries = self._find(request, *where).list(prefix)
+        entries = self._find(request, *path_params).list(prefix)
         return Response([entry.model_dump(include={"key", "size", "etag", "modified"}) for entry in entries])
 
-    def _get(self, request: Request, *where: str) -> Answer:
-        *bucket, key = where
+    def _get(self, request: Request, *path_params: str) -> AnyResponse:
+        *bucket, key = path_params
         self._permit(request, "read", key)
         try:
             entry, content = self._find(request, *bucket).open(key)
         except KeyError as error:
-            raise RefusalError(404, f"object {key!r} not found in bucket {bucket[-1]!r}") from error
+            raise HttpError(404, f"object {key!r} not found in bucket {bucket[-1]!r}") from error
         return Download(content, entry.size, {"ETag": f'"{entry.etag}"'})
 
-    def _put(self, request: Request, *where: str) -> Answer:
-        *bucket, key = where
+    def _put(self, request: Request, *path_params: str) -> AnyResponse:
+        *bucket, key = path_params
         self._permit(request, "write", key)
         until = request.headers.get("x-retain-until")
         retain = datetime.fromisoformat(until.replace("Z", "+00:00")).timestamp() if until else 0.0
-        entry = self._find(request, *bucket).put(key, request.chunks(), condition(request.headers), retain)
+        entry = self._find(request, *bucket).put(key, request.chunks(), parse_condition(request.headers), retain)
         return Response({"etag": entry.etag}, headers={"ETag": f'"{entry.etag}"'})
 
-    def _delete(self, request: Request, *where: str) -> Answer:
-        *bucket, key = where
+    def _delete(self, request: Request, *path_params: str) -> AnyResponse:
+        *bucket, key = path_params
         self._permit(request, "delete", key)
         self._find(request, *bucket).delete(key)
         return Response()
 
 
-def condition(headers: Mapping[str, str]) -> Condition:
+def parse_condition(headers: Mapping[str, str]) -> Condition:
     """Parse the `If-None-Match` and `If-Match` headers.
 
     Raises:
@@ -68,5 +68,5 @@ def condition(headers: Mapping[str, str]) -> Condition:
     """
     absent, etag = headers.get("if-none-match"), headers.get("if-match")
     if absent not in (None, "*"):
-        raise RefusalError(400, f"unsupported If-None-Match: {absent}: expected *")
+        raise HttpError(400, f"unsupported If-None-Match: {absent}: expected *")
     return Condition(absent=absent == "*", etag=etag.strip('"') if etag else None)

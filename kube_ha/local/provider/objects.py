@@ -74,7 +74,7 @@ class Bucket:
             (folder / name).mkdir(parents=True, exist_ok=True)
         loaded = [Entry.model_validate_json(file.read_text()) for file in (folder / "entries").iterdir()]
         self._entries = {entry.key: entry for entry in loaded}
-        self._remove_unnamed()
+        self._remove_unreferenced()
 
     def list(self, prefix: str = "") -> list[Entry]:
         with self._lock:
@@ -153,7 +153,7 @@ class Bucket:
             if entry is None:
                 return
             if not force:
-                _refuse_retained(entry)
+                _check_retention(entry)
             # A file that was deleted by hand must not block the deletion of the object.
             self._entry_file(key).unlink(missing_ok=True)
             del self._entries[key]
@@ -164,7 +164,7 @@ class Bucket:
             old = self._entries.get(entry.key)
             condition.check(old)
             if old is not None:
-                _refuse_retained(old)
+                _check_retention(old)
             write_atomically(self._entry_file(entry.key), entry.model_dump_json(), scratch=self._folder / "contents")
             self._entries[entry.key] = entry
             if old is not None:
@@ -174,14 +174,14 @@ class Bucket:
         # The prefix is needed because `.` and `..` are valid keys but not valid file names.
         return self._folder / "entries" / f"={quote(key, safe='')}"
 
-    def _remove_unnamed(self) -> None:
+    def _remove_unreferenced(self) -> None:
         referenced = {entry.content for entry in self._entries.values()}
         for file in (self._folder / "contents").iterdir():
             if file.name not in referenced:
                 file.unlink()
 
 
-def _refuse_retained(entry: Entry) -> None:
+def _check_retention(entry: Entry) -> None:
     if entry.retain_until > time.time():
         until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(entry.retain_until))
         raise RetainedError(f"{entry.key} is locked until {until}")

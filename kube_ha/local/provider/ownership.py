@@ -13,15 +13,15 @@ from kube_ha.local.provider.state import Resource
 from kube_ha.toolchain import environment
 
 
-class StrangerError(Exception):
+class OwnershipError(Exception):
     """The stack belongs to another clone or backend."""
 
 
-def own(environ: Mapping[str, str] = os.environ) -> str:
+def current_backend(environ: Mapping[str, str] = os.environ) -> str:
     return environment.variables(environ).get("PULUMI_BACKEND_URL") or environ.get("PULUMI_BACKEND_URL", "")
 
 
-def refuse(root: Path, stack: str, own: str, *, known: bool = True) -> None:
+def check_ownership(root: Path, stack: str, own_backend: str, *, known: bool = True) -> None:
     """Check that no resource of a stack belongs to another owner.
 
     Args:
@@ -37,38 +37,38 @@ def refuse(root: Path, stack: str, own: str, *, known: bool = True) -> None:
     resources = [
         resource for resource in state.load(root / "state.json").resources.values() if resource.owner.stack == stack
     ]
-    owners = others(resources, own)
+    owners = other_owners(resources, own_backend)
     if owners:
         owner_names = " and ".join(owners)
-        raise StrangerError(
+        raise OwnershipError(
             f"stack {stack} on this host belongs to {owner_names} and was not changed. To delete it, run `kube-ha"
             f" down --stack {stack}` there"
         )
     if not known and not all(resource.backend for resource in resources):
-        raise StrangerError(
+        raise OwnershipError(
             f"stack {stack} on this host is not in this clone's state, so another clone created it. To delete"
             f" it, run `kube-ha down --stack {stack}` in that clone. If that clone no longer exists, run"
             f" `.venv/bin/python -m kube_ha.local.provider purge --stack {stack}`"
         )
 
 
-def others(resources: Iterable[Resource], own: str) -> list[str]:
-    backends = {resource.backend for resource in resources if resource.backend and resource.backend != own}
-    return sorted(place(backend) for backend in backends if is_there(backend))
+def other_owners(resources: Iterable[Resource], own_backend: str) -> list[str]:
+    backends = {resource.backend for resource in resources if resource.backend and resource.backend != own_backend}
+    return sorted(describe_owner(backend) for backend in backends if backend_exists(backend))
 
 
-def is_there(backend: str) -> bool:
+def backend_exists(backend: str) -> bool:
     """Return whether a backend still exists. A backend whose directory was deleted owns nothing."""
-    path = folder(backend)
+    path = backend_directory(backend)
     return path is None or path.exists()
 
 
-def place(backend: str) -> str:
+def describe_owner(backend: str) -> str:
     """Return a readable name for an owner: the clone's directory, the backend's directory or the backend's URL."""
-    path = folder(backend)
+    path = backend_directory(backend)
     return str(path.parent if path and path.name == ".state" else path or backend)
 
 
-def folder(backend: str) -> Path | None:
+def backend_directory(backend: str) -> Path | None:
     url = urlsplit(backend)
     return Path(unquote(url.path)) if url.scheme == "file" else None

@@ -8,9 +8,9 @@ from typing import Any
 from pydantic import ValidationError
 
 from kube_ha.local.provider import specs, state
-from kube_ha.local.provider.checks import Failure, fit
+from kube_ha.local.provider.checks import Failure, find_conflicts
 from kube_ha.local.provider.client import Client
-from kube_ha.local.provider.host import Host, lacks, look
+from kube_ha.local.provider.host import Host, inspect_host, unmet_requirements
 from kube_ha.local.provider.properties import has_unknown
 from kube_ha.local.provider.specs import Kind
 from kube_ha.local.provider.state import Owner, Resource
@@ -26,7 +26,7 @@ class Preflight:
     # Both values are cached from the start of the run, so a resource created later counts only once, as planned.
     @cached_property
     def _host(self) -> Host:
-        return look(self._root)
+        return inspect_host(self._root)
 
     @cached_property
     def _existing(self) -> list[Resource]:
@@ -34,9 +34,9 @@ class Preflight:
         records = state.load(self._root / "state.json").resources.values()
         return [resource for resource in records if not resource.is_orphan]
 
-    def is_unseen(self, identity: str) -> bool:
+    def is_unrecorded(self, resource_id: str) -> bool:
         """Return whether the resource existed at the start of the run without a confirmed record in Pulumi's state."""
-        return any(resource.id == identity and resource.unseen_by is not None for resource in self._existing)
+        return any(resource.id == resource_id and resource.unseen_by is not None for resource in self._existing)
 
     def failures(self, urn: str, kind: Kind, properties: dict[str, Any]) -> Iterator[Failure]:
         """Yield every validation failure of a resource. Unknown values are not validated."""
@@ -55,5 +55,5 @@ class Preflight:
         self._planned[urn] = resource
         others = {other.owner.urn: other for other in [*self._existing, *planned] if other.owner.urn != urn}
         if kind is not Kind.READINESS:
-            yield from fit(resource, list(others.values()))
-        yield from lacks(resource, planned, self._existing, self._host)
+            yield from find_conflicts(resource, list(others.values()))
+        yield from unmet_requirements(resource, planned, self._existing, self._host)

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import Self
 
 STAT = Path("/proc/stat")
-CROWD = 4
+MAX_MACHINES_PER_CORE = 4
 """Machines per core above which the host is overloaded. The ten idle machines of a critical stack use one full core."""
 TIMEOUT_FACTOR = "KUBE_HA_TIMEOUT_FACTOR"
 """Environment variable that multiplies the time limits for booting machines, for a slow or emulated host."""
 
 
-def extended(seconds: float) -> float:
+def scale_timeout(seconds: float) -> float:
     """Return a timeout multiplied by `KUBE_HA_TIMEOUT_FACTOR`. Raise `ValueError` if the factor is invalid."""
     text = os.environ.get(TIMEOUT_FACTOR, "").strip() or "1"
     if not re.fullmatch(r"[1-9][0-9]{0,2}(\.[0-9]+)?", text):
@@ -21,8 +21,8 @@ def extended(seconds: float) -> float:
     return seconds * float(text)
 
 
-def crowded(machines: int) -> bool:
-    return machines > CROWD * len(os.sched_getaffinity(0))
+def is_overloaded(machines: int) -> bool:
+    return machines > MAX_MACHINES_PER_CORE * len(os.sched_getaffinity(0))
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Ticks:
         user, nice, system, idle, iowait, irq, softirq, steal = map(int, stat.splitlines()[0].split()[1:9])
         return cls(user + nice + system + idle + iowait + irq + softirq + steal, idle + iowait)
 
-    def taken_since(self, before: "Ticks") -> float:
+    def usage_since(self, before: "Ticks") -> float:
         """Return the CPU usage since `before`, from 0 to 1. Steal time counts as used."""
         total = self.total - before.total
         return 1 - (self.idle - before.idle) / total if total else 0.0

@@ -6,19 +6,19 @@ from kube_ha.local.provider.view import MachineView
 
 CONSOLE_LINES = 20
 """Number of console lines that the error shows for each machine that is not ready."""
-FULL = 0.9
+HIGH_CPU_USAGE = 0.9
 """CPU usage at or above which the error names the host's load as a cause."""
 
 
-def lacking(view: MachineView, templates: Mapping[str, str]) -> str | None:
+def not_ready_reason(view: MachineView, templates: Mapping[str, str]) -> str | None:
     """Return why a machine is not ready with its desired template, or None if the machine is ready."""
     desired_template = templates.get(view.group)
     if desired_template and view.template != desired_template:
-        return f"has an outdated template; {say(view)}"
-    return None if view.ready else say(view)
+        return f"has an outdated template; {describe_status(view)}"
+    return None if view.ready else describe_status(view)
 
 
-def say(view: MachineView) -> str:
+def describe_status(view: MachineView) -> str:
     return f"{view.phase}: {view.message}" if view.message else view.phase
 
 
@@ -28,14 +28,14 @@ def summary(verb: str, total: int, missing: Mapping[str, str]) -> str:
     return "; ".join([head, *(f"{machine}: {reason}" for machine, reason in missing.items())])
 
 
-def failure(
-    verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], taken: float
+def timeout_message(
+    verb: str, seconds: float, missing: Mapping[str, str], consoles: Mapping[str, Sequence[str]], cpu_usage: float
 ) -> str:
     """Return the timeout error, with each machine's status and console lines, and the CPU usage if it was high."""
     parts = [f"{len(missing)} machines are not {verb} after {seconds:.0f} s"]
-    if taken >= FULL:
+    if cpu_usage >= HIGH_CPU_USAGE:
         parts.append(
-            f"this host's CPU usage was {taken:.0%} during the wait. Use more or faster CPUs, stop other"
+            f"this host's CPU usage was {cpu_usage:.0%} during the wait. Use more or faster CPUs, stop other"
             " programs, or choose a stack with fewer machines"
         )
     for machine, reason in missing.items():

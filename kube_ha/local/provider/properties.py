@@ -20,7 +20,7 @@ class Unknown:
 UNKNOWN: Final = Unknown()
 
 
-def python(value: struct_pb2.Value) -> Any:
+def to_python(value: struct_pb2.Value) -> Any:
     """Convert a protobuf value, removing secret and output wrappers. Whole numbers become int, and unknown values
     become UNKNOWN.
     """
@@ -29,7 +29,7 @@ def python(value: struct_pb2.Value) -> Any:
         case "struct_value":
             return _object(value.struct_value)
         case "list_value":
-            return [python(item) for item in value.list_value.values]
+            return [to_python(item) for item in value.list_value.values]
         case "string_value":
             return UNKNOWN if value.string_value == UNKNOWN_TEXT else value.string_value
         case "number_value":
@@ -44,13 +44,13 @@ def python(value: struct_pb2.Value) -> Any:
 def _object(struct: struct_pb2.Struct) -> Any:
     signature = struct.fields[SIGNATURE].string_value if SIGNATURE in struct.fields else ""
     if signature in (SECRET, OUTPUT):
-        return python(struct.fields["value"]) if "value" in struct.fields else UNKNOWN
-    return {name: python(item) for name, item in struct.fields.items()}
+        return to_python(struct.fields["value"]) if "value" in struct.fields else UNKNOWN
+    return {name: to_python(item) for name, item in struct.fields.items()}
 
 
-def mapping(struct: struct_pb2.Struct) -> dict[str, Any]:
+def to_dict(struct: struct_pb2.Struct) -> dict[str, Any]:
     """Return a resource's properties, without nulls and without the engine's internal properties."""
-    values = {name: python(value) for name, value in struct.fields.items() if not name.startswith("__")}
+    values = {name: to_python(value) for name, value in struct.fields.items() if not name.startswith("__")}
     return {name: value for name, value in values.items() if value is not None}
 
 
@@ -62,7 +62,7 @@ def has_unknown(value: Any) -> bool:
     return value is UNKNOWN
 
 
-def struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset()) -> struct_pb2.Struct:
+def to_struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset()) -> struct_pb2.Struct:
     """Convert properties to protobuf, and mark the properties named in `secrets` as secret."""
     marked = {
         name: {SIGNATURE: SECRET, "value": value} if name in secrets else value for name, value in properties.items()
@@ -70,11 +70,11 @@ def struct(properties: Mapping[str, Any], secrets: frozenset[str] = frozenset())
     return json_format.ParseDict(marked, struct_pb2.Struct())
 
 
-def add(
-    properties: struct_pb2.Struct, more: Mapping[str, Any], secrets: frozenset[str] = frozenset()
+def merge_properties(
+    properties: struct_pb2.Struct, extra: Mapping[str, Any], secrets: frozenset[str] = frozenset()
 ) -> struct_pb2.Struct:
     """Return a copy of `properties` merged with `extra`, keeping wrappers. Mark the names in `secrets` as secret."""
     merged = struct_pb2.Struct()
     merged.CopyFrom(properties)
-    merged.MergeFrom(struct(more, secrets))
+    merged.MergeFrom(to_struct(extra, secrets))
     return merged

@@ -16,17 +16,17 @@ from pydantic import ValidationError
 
 from kube_ha.local.provider import specs
 from kube_ha.local.provider.client import Client, CloudRefusalError, UnreachableError
-from kube_ha.local.provider.differences import changed, replacing, shrinks
+from kube_ha.local.provider.differences import changed_properties, replacement_properties, shrink_error
 from kube_ha.local.provider.interrupts import Interrupts
-from kube_ha.local.provider.lifetime import follow
+from kube_ha.local.provider.lifetime import wait_for_engine_exit
 from kube_ha.local.provider.outputs import outputs
 from kube_ha.local.provider.preflight import Preflight
 from kube_ha.local.provider.processes import process
-from kube_ha.local.provider.properties import UNKNOWN_TEXT, add, has_unknown, mapping, struct
+from kube_ha.local.provider.properties import UNKNOWN_TEXT, has_unknown, merge_properties, to_dict, to_struct
 from kube_ha.local.provider.specs import AnySpec, Kind, MachineGroup, Readiness
 from kube_ha.local.provider.state import Owner
-from kube_ha.local.provider.waiting import CancelledError, WaitError, Waiting
-from kube_ha.places import typed
+from kube_ha.local.provider.waiting import CancelledError, MachineWaiter, WaitError
+from kube_ha.places import adapt_commands
 
 VERSION = "0.1.0"
 THREADS = 64
@@ -40,8 +40,8 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         self._client = client
         self._preflight = Preflight(client)
         self._cancelled = threading.Event()
-        self._waiting = Waiting(engine_address, client, self._cancelled)
-        self._working = 0
+        self._waiting = MachineWaiter(engine_address, client, self._cancelled)
+        self._active_operations = 0
         self._lock = threading.Condition()
 
     # -- the plugin itself ---------------------------------------------------------------------------------------
@@ -76,44 +76,46 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
         """
         self._cancelled.set()
         with self._lock:
-            self._lock.wait_for(lambda: not self._working, timeout=4)
+            self._lock.wait_for(lambda: not self._active_operations, timeout=4)
 
     # -- resources -----------------------------------------------------------------------------------------------
 
     def Check(self, request: Any, context: Context) -> Any:
-        kind, news = _kind(request.urn), mapping(request.news)
+        kind, news = _kind(request.urn), to_dict(request.news)
         failures = list(self._preflight.failures(request.urn, kind, news))
-        too_small = shrinks(kind, mapping(request.olds), news)
+        too_small = shrink_error(kind, to_dict(request.olds), news)
         if too_small:
             failures.append(("sizeMb", too_small))
         return provider_pb2.CheckResponse(
-            inputs=_hidden(kind, request.news),
-            failures=[provider_pb2.CheckFailure(property=name, reason=typed(reason)) for name, reason in failures],
+            inputs=_mark_secrets(kind, request.news),
+            failures=[
+                provider_pb2.CheckFailure(property=name, reason=adapt_commands(reason)) for name, reason in failures
+            ],
         )
 
     def Diff(self, request: Any, context: Context) -> Any:
-        kind, old, new = _kind(request.urn), mapping(request.old_inputs), mapping(request.news)
-        self._settle(request.id)
+        kind, old, new = _kind(request.urn), to_dict(request.old_inputs), to_dict(request.news)
+        self._mark_recorded(request.id)
         ignored = set(request.ignoreChanges)
-        names = [name for name in changed(old, new) if name not in ignored]
+        names = [name for name in changed_properties(old, new) if name not in ignored]
         changes = provider_pb2.DiffResponse.DIFF_SOME if names else provider_pb2.DiffResponse.DIFF_NONE
         return provider_pb2.DiffResponse(
             changes=changes,
             diffs=names,
-            replaces=[name for name in replacing(kind, old, new) if name not in ignored],
+            replaces=[name for name in replacement_properties(kind, old, new) if name not in ignored],
             # A resource's name is its identity, so the old resource must be deleted first.
             deleteBeforeReplace=True,
         )
 
     def Create(self, request: Any, context: Context) -> Any:
-        kind, properties = _kind(request.urn), mapping(request.properties)
+        kind, properties = _kind(request.urn), to_dict(request.properties)
         if request.preview:
-            return provider_pb2.CreateResponse(properties=self._foreseen(kind, request.properties))
+            return provider_pb2.CreateResponse(properties=self._preview_properties(kind, request.properties))
         resource_id = f"{kind.lower()}-{secrets.token_hex(6)}"
-        with self._work(context):
+        with self._operation(context):
             spec = specs.parse(kind, properties)
             try:
-                computed = self._make(request.urn, resource_id, spec)
+                computed = self._apply(request.urn, resource_id, spec)
                 if kind is not Kind.READINESS:
                     self._client.confirm(resource_id)
             except BaseException:
@@ -121,83 +123,85 @@ class LocalProvider(provider_pb2_grpc.ResourceProviderServicer):
                     self._client.remove(resource_id)
                 raise
             return provider_pb2.CreateResponse(
-                id=resource_id, properties=_hidden(kind, add(request.properties, computed))
+                id=resource_id, properties=_mark_secrets(kind, merge_properties(request.properties, computed))
             )
         return None
 
     def Update(self, request: Any, context: Context) -> Any:
         kind = _kind(request.urn)
         if request.preview:
-            return provider_pb2.UpdateResponse(properties=self._foreseen(kind, request.news))
-        with self._work(context):
-            spec = specs.parse(kind, mapping(request.news))
-            computed = self._make(request.urn, request.id, spec, update=True)
-            return provider_pb2.UpdateResponse(properties=_hidden(kind, add(request.news, computed)))
+            return provider_pb2.UpdateResponse(properties=self._preview_properties(kind, request.news))
+        with self._operation(context):
+            spec = specs.parse(kind, to_dict(request.news))
+            computed = self._apply(request.urn, request.id, spec, update=True)
+            return provider_pb2.UpdateResponse(properties=_mark_secrets(kind, merge_properties(request.news, computed)))
         return None
 
     def Read(self, request: Any, context: Context) -> Any:
         kind = _kind(request.urn)
         if kind is Kind.READINESS:
             return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
-        with self._work(context):
-            self._settle(request.id)
-            live = self._client.read(request.id) if self._client.has_anything else None
+        with self._operation(context):
+            self._mark_recorded(request.id)
+            live = self._client.read(request.id) if self._client.has_state else None
             if live is None:
                 return provider_pb2.ReadResponse()
             spec = specs.parse(kind, {name: live[name] for name in live if name not in _outputs_only(kind)})
             secret_names = frozenset({"value"}) if kind is Kind.SECRET else frozenset()
             return provider_pb2.ReadResponse(
-                id=request.id, properties=struct(live, secret_names), inputs=struct(spec.wire(), secret_names)
+                id=request.id,
+                properties=to_struct(live, secret_names),
+                inputs=to_struct(spec.to_properties(), secret_names),
             )
         return None
 
     def Delete(self, request: Any, context: Context) -> Any:
-        with self._work(context):
-            if _kind(request.urn) is not Kind.READINESS and self._client.has_anything:
+        with self._operation(context):
+            if _kind(request.urn) is not Kind.READINESS and self._client.has_state:
                 self._client.remove(request.id)
         return empty_pb2.Empty()
 
-    def _settle(self, identity: str) -> None:
+    def _mark_recorded(self, resource_id: str) -> None:
         """Notify a running supervisor that the engine knows this resource. A preview must not start a supervisor."""
-        if self._preflight.is_unseen(identity) and self._client.socket.exists():
+        if self._preflight.is_unrecorded(resource_id) and self._client.socket.exists():
             with suppress(CloudRefusalError, UnreachableError):
-                self._client.settle(identity)
+                self._client.mark_recorded(resource_id)
 
     # -- creation ------------------------------------------------------------------------------------------------
 
-    def _make(self, urn: str, identity: str, spec: AnySpec, *, update: bool = False) -> dict[str, Any]:
+    def _apply(self, urn: str, resource_id: str, spec: AnySpec, *, update: bool = False) -> dict[str, Any]:
         kind = _kind(urn)
         if isinstance(spec, Readiness):
             self._waiting.until_ready(urn, spec)
             return {}
         backend = os.environ.get("PULUMI_BACKEND_URL", "")
-        body: dict[str, Any] = {"kind": kind, "owner": Owner.of(urn).model_dump(), "spec": spec.wire()}
+        body: dict[str, Any] = {"kind": kind, "owner": Owner.of(urn).model_dump(), "spec": spec.to_properties()}
         body["backend"] = backend
         if not update:
             body["creator"] = process(os.getpid()).model_dump()
             body["unseen_by"] = backend
-        self._client.put(identity, body)
+        self._client.put(resource_id, body)
         if isinstance(spec, MachineGroup):
             self._waiting.until_started(urn, spec)
         return outputs(spec, self._client.root)
 
-    def _foreseen(self, kind: Kind, news: struct_pb2.Struct) -> struct_pb2.Struct:
-        properties = mapping(news)
+    def _preview_properties(self, kind: Kind, news: struct_pb2.Struct) -> struct_pb2.Struct:
+        properties = to_dict(news)
         if has_unknown(properties):
-            return _hidden(kind, add(news, dict.fromkeys(_outputs_only(kind), UNKNOWN_TEXT)))
-        return _hidden(kind, add(news, outputs(specs.parse(kind, properties), self._client.root)))
+            return _mark_secrets(kind, merge_properties(news, dict.fromkeys(_outputs_only(kind), UNKNOWN_TEXT)))
+        return _mark_secrets(kind, merge_properties(news, outputs(specs.parse(kind, properties), self._client.root)))
 
     @contextmanager
-    def _work(self, context: Context) -> Iterator[None]:
+    def _operation(self, context: Context) -> Iterator[None]:
         with self._lock:
-            self._working += 1
+            self._active_operations += 1
         try:
             yield
         except (CloudRefusalError, UnreachableError, WaitError, CancelledError, ValidationError) as error:
-            context.abort(grpc.StatusCode.UNKNOWN, typed(str(error)))
+            context.abort(grpc.StatusCode.UNKNOWN, adapt_commands(str(error)))
         finally:
             with self._lock:
-                self._working -= 1
+                self._active_operations -= 1
                 self._lock.notify_all()
 
 
@@ -216,11 +220,11 @@ def _outputs_only(kind: Kind) -> list[str]:
     }.get(kind, [])
 
 
-def _hidden(kind: Kind, properties: struct_pb2.Struct) -> struct_pb2.Struct:
+def _mark_secrets(kind: Kind, properties: struct_pb2.Struct) -> struct_pb2.Struct:
     """Return the properties with a Secret's value marked as secret, even if the program did not mark it."""
-    if kind is not Kind.SECRET or not isinstance(value := mapping(properties).get("value"), str):
+    if kind is not Kind.SECRET or not isinstance(value := to_dict(properties).get("value"), str):
         return properties
-    return add(properties, {"value": value}, frozenset({"value"}))
+    return merge_properties(properties, {"value": value}, frozenset({"value"}))
 
 
 def serve(engine_address: str) -> None:
@@ -232,7 +236,7 @@ def serve(engine_address: str) -> None:
     interrupts = Interrupts()
     server.start()
     print(port, flush=True)
-    follow(engine_address, interrupts.wait)
+    wait_for_engine_exit(engine_address, interrupts.wait)
     provider.stop()
     sys.stdout.flush()
     os._exit(0)

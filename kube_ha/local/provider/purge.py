@@ -11,7 +11,7 @@ from kube_ha.local.provider.keeper import sweep
 from kube_ha.local.provider.outputs import network_folder
 from kube_ha.local.provider.processes import process
 from kube_ha.local.provider.specs import Network
-from kube_ha.local.provider.supervisor import leave_nothing
+from kube_ha.local.provider.supervisor import clean_up_host
 
 STOP_TIMEOUT = 10.0
 NAMES = (b"kube_ha.local.provider", b"providers.local")
@@ -33,13 +33,13 @@ def purge(client: Client, stack: str) -> list[str]:
         _stop_supervisor(client.root)
         for name in names:
             sweep(name, network_folder(client.root, name))
-        _forget(client.root, stack)
-    for name in unowned(client.root):
+        _remove_from_state(client.root, stack)
+    for name in orphaned_networks(client.root):
         sweep(name, network_folder(client.root, name))
     return [resource.owner.urn for resource in resources]
 
 
-def unowned(root: Path) -> set[str]:
+def orphaned_networks(root: Path) -> set[str]:
     """Return the networks that have a directory under `root` but are not in the state.
 
     Only directories are considered, because other kernel objects may belong to a local cloud with a different root.
@@ -67,7 +67,7 @@ def _stop_supervisor(root: Path) -> None:
             return
 
 
-def _forget(root: Path, stack: str) -> None:
+def _remove_from_state(root: Path, stack: str) -> None:
     file = root / "state.json"
     records = state.load(file)
     records.resources = {i: r for i, r in records.resources.items() if r.owner.stack != stack}
@@ -77,10 +77,10 @@ def _forget(root: Path, stack: str) -> None:
     records.cuts = [cut for cut in records.cuts if cut.network in networks]
     state.save(records, file)
     if not records.resources:
-        leave_nothing(root, records)
+        clean_up_host(root, records)
 
 
-def wait_until_ended(root: Path, seconds: float) -> bool:
+def wait_for_supervisor_exit(root: Path, seconds: float) -> bool:
     """Wait for an idle supervisor to exit, and return whether it exited."""
     deadline = time.monotonic() + seconds
     while os.path.lexists(root / "supervisor.sock") and time.monotonic() < deadline:

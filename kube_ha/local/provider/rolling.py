@@ -17,9 +17,9 @@ def next_outdated(machines: Sequence[MachineView]) -> str | None:
     workers = [view for view in machines if view.rolling]
     if any(view.up_since is None or view.phase == POWERING_OFF for view in workers):
         return None
-    outdated = [view for view in workers if is_old(view)]
+    outdated = [view for view in workers if is_outdated(view)]
     control_plane = [view for view in machines if view.role != WORKER]
-    if any(is_old(view) for view in control_plane):
+    if any(is_outdated(view) for view in control_plane):
         return None
     if any(not view.ready for view in [*control_plane, *workers] if view not in outdated):
         return None
@@ -27,5 +27,5 @@ def next_outdated(machines: Sequence[MachineView]) -> str | None:
     return min(((view.ready, view.machine) for view in outdated), default=(True, None))[1]
 
 
-def is_old(machine: MachineView) -> bool:
+def is_outdated(machine: MachineView) -> bool:
     return machine.template != machine.desired_template

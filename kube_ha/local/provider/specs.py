@@ -21,7 +21,7 @@ MAX_ZONES: Final = 200
 """Maximum number of zones. Zone i uses x.y.i.0/24, and higher subnets are reserved for the host's links."""
 
 
-def _name(value: str) -> str:
+def _validate_name(value: str) -> str:
     if not NAME.fullmatch(value):
         raise ValueError(
             f"invalid name {value!r}: expected up to 40 characters from a-z, 0-9 and -, starting with a letter"
@@ -29,22 +29,22 @@ def _name(value: str) -> str:
     return value
 
 
-def _network(value: str) -> str:
+def _validate_cidr(value: str) -> str:
     network = IPv4Network(value)
     if network.prefixlen != 16 or not network.is_private:
         raise ValueError(f"{value} is not a private /16: expected a range such as 10.77.0.0/16")
     return str(network)
 
 
-def _key(value: str) -> str:
+def _validate_key(value: str) -> str:
     if not value or value.startswith("/") or "\0" in value:
         raise ValueError(f"invalid key {value!r}: expected non-empty text that does not start with /")
     return value
 
 
-Name = Annotated[str, AfterValidator(_name)]
-Cidr = Annotated[str, AfterValidator(_network)]
-Key = Annotated[str, AfterValidator(_key)]
+Name = Annotated[str, AfterValidator(_validate_name)]
+Cidr = Annotated[str, AfterValidator(_validate_cidr)]
+Key = Annotated[str, AfterValidator(_validate_key)]
 Sha256 = Annotated[str, Field(pattern="^[0-9a-f]{64}$")]
 
 
@@ -63,7 +63,7 @@ class Spec(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=True)
 
-    def wire(self) -> dict[str, Any]:
+    def to_properties(self) -> dict[str, Any]:
         """Return the properties as JSON values with camelCase keys, for the engine and the control API."""
         return self.model_dump(mode="json", by_alias=True, exclude_none=True)
 

@@ -64,7 +64,7 @@ class Resource(BaseModel):
 
     @field_serializer("spec")
     def _spec_as_on_the_wire(self, spec: AnySpec) -> dict[str, Any]:
-        return spec.wire()
+        return spec.to_properties()
 
     @property
     def is_orphan(self) -> bool:
@@ -85,7 +85,7 @@ class Resource(BaseModel):
 
 
 def identity(kind: Kind, spec: AnySpec) -> tuple[str, ...]:
-    properties = spec.wire()
+    properties = spec.to_properties()
     match kind:
         case Kind.NETWORK | Kind.BUCKET:
             return (kind, properties["name"])

@@ -16,11 +16,11 @@ from pathlib import Path
 
 from kube_ha.local.provider import host_kernel
 from kube_ha.local.provider.cloud import Cloud
-from kube_ha.local.provider.control import Control
+from kube_ha.local.provider.control import ControlApi
 from kube_ha.local.provider.interrupts import Interrupts
 from kube_ha.local.provider.state import State
 
-LINGER = 3.0
+IDLE_EXIT_SECONDS = 3.0
 """Seconds without any resource after which the supervisor exits."""
 TICK = 0.5
 LOCK_TIMEOUT = 10.0
@@ -46,18 +46,18 @@ def main(root: Path) -> None:
     # A machine's services must be able to read files such as /etc/resolv.conf, regardless of the user's umask.
     os.umask(0o022)
     interrupts = Interrupts()
-    with _only_one(root):
+    with _exclusive_lock(root):
         print(f"{time.strftime('%F %T')} supervisor, pid {os.getpid()}", flush=True)
         cloud = Cloud(root)
         _raise_inotify_limit(cloud)
         cloud.adopt()
-        server = Control(cloud).server(root / "supervisor.sock")
+        server = ControlApi(cloud).server(root / "supervisor.sock")
         threading.Thread(target=server.serve_forever, name="control API", daemon=True).start()
         _serve_until_idle(cloud, interrupts)
         server.shutdown()
         server.server_close()
         if not cloud.state.resources:
-            leave_nothing(root, cloud.state)
+            clean_up_host(root, cloud.state)
         # Remove the socket last, because `kube-ha down` returns as soon as the socket is gone.
         (root / "supervisor.sock").unlink(missing_ok=True)
 
@@ -67,11 +67,11 @@ def _serve_until_idle(cloud: Cloud, interrupts: Interrupts) -> None:
     while not interrupts.wait(TICK):
         if cloud.state.resources:
             idle_since = time.monotonic()
-        elif time.monotonic() - idle_since > LINGER:
+        elif time.monotonic() - idle_since > IDLE_EXIT_SECONDS:
             return
         # Repeat this on every tick, because the supervisor of another root restores the limit when it exits.
         _raise_inotify_limit(cloud)
-        cloud.roll()
+        cloud.replace_next_outdated()
         if any(resource.is_orphan for resource in list(cloud.state.resources.values())):
             for urn in cloud.remove_all(lambda resource: resource.is_orphan):
                 print(f"removed {urn}: the provider exited before it finished creating this resource", flush=True)
@@ -86,7 +86,7 @@ def _raise_inotify_limit(cloud: Cloud) -> None:
         INOTIFY_FILE.write_text(str(INOTIFY_INSTANCES))
 
 
-def leave_nothing(root: Path, records: State) -> None:
+def clean_up_host(root: Path, records: State) -> None:
     """Restore the host's settings and remove the supervisor's files. Call this when no resources remain."""
     host_kernel.restore()
     if records.inotify_instances is not None:
@@ -98,7 +98,7 @@ def leave_nothing(root: Path, records: State) -> None:
 
 
 @contextlib.contextmanager
-def _only_one(root: Path) -> Iterator[None]:
+def _exclusive_lock(root: Path) -> Iterator[None]:
     file = root / "supervisor.lock"
     deadline = time.monotonic() + LOCK_TIMEOUT
     while True:

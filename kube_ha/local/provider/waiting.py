@@ -10,7 +10,7 @@ from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
 from kube_ha.local.provider import progress
 from kube_ha.local.provider.client import Client
-from kube_ha.local.provider.processors import Ticks, extended
+from kube_ha.local.provider.processors import Ticks, scale_timeout
 from kube_ha.local.provider.specs import MachineGroup, Readiness
 from kube_ha.local.provider.view import MachineView
 
@@ -36,12 +36,12 @@ class Goal:
     network: str
     machines: frozenset[str]
     seconds: float
-    lacks: Callable[[MachineView], str | None]
-    hopeless: Callable[[MachineView], bool]
+    pending_reason: Callable[[MachineView], str | None]
+    has_failed: Callable[[MachineView], bool]
     """Return whether the wait should fail before the timeout."""
 
 
-class Waiting:
+class MachineWaiter:
     def __init__(self, engine_address: str, client: Client, cancelled: threading.Event) -> None:
         self._engine = engine_pb2_grpc.EngineStub(grpc.insecure_channel(engine_address))
         self._client = client
@@ -61,9 +61,9 @@ class Waiting:
                 verb="booted",
                 network=group.network,
                 machines=names,
-                seconds=extended(BOOT_TIMEOUT),
-                lacks=lambda view: None if view.started else progress.say(view),
-                hopeless=lambda view: view.quick_deaths >= MAX_QUICK_DEATHS,
+                seconds=scale_timeout(BOOT_TIMEOUT),
+                pending_reason=lambda view: None if view.started else progress.describe_status(view),
+                has_failed=lambda view: view.quick_deaths >= MAX_QUICK_DEATHS,
             ),
         )
 
@@ -76,10 +76,10 @@ class Waiting:
                 verb="ready",
                 network=spec.network,
                 machines=names,
-                seconds=extended(spec.timeout_seconds),
-                lacks=lambda view: progress.lacking(view, spec.templates),
+                seconds=scale_timeout(spec.timeout_seconds),
+                pending_reason=lambda view: progress.not_ready_reason(view, spec.templates),
                 # A failing machine may still recover when the other machines become ready.
-                hopeless=lambda view: False,
+                has_failed=lambda view: False,
             ),
         )
 
@@ -92,22 +92,24 @@ class Waiting:
                 return
             if (line := progress.summary(goal.verb, len(goal.machines), missing)) != last_line:
                 last_line = line
-                self._tell(urn, line)
+                self._log_status(urn, line)
             seconds = time.monotonic() - start_time
-            if seconds > goal.seconds or any(goal.hopeless(views[name]) for name in missing if name in views):
+            if seconds > goal.seconds or any(goal.has_failed(views[name]) for name in missing if name in views):
                 consoles = {name: self._console(goal.network, name) for name in missing if name in views}
-                cpu_usage = Ticks.now().taken_since(ticks)
-                raise WaitError(progress.failure(goal.verb, seconds, missing, consoles, cpu_usage))
+                cpu_usage = Ticks.now().usage_since(ticks)
+                raise WaitError(progress.timeout_message(goal.verb, seconds, missing, consoles, cpu_usage))
             if self._cancelled.wait(POLL):
                 raise CancelledError("cancelled")
 
     def _console(self, network: str, machine: str) -> list[str]:
         return list(self._client.console(network, machine, progress.CONSOLE_LINES)["lines"])
 
-    def _tell(self, urn: str, line: str) -> None:
+    def _log_status(self, urn: str, line: str) -> None:
         self._engine.Log(engine_pb2.LogRequest(severity=engine_pb2.INFO, message=line, urn=urn, ephemeral=True))
 
 
 def _missing(goal: Goal, views: Mapping[str, MachineView]) -> dict[str, str]:
-    reasons = {name: goal.lacks(views[name]) if name in views else "machine not found" for name in goal.machines}
+    reasons = {
+        name: goal.pending_reason(views[name]) if name in views else "machine not found" for name in goal.machines
+    }
     return {name: reason for name, reason in sorted(reasons.items()) if reason is not None}

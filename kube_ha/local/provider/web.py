@@ -17,7 +17,7 @@ CHUNK = 1024**2
 IDLE_TIMEOUT = 60.0
 
 
-class RefusalError(Exception):
+class HttpError(Exception):
     """An error that is sent to the client with an HTTP status."""
 
     def __init__(self, status: int, message: str) -> None:
@@ -44,14 +44,14 @@ class Request:
         try:
             return json.loads(self.body.read(self.length) or b"null")
         except ValueError as error:
-            raise RefusalError(400, f"the request body is not valid JSON: {error}") from error
+            raise HttpError(400, f"the request body is not valid JSON: {error}") from error
 
     def chunks(self) -> Iterator[bytes]:
         remaining = self.length
         while remaining:
             chunk = self.body.read(min(remaining, CHUNK))
             if not chunk:
-                raise RefusalError(400, f"the body ended {remaining} bytes early")
+                raise HttpError(400, f"the body ended {remaining} bytes early")
             remaining -= len(chunk)
             yield chunk
 
@@ -72,8 +72,8 @@ class Download:
     headers: Mapping[str, str]
 
 
-Answer = Response | Download
-Handler = Callable[..., Answer]
+AnyResponse = Response | Download
+Handler = Callable[..., AnyResponse]
 """Function that takes the request and the path parameters of its route."""
 
 
@@ -94,10 +94,10 @@ class Route:
 class Server(ThreadingHTTPServer):
     daemon_threads = True
 
-    def __init__(self, listening: socket.socket, routes: list[Route], statuses: Mapping[type[Exception], int]) -> None:
+    def __init__(self, listener: socket.socket, routes: list[Route], statuses: Mapping[type[Exception], int]) -> None:
         super().__init__(("", 0), _RequestHandler, bind_and_activate=False)
         self.socket.close()
-        self.socket = listening
+        self.socket = listener
         self.routes = routes
         self.statuses = statuses
         """HTTP status for each exception type that a handler may raise."""
@@ -127,8 +127,8 @@ class _RequestHandler(BaseHTTPRequestHandler):
 
     def _serve(self) -> None:
         try:
-            response = self._answer()
-        except RefusalError as error:
+            response = self._dispatch()
+        except HttpError as error:
             response = Response({"error": str(error)}, error.status)
         except ValidationError as error:
             response = Response({"error": str(error)}, 400)
@@ -146,11 +146,11 @@ class _RequestHandler(BaseHTTPRequestHandler):
             print(f"{self.command} {self.path}: {error!r}", flush=True)
         return statuses[0] if statuses else 500
 
-    def _answer(self) -> Answer:
+    def _dispatch(self) -> AnyResponse:
         url = urlsplit(self.path)
         if "chunked" in self.headers.get("Transfer-Encoding", ""):
             self.close_connection = True
-            raise RefusalError(411, "chunked request bodies are not supported. Send a Content-Length")
+            raise HttpError(411, "chunked request bodies are not supported. Send a Content-Length")
         request = Request(
             client=self.client_address[0] if self.client_address else "",
             headers={name.lower(): value for name, value in self.headers.items()},
@@ -162,20 +162,20 @@ class _RequestHandler(BaseHTTPRequestHandler):
             captured = route.match(self.command, url.path)
             if captured is not None:
                 return route.handler(request, *captured)
-        raise RefusalError(404, f"{self.command} {url.path}: no such route")
+        raise HttpError(404, f"{self.command} {url.path}: no such route")
 
-    def _send(self, answer: Answer) -> None:
-        if isinstance(answer, Download):
-            with answer.file:
-                self._head(200, answer.size, "application/octet-stream", answer.headers)
-                shutil.copyfileobj(answer.file, self.wfile, CHUNK)
+    def _send(self, response: AnyResponse) -> None:
+        if isinstance(response, Download):
+            with response.file:
+                self._send_headers(200, response.size, "application/octet-stream", response.headers)
+                shutil.copyfileobj(response.file, self.wfile, CHUNK)
             return
-        raw = answer.content if isinstance(answer.content, bytes) else json.dumps(answer.content).encode()
-        kind = "application/octet-stream" if isinstance(answer.content, bytes) else "application/json"
-        self._head(answer.status, len(raw), kind, answer.headers)
+        raw = response.content if isinstance(response.content, bytes) else json.dumps(response.content).encode()
+        kind = "application/octet-stream" if isinstance(response.content, bytes) else "application/json"
+        self._send_headers(response.status, len(raw), kind, response.headers)
         self.wfile.write(raw)
 
-    def _head(self, status: int, length: int, kind: str, headers: Mapping[str, str]) -> None:
+    def _send_headers(self, status: int, length: int, kind: str, headers: Mapping[str, str]) -> None:
         self.send_response(status)
         # Close the connection, because an unread body would be parsed as the next request.
         if status >= 400:

@@ -21,7 +21,7 @@ class WrappingError(ValueError):
     """The data was encrypted with a different key, or was modified."""
 
 
-class Wrapping:
+class KeyWrapper:
     """AES-256-GCM encryption with the key in `file`, which is created on first use."""
 
     def __init__(self, file: Path) -> None:

@@ -20,7 +20,7 @@ from kube_ha.node.agent.cloud import Cloud, CloudError, Instance
 from kube_ha.node.agent.clouds import connect
 from kube_ha.node.agent.health.rolling import Rolling
 from kube_ha.node.agent.loop import Loop
-from kube_ha.node.agent.machine.identity import complete, instance_of
+from kube_ha.node.agent.machine.identity import complete, load_instance
 from kube_ha.node.agent.machine.status import Reporter, serve
 from kube_ha.node.agent.step import Context, Paths, Step
 from kube_ha.node.agent.steps import steps_of
@@ -37,22 +37,22 @@ def main(arguments: Sequence[str] | None = None) -> None:
     # PYTHONPATH is only for this process. apt hooks and other system Python programs use their own libraries.
     os.environ.pop("PYTHONPATH", None)
 
-    context = prepare(Log(), Paths())
+    context = create_context(Log(), Paths())
     steps = steps_of(context.machine)
     if options.command == "steps":
         print("\n".join(step.name for step in steps))
     elif options.step is None:
-        live(context, steps)
+        run_forever(context, steps)
     else:
-        chosen(steps, options.step).run(context)
+        find_step(steps, options.step).run(context)
 
 
-def prepare(log: Log, paths: Paths) -> Context:
+def create_context(log: Log, paths: Paths) -> Context:
     """Build the context from the machine document and the instance metadata. Wait until the cloud responds."""
     document = read_document(paths.machine)
     os.environ["PATH"] = f"{paths.binaries}:{os.environ.get('PATH', '')}"
     cloud = connect(document.cloud, document.bucket)
-    instance = _patiently(cloud, log, paths.state)
+    instance = _wait_for_instance(cloud, log, paths.state)
     machine = complete(document, instance)
     return Context(
         machine=machine, cloud=cloud, instance=instance, log=log, services=Systemd(paths.units), paths=paths
@@ -75,7 +75,7 @@ def read_document(path: Path) -> Machine:
         raise SystemExit(f"{path}: {error}") from None
 
 
-def chosen(steps: Sequence[Step], name: str) -> Step:
+def find_step(steps: Sequence[Step], name: str) -> Step:
     for step in steps:
         if step.name == name:
             return step
@@ -84,7 +84,7 @@ def chosen(steps: Sequence[Step], name: str) -> Step:
     )
 
 
-def live(context: Context, steps: Sequence[Step]) -> None:
+def run_forever(context: Context, steps: Sequence[Step]) -> None:
     reporter = Reporter(context)
     serve(context, reporter)
     loop = Loop(context, steps, reporter)
@@ -93,10 +93,10 @@ def live(context: Context, steps: Sequence[Step]) -> None:
     loop.forever(Rolling(context, loop.leave))
 
 
-def _patiently(cloud: Cloud, log: Log, state: Path) -> Instance:
+def _wait_for_instance(cloud: Cloud, log: Log, state: Path) -> Instance:
     while True:
         try:
-            return instance_of(cloud, state)
+            return load_instance(cloud, state)
         except CloudError as error:
             log.changed("cloud", f"waiting: {error}")
             time.sleep(0.5)

@@ -151,7 +151,7 @@ class Cloud(ObjectStore, Secrets, Volume, Network, Lifecycle, Protocol):
 
 
 @runtime_checkable
-class SecretKeeper(Protocol):
+class SecretWriter(Protocol):
     """A cloud whose secret store control plane nodes can write to, for the workers' bootstrap token."""
 
     def secret(self, name: str) -> bytes: ...
@@ -169,7 +169,7 @@ class WorkerGroups(Protocol):
 
 
 @runtime_checkable
-class Ended(Protocol):
+class TerminationLookup(Protocol):
     """A cloud that can report terminated instances."""
 
     def terminated(self, instances: Collection[str]) -> set[str]:
@@ -177,7 +177,7 @@ class Ended(Protocol):
 
 
 @runtime_checkable
-class Directory(Protocol):
+class InstanceLister(Protocol):
     """A cloud without a cloud controller manager, where control plane nodes list the instances themselves."""
 
     def instances(self) -> set[str]:

@@ -77,17 +77,17 @@ class Context:
     services: Services
     paths: Paths = field(default_factory=Paths)
     metrics: Metrics = field(default_factory=Metrics)
-    concerns: dict[str, str] = field(default_factory=dict)
+    warnings: dict[str, str] = field(default_factory=dict)
     """Warnings that do not affect readiness, by subject."""
     booted: bool = False
     """Whether all steps have completed once. Until then, an unhealthy component may still be starting."""
-    refusal: str | None = None
+    write_rejection: str | None = None
     """Reason why the API servers reject writes, such as a user's webhook. None if writes succeed or the state is
     unknown.
     """
-    unfit: str | None = None
+    probe_failure: str | None = None
     """Failure message of the user's probe. If set, load balancers skip this node even if its API server is ready."""
-    replacement: str | None = None
+    replacement_reason: str | None = None
     """Reason why this machine requests replacement although its template has not changed."""
     lock: ClusterLock = field(init=False)
 

@@ -1,14 +1,14 @@
 """The ordered list of the agent's steps."""
 
 from kube_ha.node.agent.backup.changes import Changes
-from kube_ha.node.agent.backup.keepsakes import Keepsakes
+from kube_ha.node.agent.backup.recovery_data import RecoveryData
 from kube_ha.node.agent.backup.restore import Restore
 from kube_ha.node.agent.backup.restore_drill import RestoreDrill
 from kube_ha.node.agent.backup.snapshots import Snapshots
 from kube_ha.node.agent.backup.undelete import Undelete
 from kube_ha.node.agent.etcd.leader_check import LeaderCheck
+from kube_ha.node.agent.etcd.local_proxy import LocalEtcdProxy
 from kube_ha.node.agent.etcd.member import Etcd
-from kube_ha.node.agent.etcd.passthrough import Passthrough
 from kube_ha.node.agent.etcd.peers import Peers
 from kube_ha.node.agent.etcd.secrets import Secrets
 from kube_ha.node.agent.etcd.slow_disk import SlowDisk
@@ -40,7 +40,7 @@ from kube_ha.node.agent.step import Step
 from kube_ha.node.boot.machine import Machine
 
 
-def contents() -> tuple[Step, ...]:
+def all_steps() -> tuple[Step, ...]:
     return (
         Kernel(),  # Apply the kernel settings that pods and etcd need.
         Healing(),  # Monitor later steps: restart components, set Node conditions, replace the machine.
@@ -55,7 +55,7 @@ def contents() -> tuple[Step, ...]:
         Peers(),  # Close stalled connections to other members.
         Snapshots(),  # Upload etcd snapshots, on schedule and on request.
         Changes(),  # Upload the writes between snapshots every few seconds.
-        Passthrough(),  # Run the local etcd proxy, which forwards to healthy members.
+        LocalEtcdProxy(),  # Run the local etcd proxy, which forwards to healthy members.
         SlowDisk(),  # Keep a member with a slow disk from delaying requests.
         SlowLink(),  # Keep a leader with a slow network link from delaying requests.
         Probe(),  # Run the user's health probe script.
@@ -75,11 +75,11 @@ def contents() -> tuple[Step, ...]:
         WorkerToken(),  # Keep a valid bootstrap token for new workers in the secret store.
         RestoreDrill(),  # Test a restore of the newest snapshot, daily and on request.
         Undelete(),  # Recover deleted objects from a snapshot, on request.
-        Keepsakes(),  # Store the encrypted recovery keys and a readable cluster inventory.
+        RecoveryData(),  # Store the encrypted recovery keys and a readable cluster inventory.
         SettingsInForce(),  # Publish the effective component settings for `kube-ha cis`.
         Balancer(),  # Serve the virtual IP in front of the control plane nodes.
     )
 
 
 def steps_of(machine: Machine) -> tuple[Step, ...]:
-    return tuple(step for step in contents() if step.applies(machine))
+    return tuple(step for step in all_steps() if step.applies(machine))

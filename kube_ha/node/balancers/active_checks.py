@@ -4,24 +4,24 @@ from collections.abc import Collection
 from typing import Final
 
 from kube_ha.node.balancers.dead_sessions import (
+    BACKOFF_SECONDS,
     FINISH_MILLISECONDS,
-    MOST_PATIENCE_SECONDS,
-    PATIENCE_SECONDS,
+    MAX_BACKOFF_SECONDS,
     RETURN_MILLISECONDS,
 )
 from kube_ha.node.health import FRONT
 
-STILL_SECONDS: Final = 1.0
+LATE_CONNECTION_SECONDS: Final = 1.0
 """Time after closing a backend's connections during which newly arrived connections are closed too."""
 
 
-class Verdict:
+class BackendHealth:
     """Health of one control plane node, based on `/readyz` and on its agent's report about etcd's leader."""
 
     def __init__(self) -> None:
         self.leaderless = False
         self._ready: bool | None = None
-        self._against = 0
+        self._contrary_results = 0
         self._connects = False
 
     @property
@@ -42,27 +42,27 @@ class Verdict:
     @property
     def pause_seconds(self) -> float:
         """Delay before the next check, which is shorter while results contradict the current state."""
-        if self._against:
+        if self._contrary_results:
             return FRONT.fastinter / 1000
         return (FRONT.inter if self._ready else FRONT.downinter) / 1000
 
-    def hear(self, answer: bool | None) -> None:
+    def record(self, result: bool | None) -> None:
         """Record a check result, or None if connecting failed. The first result takes effect immediately."""
-        ready, self._connects = bool(answer), answer is not None
+        ready, self._connects = bool(result), result is not None
         if self._ready is None:
             self._ready = ready
-        self._against = 0 if ready is self._ready else self._against + 1
-        if self._against >= (FRONT.fall if self._ready else FRONT.rise):
-            self._ready, self._against = ready, 0
+        self._contrary_results = 0 if ready is self._ready else self._contrary_results + 1
+        if self._contrary_results >= (FRONT.fall if self._ready else FRONT.rise):
+            self._ready, self._contrary_results = ready, 0
 
 
-class Endings:
+class DisconnectSchedule:
     """Schedule for closing connections to unhealthy nodes. `dead_sessions` explains the rules."""
 
     def __init__(self) -> None:
         self._down: dict[str, float] = {}
-        self._ended: dict[str, float] = {}
-        self._patience: dict[str, float] = {}
+        self._last_closed: dict[str, float] = {}
+        self._backoff: dict[str, float] = {}
 
     def due(self, masters: Collection[str], up: Collection[str], now: float, alive: Collection[str] = ()) -> list[str]:
         """Return the nodes whose connections must be closed now.
@@ -74,15 +74,15 @@ class Endings:
             return []
         self._down = {name: self._down.get(name, now) for name in masters if name not in up}
         due = {name: since + FINISH_MILLISECONDS / 1000 * (name in alive) for name, since in self._down.items()}
-        return [name for name, at in due.items() if now >= at and self._ends(name, now)]
+        return [name for name, at in due.items() if now >= at and self._should_close(name, now)]
 
-    def _ends(self, name: str, now: float) -> bool:
-        since = now - self._ended.get(name, float("-inf"))
-        if since <= STILL_SECONDS:
+    def _should_close(self, name: str, now: float) -> bool:
+        since = now - self._last_closed.get(name, float("-inf"))
+        if since <= LATE_CONNECTION_SECONDS:
             return True
-        wait = self._patience.get(name, 0)
+        wait = self._backoff.get(name, 0)
         if since < wait:
             return False
-        self._patience[name] = min(2 * wait, MOST_PATIENCE_SECONDS) if since < 4 * wait else PATIENCE_SECONDS
-        self._ended[name] = now
+        self._backoff[name] = min(2 * wait, MAX_BACKOFF_SECONDS) if since < 4 * wait else BACKOFF_SECONDS
+        self._last_closed[name] = now
         return True

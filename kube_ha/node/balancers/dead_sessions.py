@@ -16,7 +16,7 @@ from kube_ha.node.health import FRONT
 SCRIPT: Final = "/etc/kube-ha/dead-sessions.lua"
 """Path of the script on the machine. HAProxy's `lua-load` accepts only files."""
 
-UNASKED: Final = "-unasked"
+UNCHECKED_SUFFIX: Final = "-unasked"
 """Name suffix of each server's backup entry, which has no health check."""
 
 POLL_MILLISECONDS: Final = 50
@@ -31,13 +31,13 @@ FINISH_MILLISECONDS: Final = 1000
 A server that is shutting down can finish its requests, and a server that was late for three checks keeps its watches.
 """
 
-PATIENCE_SECONDS: Final = 10
+BACKOFF_SECONDS: Final = 10
 """Initial back-off after closing a server's connections, doubled each time.
 
 A dead server has no connections left by then, and a busy server gets time to recover.
 """
 
-MOST_PATIENCE_SECONDS: Final = 640
+MAX_BACKOFF_SECONDS: Final = 640
 
 
 def render(backend: str, *, connecting: int = FRONT.timeout_connect, finishing: int = FINISH_MILLISECONDS) -> str:
@@ -57,7 +57,7 @@ local function ends(name, now)
   if since <= 1 then return true end
   local wait = patience[name] or 0
   if since < wait then return false end
-  patience[name] = since < 4 * wait and math.min(2 * wait, {MOST_PATIENCE_SECONDS}) or {PATIENCE_SECONDS}
+  patience[name] = since < 4 * wait and math.min(2 * wait, {MAX_BACKOFF_SECONDS}) or {BACKOFF_SECONDS}
   ended[name] = now
   return true
 end
@@ -73,7 +73,7 @@ local function look(servers, active)
       local alive = not status:find("agent") and (stats.check_status or ""):find("L[67]")
       if down[name] > {connecting} + (alive and {finishing} or 0) and ends(name, core.now().sec) then
         server:shut_sess()
-        servers[name .. "{UNASKED}"]:shut_sess()
+        servers[name .. "{UNCHECKED_SUFFIX}"]:shut_sess()
       end
     else
       down[name] = 0

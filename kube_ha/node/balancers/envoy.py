@@ -14,14 +14,14 @@ PROGRAM: Final = "/opt/kube-ha/bin/envoy"
 CONFIGURATION: Final = "/etc/kube-ha/envoy/bootstrap.json"
 ENDPOINTS: Final = "/etc/kube-ha/envoy/endpoints.json"
 """Endpoints file. Envoy reloads it when another file is renamed to this path."""
-JUDGE: Final = (PROGRAM, "--mode", "validate", "--log-level", "error", "--config-path")
+VALIDATE_COMMAND: Final = (PROGRAM, "--mode", "validate", "--log-level", "error", "--config-path")
 
 READY: Final = "/ready"
 METRICS: Final = "/stats/prometheus"
 
 NAME: Final = "control-plane"
 TYPES: Final = "type.googleapis.com/envoy.extensions"
-EVERY_ADDRESS: Final = "0.0.0.0"  # noqa: S104 - serves the virtual IP as soon as it is assigned
+ALL_ADDRESSES: Final = "0.0.0.0"  # noqa: S104 - serves the virtual IP as soon as it is assigned
 
 CONNECTIONS: Final = 30_000
 """Connection limit, raised from Envoy's default of 1024. Each connection uses two of the unit's 65536 descriptors."""
@@ -73,7 +73,7 @@ def listener(port: int, *, idle_seconds: int) -> dict[str, Any]:
     }
     return {
         "name": "kubernetes",
-        "address": socket(EVERY_ADDRESS, port),
+        "address": socket(ALL_ADDRESSES, port),
         "per_connection_buffer_limit_bytes": BUFFER_BYTES,
         "filter_chains": [{"filters": [{"name": "envoy.filters.network.tcp_proxy", "typed_config": proxy}]}],
     }

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from kube_ha.node.balancers import dead_sessions
-from kube_ha.node.balancers.dead_sessions import UNASKED
+from kube_ha.node.balancers.dead_sessions import UNCHECKED_SUFFIX
 from kube_ha.node.boot.machine import Machine, Peer
 from kube_ha.node.health import API_PORT, FRONT, LEADER_CHECK_MILLISECONDS, LEADER_PORT, Haproxy
 
@@ -47,7 +47,7 @@ def servers(peers: Sequence[Peer], port: int) -> str:
     """
     checked = [f"  server {peer.name} {peer.address}:{port}" for peer in peers]
     unchecked = [
-        f"  server {peer.name}{UNASKED} {peer.address}:{port} backup no-check no-agent-check" for peer in peers
+        f"  server {peer.name}{UNCHECKED_SUFFIX} {peer.address}:{port} backup no-check no-agent-check" for peer in peers
     ]
     return "\n".join([*checked, "  option allbackups", *unchecked])
 

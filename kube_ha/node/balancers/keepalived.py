@@ -21,7 +21,7 @@ containers.
 """
 
 
-REACHES_NONE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
+NO_BACKEND_FILE: Final = f"/run/{RUNTIME_FOLDER}/reaches-no-master"
 """File in which the agent writes 1 if this load balancer reaches no control plane node, and 0 otherwise."""
 
 IN_FLIGHT_SECONDS: Final = 0.05
@@ -30,10 +30,10 @@ IN_FLIGHT_SECONDS: Final = 0.05
 It must be shorter than a client's retry delay, because the other load balancer resets existing connections.
 """
 
-LEAVING_SECONDS: Final = 5
+STOP_TIMEOUT_SECONDS: Final = 5
 """Time after which Keepalived is killed if it has not released the virtual IP."""
 
-LESS: Final = 100
+PRIORITY_PENALTY: Final = 100
 """Priority penalty for a load balancer that reaches no node. It ranks that load balancer below all that do."""
 
 TAKEOVER_SECONDS: Final = 4 * VRRP_ADVERTISEMENT_SECONDS
@@ -85,7 +85,7 @@ track_file haproxy_is_down {{
 }}
 
 track_file reaches_no_master {{
-  file "{REACHES_NONE}"
+  file "{NO_BACKEND_FILE}"
   init_file 0
 }}
 
@@ -107,7 +107,7 @@ vrrp_instance api {{
     haproxy_is_down weight 0
     # A balancer that was cut off still has the address when it returns, and the one that took over keeps it: every move
     # ends the connections through it. No fault, since where no master is ready none of the balancers reaches one.
-    reaches_no_master weight -{LESS}
+    reaches_no_master weight -{PRIORITY_PENALTY}
   }}
 }}
 """
@@ -129,7 +129,7 @@ def _peers(machine: Machine, balancing: Balancing) -> str:
     return f"  unicast_peer {{\n{lines}  }}\n"
 
 
-def listening(raw_sockets: str) -> frozenset[str]:
+def vrrp_sockets(raw_sockets: str) -> frozenset[str]:
     """Return the inodes of Keepalived's VRRP sockets, given the content of /proc/net/raw.
 
     The set is empty while Keepalived is not running, and changes when Keepalived restarts.
@@ -212,12 +212,12 @@ ExecStartPre=/sbin/ip address flush dev lo to {address}
 ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file={CONFIGURATION} --log-console --no-syslog \\
   --pid=/run/kube-ha-address/keepalived.pid --vrrp_pid=/run/kube-ha-address/vrrp.pid
 ExecReload=/bin/kill -HUP $MAINPID
-ExecStop=/bin/sh -c '{_farewell(str(address))}'
+ExecStop=/bin/sh -c '{_release_commands(str(address))}'
 # Keepalived itself would stay a second after the address has left, and HAProxy as long.
 KillSignal=SIGKILL
 SuccessExitStatus=SIGKILL
 KillMode=mixed
-TimeoutStopSec={LEAVING_SECONDS}
+TimeoutStopSec={STOP_TIMEOUT_SECONDS}
 Nice=-10
 Restart=always
 RestartSec=100ms
@@ -227,7 +227,7 @@ WantedBy=multi-user.target
 """
 
 
-def _farewell(address: str) -> str:
+def _release_commands(address: str) -> str:
     """Return shell commands that release `address` and wait until it is gone, unless Keepalived has already exited."""
     return (
         '[ -n "$MAINPID" ] || exit 0; '

@@ -13,21 +13,21 @@ MODULE: Final = "/opt/kube-ha/nginx/ngx_stream_module.so"
 
 CONFIGURATION: Final = "/etc/kube-ha/balancer-nginx.conf"
 PID_FILE: Final = f"/run/{RUNTIME_FOLDER}/nginx.pid"
-JUDGE: Final = (PROGRAM, "-t", "-q", "-g", "pid /run/kube-ha-nginx-test.pid;", "-c")
+VALIDATE_COMMAND: Final = (PROGRAM, "-t", "-q", "-g", "pid /run/kube-ha-nginx-test.pid;", "-c")
 """Command that validates a configuration file. It writes a PID file, which must differ from the running Nginx's."""
 
 STATUS_PORT: Final = 8405
 """Port on localhost where the agent checks that Nginx responds."""
 
-AVOIDED_SECONDS: Final = 2
+FAIL_TIMEOUT_SECONDS: Final = 2
 """Time for which Nginx skips a node after a failed connection attempt."""
 
 
-def balanced(masters: Sequence[Peer], *, port: int, connect_milliseconds: int, more: str = "") -> str:
+def proxy_sections(masters: Sequence[Peer], *, port: int, connect_milliseconds: int, more: str = "") -> str:
     """Render the `events` and `stream` sections that proxy `port` to `masters`. `more` is appended to `stream`."""
     width = max(len(master.address) for master in masters) + len(f":{API_PORT}")
     servers = "\n".join(
-        f"    server {f'{master.address}:{API_PORT}':{width}} max_fails=1 fail_timeout={AVOIDED_SECONDS}s;"
+        f"    server {f'{master.address}:{API_PORT}':{width}} max_fails=1 fail_timeout={FAIL_TIMEOUT_SECONDS}s;"
         f" # {master.name}"
         for master in masters
     )
@@ -74,7 +74,7 @@ load_module {MODULE};
 worker_processes 1;
 worker_shutdown_timeout 1h;
 
-{balanced(backends, port=API_PORT, connect_milliseconds=FRONT.timeout_connect, more=status)}"""
+{proxy_sections(backends, port=API_PORT, connect_milliseconds=FRONT.timeout_connect, more=status)}"""
 
 
 def service() -> str:

@@ -19,7 +19,7 @@ from kube_ha.node.boot.bare_source import bare
 
 _PACKAGE = Path(__file__).parents[1]
 _PROJECT = _PACKAGE.parents[1]
-LEFT_OUT: Final = (
+EXCLUDED: Final = (
     *("boot/bare_source.py", "boot/bundle.py"),
     *("boot/worker.py", "boot/worker_files.py", "kubernetes/draining.py", "kubernetes/worker_drain.py"),
 )
@@ -78,7 +78,7 @@ def build(folder: Path, package: Path = _PACKAGE, project: Path = _PROJECT) -> B
 def _archive(package: Path, project: Path) -> bytes:
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for path in sorted(set(package.rglob("*.py")) - {package / name for name in LEFT_OUT}):
+        for path in sorted(set(package.rglob("*.py")) - {package / name for name in EXCLUDED}):
             content = bare(path.read_text(encoding="utf-8")).encode()
             entry = tarfile.TarInfo(path.relative_to(project).as_posix())
             entry.size = len(content)

@@ -177,7 +177,7 @@ class Machine(Document):
     @property
     def platform(self) -> Platform:
         """Capabilities of the machine's cloud. Steps must check these instead of the cloud's name."""
-        return platforms.named(self.cloud)
+        return platforms.get_platform(self.cloud)
 
     @property
     def carries_member(self) -> bool:
@@ -185,7 +185,7 @@ class Machine(Document):
         return self.role is not Role.BALANCER and self.etcd.member(self.name) is not None
 
     @model_validator(mode="after")
-    def balancers_know_what_they_balance(self) -> Self:
+    def require_balancing(self) -> Self:
         """Reject a load balancer without backends."""
         if self.role is Role.BALANCER and self.balancing is None:
             raise ValueError("a balancer needs `balancing`")

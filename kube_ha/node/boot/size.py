@@ -37,7 +37,7 @@ class Size(Stored):
         file.write_bytes(content)
         return file
 
-    def gives_up(self, member: str) -> bool:
+    def is_removed(self, member: str) -> bool:
         """Return whether this etcd member was removed from the stack."""
         return bool(self.members) and member not in (self.members or {})
 

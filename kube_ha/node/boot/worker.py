@@ -214,7 +214,7 @@ def identity(cloud: str) -> dict[str, str]:
 
     The external cloud provider flag requires a cloud controller manager, because nothing else removes its taint.
     """
-    has_controller = platforms.named(cloud).has_cloud_controller
+    has_controller = platforms.get_platform(cloud).has_cloud_controller
     return kubelet.cloud_flags("$PROVIDER_ID") if has_controller else {"provider-id": "$PROVIDER_ID"}
 
 

@@ -42,12 +42,12 @@ class ChangeKeys:
     def __init__(self, uid: str) -> None:
         self.prefix: Final = f"clusters/{uid}/changes/"
 
-    def segment(self, one: "Segment") -> str:
-        return f"{self.prefix}{one.name}"
+    def segment(self, segment: "Segment") -> str:
+        return f"{self.prefix}{segment.name}"
 
-    def segments(self, listed: Iterable[str]) -> list["Segment"]:
+    def segments(self, keys: Iterable[str]) -> list["Segment"]:
         """Parse the segments in a key listing, ignoring other keys."""
-        parsed = (Segment.parse(key.removeprefix(self.prefix)) for key in listed)
+        parsed = (Segment.parse(key.removeprefix(self.prefix)) for key in keys)
         return [segment for segment in parsed if segment is not None]
 
 
@@ -100,7 +100,7 @@ def change(event: bytes, time: float = 0) -> Change:
     )  # fmt: skip
 
 
-class Packing:
+class SegmentWriter:
     """Builder of a segment that keeps only the compressed content in memory."""
 
     def __init__(self) -> None:
@@ -125,7 +125,7 @@ class Packing:
         return Segment(self._time // 1000, self.first, self.last), bytes(self._packed)
 
 
-def unpacked(content: bytes) -> Iterator[Change]:
+def read_segment(content: bytes) -> Iterator[Change]:
     """Yield the changes in a segment. Raise `ValueError` or `zlib.error` if it is corrupt."""
     time = 0.0
     for number, value in fields(zlib.decompress(content, GZIP)):
@@ -148,13 +148,13 @@ def following(segments: Iterable[Segment], revision: int) -> list[Segment]:
     return chain
 
 
-def reached(segments: Iterable[Segment], revision: int) -> int:
+def last_reachable_revision(segments: Iterable[Segment], revision: int) -> int:
     """Return the last revision that the segments reach from `revision` without a gap."""
     chain = following(segments, revision)
     return chain[-1].last if chain else revision
 
 
-def life_seconds(plan: Snapshots) -> float:
+def retention_seconds(plan: Snapshots) -> float:
     """Return a segment's retention: the first tier's retention plus one interval, to reach back to the preceding
     snapshot.
     """

@@ -35,21 +35,21 @@ class Task(Enum):
     """Wait for etcd's leader, which checks the members' versions every few seconds."""
 
 
-def task(wanted: Version, members: Collection[Member]) -> Task:
+def task(desired: Version, members: Collection[Member]) -> Task:
     """Return the step needed before a member can run the `desired` version. No member may be known to be down."""
     if not members:
         return Task.NOTHING
     oldest = min(member.version for member in members)
     target = next((member.target for member in members if member.target), None)
-    if target is not None and (wanted > target or oldest == target):
+    if target is not None and (desired > target or oldest == target):
         return Task.CANCEL
-    if wanted >= max(member.version for member in members):
+    if desired >= max(member.version for member in members):
         return Task.NOTHING
-    if target is None and all(member.storage > wanted for member in members):
+    if target is None and all(member.storage > desired for member in members):
         return Task.ENABLE
     # Right after an upgrade, the data still has the older format but is about to be converted.
-    format_is_stable = target is not None or oldest <= wanted
-    return Task.NOTHING if format_is_stable and all(member.storage <= wanted for member in members) else Task.WAIT
+    format_is_stable = target is not None or oldest <= desired
+    return Task.NOTHING if format_is_stable and all(member.storage <= desired for member in members) else Task.WAIT
 
 
 def minor(version: str) -> Version:

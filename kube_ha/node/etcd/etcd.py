@@ -89,20 +89,20 @@ def metrics_url(address: str, path: str) -> str:
     return f"http://{address}:{METRICS_PORT}{path}"
 
 
-def configuration(me: machine.Peer, etcd: machine.Etcd, files: Files, start: Start) -> str:
+def configuration(member: machine.Peer, etcd: machine.Etcd, files: Files, start: Start) -> str:
     """Render etcd's configuration file.
 
     Clients are served only on the machine's own address, because the local etcd proxy uses 127.0.0.1:2379.
     """
-    peer = f"https://{me.address}:{PEER_PORT}"
+    peer = f"https://{member.address}:{PEER_PORT}"
     options: dict[str, Any] = {
-        "name": me.name,
+        "name": member.name,
         "data-dir": str(start.data),
         "listen-peer-urls": peer,
         "initial-advertise-peer-urls": peer,
-        "listen-client-urls": client_url(me.address),
-        "advertise-client-urls": client_url(me.address),
-        "listen-metrics-urls": ",".join(f"http://{host}:{METRICS_PORT}" for host in _metrics_hosts(me.address)),
+        "listen-client-urls": client_url(member.address),
+        "advertise-client-urls": client_url(member.address),
+        "listen-metrics-urls": ",".join(f"http://{host}:{METRICS_PORT}" for host in _metrics_hosts(member.address)),
         "initial-cluster": start.initial_cluster,
         "initial-cluster-token": start.token,
         "initial-cluster-state": "existing" if start.existing else "new",
@@ -169,15 +169,17 @@ WantedBy=multi-user.target
 """
 
 
-def requests(me: machine.Peer) -> dict[str, Request]:
+def requests(member: machine.Peer) -> dict[str, Request]:
     """Return the certificate requests for a member's leaf certificates.
 
     The peer certificate is both a server and a client certificate, and etcd checks it against the peer's source
     address.
     """
     return {
-        "server": Request(me.name, names=(me.name, "localhost"), addresses=(me.address, "127.0.0.1"), server=True),
-        "peer": Request(me.name, names=(me.name,), addresses=(me.address,), server=True, client=True),
+        "server": Request(
+            member.name, names=(member.name, "localhost"), addresses=(member.address, "127.0.0.1"), server=True
+        ),
+        "peer": Request(member.name, names=(member.name,), addresses=(member.address,), server=True, client=True),
         "client": Request("kube-ha-agent", client=True),
     }
 

@@ -139,7 +139,7 @@ class ClusterLock:
             self._etag = None
         self._left_behind = None
 
-    def forget(self, spared: str) -> None:
+    def release_stale(self, keep_purpose: str) -> None:
         """Release a stale hold, so that other machines need not wait for it to expire. Raises `CloudError`.
 
         A hold is stale if its release failed, or if an earlier agent with this machine's name acquired it for any
@@ -148,7 +148,7 @@ class ClusterLock:
         current, etag = self.read()
         if self._held is not None or current is None or current.holder != self._holder:
             return
-        if current.nonce == self._left_behind or current.purpose != spared:
+        if current.nonce == self._left_behind or current.purpose != keep_purpose:
             # A conflict means that another machine has taken over the lock.
             with suppress(ConflictError):
                 self._put(_free(current), etag)

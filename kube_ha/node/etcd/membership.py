@@ -76,7 +76,7 @@ class Quorum:
         rest = [member for member in self.members if not member.learner and member.member_id != member_id]
         return sum(member.healthy for member in rest) >= len(rest) // 2 + 1
 
-    def given_up(self, stack: Mapping[str, str]) -> tuple[Voter, ...]:
+    def obsolete_members(self, stack: Mapping[str, str]) -> tuple[Voter, ...]:
         """Return the members that are no longer in `stack`, which maps the desired members' names to peer URLs."""
         return tuple(
             member for member in self.members if member.name not in stack and member.peer_url not in stack.values()
@@ -87,7 +87,7 @@ class Quorum:
 
         Learners are removed first and unhealthy members next, because removing them does not reduce availability.
         """
-        ordered = sorted(self.given_up(stack), key=lambda member: (not member.learner, member.healthy))
+        ordered = sorted(self.obsolete_members(stack), key=lambda member: (not member.learner, member.healthy))
         return next((member for member in ordered if member.learner or self.survives_removal(member.member_id)), None)
 
 
@@ -113,7 +113,7 @@ class Situation:
     """Names of the desired members, as last written by the Pulumi program, or None if unknown."""
 
     @property
-    def given_up(self) -> bool:
+    def is_removed(self) -> bool:
         """Whether this member was removed from the stack."""
         return self.stack is not None and self.member not in self.stack
 
@@ -149,7 +149,7 @@ def decide(situation: Situation) -> Decision:
     raise AssertionError("row 9 matches everything")
 
 
-def overtakes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
+def supersedes(order: RestoreOrder, record: Record | Unreadable | None, data: Data | None, uid: str) -> bool:
     """Return whether a restore order is newer than the local data of `uid` and not older than the record."""
     if isinstance(record, Unreadable):
         return False
@@ -157,36 +157,36 @@ def overtakes(order: RestoreOrder, record: Record | Unreadable | None, data: Dat
     return order.generation > data_generation and order.generation >= (record.generation if record else 0)
 
 
-def _row_1_restore(now: Situation) -> Decision | None:
-    order = now.order
-    if order is None or not overtakes(order, now.record, now.data, now.uid):
+def _row_1_restore(situation: Situation) -> Decision | None:
+    order = situation.order
+    if order is None or not supersedes(order, situation.record, situation.data, situation.uid):
         return None
-    if now.member in order.members and now.restored is not Mark.SPENT and _is_awaited(order, now):
+    if situation.member in order.members and situation.restored is not Mark.SPENT and _is_awaited(order, situation):
         return Decision(
             1, Action.RESTORE, f"a restore of generation {order.generation} from {order.snapshot} was requested"
         )
-    if now.data is not None:
+    if situation.data is not None:
         reason = (
             "its quorum continued without this member"
-            if now.ordered_quorum
+            if situation.ordered_quorum
             else "this member already restored it or is not part of it"
         )
         return Decision(1, Action.SET_ASIDE, f"generation {order.generation} supersedes the local data, and {reason}")
     return None
 
 
-def _is_awaited(order: RestoreOrder, now: Situation) -> bool:
+def _is_awaited(order: RestoreOrder, situation: Situation) -> bool:
     """Return whether this member is still in the restored cluster's member list, or no quorum responds yet.
 
     A late member has never voted, so it can safely start from the same snapshot as the others and catch up.
     """
-    return now.ordered_quorum is None or now.ordered_quorum.has(order.member_id(now.member))
+    return situation.ordered_quorum is None or situation.ordered_quorum.has(order.member_id(situation.member))
 
 
-def _row_2_unreadable(now: Situation) -> Decision | None:
-    if not isinstance(now.record, Unreadable):
+def _row_2_unreadable(situation: Situation) -> Decision | None:
+    if not isinstance(situation.record, Unreadable):
         return None
-    if now.data is not None and now.data.uid == now.uid:
+    if situation.data is not None and situation.data.uid == situation.uid:
         return Decision(
             2, Action.START, "the cluster record cannot be read, but the local data belongs to this cluster"
         )
@@ -197,82 +197,90 @@ def _row_2_unreadable(now: Situation) -> Decision | None:
     )
 
 
-def _row_3_outdated(now: Situation) -> Decision | None:
-    if now.data is not None and now.data.uid != now.uid:
-        return Decision(3, Action.SET_ASIDE, f"the data belongs to cluster {now.data.uid}, not to {now.uid}")
-    if now.data is None or not isinstance(now.record, Record):
-        return None
-    if now.data.generation < now.record.generation:
-        reason = (
-            f"the data is from generation {now.data.generation}, but the cluster is at generation"
-            f" {now.record.generation}"
+def _row_3_outdated(situation: Situation) -> Decision | None:
+    if situation.data is not None and situation.data.uid != situation.uid:
+        return Decision(
+            3, Action.SET_ASIDE, f"the data belongs to cluster {situation.data.uid}, not to {situation.uid}"
         )
-        if now.quorum is None:
+    if situation.data is None or not isinstance(situation.record, Record):
+        return None
+    if situation.data.generation < situation.record.generation:
+        reason = (
+            f"the data is from generation {situation.data.generation}, but the cluster is at generation"
+            f" {situation.record.generation}"
+        )
+        if situation.quorum is None:
             return Decision(
                 3,
                 Action.WAIT,
                 f"{reason}, which has no reachable quorum. If the quorum cannot recover, run `kube-ha restore`",
             )
         return Decision(3, Action.SET_ASIDE, reason)
-    if now.quorum is not None and not now.quorum.has(now.data.member_id):
-        return Decision(3, Action.SET_ASIDE, f"a quorum responds and does not list member {now.data.member_id:x}")
+    if situation.quorum is not None and not situation.quorum.has(situation.data.member_id):
+        return Decision(3, Action.SET_ASIDE, f"a quorum responds and does not list member {situation.data.member_id:x}")
     return None
 
 
-def _row_4_data(now: Situation) -> Decision | None:
-    if now.data is None:
+def _row_4_data(situation: Situation) -> Decision | None:
+    if situation.data is None:
         return None
-    return Decision(4, Action.START, f"found data of member {now.data.member_id:x}")
+    return Decision(4, Action.START, f"found data of member {situation.data.member_id:x}")
 
 
-def _row_9_given_up(now: Situation) -> Decision | None:
+def _row_9_removed(situation: Situation) -> Decision | None:
     # A member that has registered its disk must continue, because the other founding members wait for it.
-    is_forming = isinstance(now.record, Record) and now.record.state is State.FORMING and now.joined is Mark.OURS
-    if not now.given_up or is_forming:
+    is_forming = (
+        isinstance(situation.record, Record)
+        and situation.record.state is State.FORMING
+        and situation.joined is Mark.OURS
+    )
+    if not situation.is_removed or is_forming:
         return None
     return Decision(
-        9, Action.WAIT, f"no data, and {now.member} was removed from the stack: waiting for this machine to be deleted"
+        9,
+        Action.WAIT,
+        f"no data, and {situation.member} was removed from the stack: waiting for this machine to be deleted",
     )
 
 
-def _row_5_no_record(now: Situation) -> Decision | None:
-    if now.record is None:
+def _row_5_no_record(situation: Situation) -> Decision | None:
+    if situation.record is None:
         return Decision(5, Action.CREATE_RECORD, "no data and no record: a new cluster")
-    if isinstance(now.record, Unreadable) or now.record.begun or now.stack is None:
+    if isinstance(situation.record, Unreadable) or situation.record.begun or situation.stack is None:
         return None
-    if not (removed := now.record.members.keys() - now.stack):
+    if not (removed := situation.record.members.keys() - situation.stack):
         return None
     reason = f"the cluster has not started and waits for {', '.join(sorted(removed))}, which the stack no longer has"
     return Decision(5, Action.CREATE_RECORD, reason)
 
 
-def _row_6_forming(now: Situation) -> Decision | None:
-    record = now.record
-    if not isinstance(record, Record) or record.state is not State.FORMING or now.joined is Mark.SPENT:
+def _row_6_forming(situation: Situation) -> Decision | None:
+    record = situation.record
+    if not isinstance(record, Record) or record.state is not State.FORMING or situation.joined is Mark.SPENT:
         return None
-    if record.members.get(now.member) != now.peer_url:
+    if record.members.get(situation.member) != situation.peer_url:
         return None
     return Decision(6, Action.FORM, f"generation {record.generation} is forming, and this member has no data from it")
 
 
-def _row_7_in_the_list(now: Situation) -> Decision | None:
-    old = now.quorum.at(now.peer_url) if now.quorum else None
-    if now.quorum is None or old is None:
+def _row_7_in_the_list(situation: Situation) -> Decision | None:
+    old = situation.quorum.at(situation.peer_url) if situation.quorum else None
+    if situation.quorum is None or old is None:
         return None
-    if not now.quorum.survives_removal(old.member_id):
+    if not situation.quorum.survives_removal(old.member_id):
         return Decision(7, Action.WAIT, f"removing {old.member_id:x} would leave the others without quorum")
     return Decision(
         7, Action.REPLACE, f"a quorum responds and lists this member as {old.member_id:x}, whose disk was lost"
     )
 
 
-def _row_8_not_in_the_list(now: Situation) -> Decision | None:
-    if now.quorum is None:
+def _row_8_not_in_the_list(situation: Situation) -> Decision | None:
+    if situation.quorum is None:
         return None
     return Decision(8, Action.JOIN, "a quorum responds and does not list this member")
 
 
-def _row_9_refuse(now: Situation) -> Decision | None:
+def _row_9_refuse(situation: Situation) -> Decision | None:
     return Decision(9, Action.REFUSE, NO_QUORUM)
 
 
@@ -281,7 +289,7 @@ ROWS: Final[tuple[Callable[[Situation], Decision | None], ...]] = (
     _row_2_unreadable,
     _row_3_outdated,
     _row_4_data,
-    _row_9_given_up,
+    _row_9_removed,
     _row_5_no_record,
     _row_6_forming,
     _row_7_in_the_list,

@@ -11,8 +11,8 @@ def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
     """Yield the number and value of each field. Raise `ValueError` if the message is invalid."""
     offset = 0
     while offset < len(message):
-        tag, offset = _varint(message, offset)
-        value, offset = _varint(message, offset)
+        tag, offset = _decode_varint(message, offset)
+        value, offset = _decode_varint(message, offset)
         if tag & 7 == VARINT:
             yield tag >> 3, value
         elif tag & 7 == BYTES and offset + value <= len(message):
@@ -25,11 +25,11 @@ def fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
 def field(number: int, value: int | bytes) -> bytes:
     """Encode one field. An integer value must not be negative."""
     if isinstance(value, bytes):
-        return _number(number << 3 | BYTES) + _number(len(value)) + value
-    return _number(number << 3 | VARINT) + _number(value)
+        return _encode_varint(number << 3 | BYTES) + _encode_varint(len(value)) + value
+    return _encode_varint(number << 3 | VARINT) + _encode_varint(value)
 
 
-def _number(value: int) -> bytes:
+def _encode_varint(value: int) -> bytes:
     encoded = bytearray()
     while value > 0x7F:
         encoded.append(value & 0x7F | 0x80)
@@ -38,14 +38,14 @@ def _number(value: int) -> bytes:
     return bytes(encoded)
 
 
-def _varint(message: bytes, at: int) -> tuple[int, int]:
+def _decode_varint(message: bytes, offset: int) -> tuple[int, int]:
     """Decode the varint at `offset`, and return its value and end offset."""
     value = 0
     for shift in range(0, 70, 7):
-        if at >= len(message):
+        if offset >= len(message):
             break
-        value |= (message[at] & 0x7F) << shift
-        at += 1
-        if message[at - 1] < 0x80:
-            return value, at
+        value |= (message[offset] & 0x7F) << shift
+        offset += 1
+        if message[offset - 1] < 0x80:
+            return value, offset
     raise ValueError("protobuf varint is not terminated")

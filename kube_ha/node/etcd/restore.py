@@ -80,16 +80,17 @@ class Progress:
         keys = RestoreKeys(uid, order.generation)
         by_name = {key.removeprefix(keys.prefix): content for key, content in objects.items()}
         preparations = {
-            name: Preparation.model_validate_json(content) for name, content in _below("prepared/", by_name).items()
+            name: Preparation.model_validate_json(content)
+            for name, content in _objects_under("prepared/", by_name).items()
         }
         return cls(
             order=order,
             prepared=frozenset(name for name, entry in preparations.items() if not entry.error),
             failed={name: entry.error for name, entry in sorted(preparations.items()) if entry.error},
-            stopped=frozenset(_below("stopped/", by_name)),
+            stopped=frozenset(_objects_under("stopped/", by_name)),
             left={
                 name: Ended.model_validate_json(entry).revision
-                for name, entry in sorted(_below("left/", by_name).items())
+                for name, entry in sorted(_objects_under("left/", by_name).items())
             },
             finished="finished" in by_name,
         )
@@ -136,8 +137,8 @@ class Progress:
         return f"{counted} members have switched to the restored data; waiting for quorum"
 
 
-def _below(folder: str, said: Mapping[str, bytes]) -> dict[str, bytes]:
-    return {name.removeprefix(folder): content for name, content in said.items() if name.startswith(folder)}
+def _objects_under(folder: str, by_name: Mapping[str, bytes]) -> dict[str, bytes]:
+    return {name.removeprefix(folder): content for name, content in by_name.items() if name.startswith(folder)}
 
 
 def masters(presences: Iterable[Mapping[str, str]]) -> tuple[str, ...]:

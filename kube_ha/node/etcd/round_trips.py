@@ -57,12 +57,12 @@ class Link:
 
     near_seconds: float
     """Longest acceptable round trip."""
-    fewest: int = 2
+    min_peers: int = 2
     """Minimum number of peers that must be slow."""
     before: Mapping[bytes, Stream] | None = None
     known: bool = False
     """Whether enough peers had traffic in the last sample."""
-    way_seconds: float = 0.0
+    shortest_round_trip: float = 0.0
     """Shortest round trip in the last sample."""
     since: float | None = None
     """Time since which all round trips have been slow, or None if any is fast."""
@@ -71,9 +71,9 @@ class Link:
         """Record a sample, and return whether all round trips have been slow for `CONFIRM_SECONDS`."""
         round_trips = trips(self.before, streams) if self.before is not None else {}
         self.before = streams
-        self.known = len(round_trips) >= self.fewest
-        self.way_seconds = min(round_trips.values(), default=0.0)
-        if not self.known or self.way_seconds <= self.near_seconds:
+        self.known = len(round_trips) >= self.min_peers
+        self.shortest_round_trip = min(round_trips.values(), default=0.0)
+        if not self.known or self.shortest_round_trip <= self.near_seconds:
             self.since = None
             return False
         self.since = now if self.since is None else self.since

@@ -11,23 +11,23 @@ HAND_OVER_SECONDS: Final = 30.0
 elections. Leadership goes to a fast member and rarely returns by itself.
 """
 
-WELL_SECONDS: Final = 10.0
+RECOVERY_SECONDS: Final = 10.0
 """Time for which a slow member must be fast before it counts as healthy again."""
 
 
 @dataclass
-class Judgement:
+class SlownessTracker:
     """Slowness state of one member, and the time of its last leadership transfer. Times are monotonic."""
 
     slow_at: float | None = None
     """Time at which the member was last slow, or None while it counts as healthy."""
     moved_at: float | None = None
 
-    def found(self, now: float, *, slow: bool) -> bool:
+    def record(self, now: float, *, slow: bool) -> bool:
         """Record the result of a sampling window, and return whether the member counts as slow."""
         if slow:
             self.slow_at = now
-        elif self.slow_at is not None and now - self.slow_at >= WELL_SECONDS:
+        elif self.slow_at is not None and now - self.slow_at >= RECOVERY_SECONDS:
             self.slow_at = None
         return self.slow_at is not None
 

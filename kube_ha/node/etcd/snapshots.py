@@ -286,7 +286,7 @@ def first_of_slots(snapshots: Iterable[Snapshot], tier: Retention) -> set[Snapsh
     return set(first.values())
 
 
-def life_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[Retention]) -> float:
+def retention_seconds(new: Snapshot, others: Iterable[Snapshot], keep: Sequence[Retention]) -> float:
     """Return how long `surplus` will keep a new snapshot, given the existing snapshots."""
     present = {*others, new}
     retentions = [

@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final, Self
 
-QUICK: Final = "0.016"
+FAST_BUCKET: Final = "0.016"
 """Histogram bucket, in seconds, for a fast fsync. etcd recommends a 99th percentile below 0.01 s."""
 
-BEARABLE: Final = "0.064"
+SLOW_BUCKET: Final = "0.064"
 """Histogram bucket above which heartbeats are late (measured: fsyncs of 0.2 s delay every client)."""
 
-FEWEST: Final = 2
+MIN_SYNCS: Final = 2
 """Minimum number of fsyncs in a window for a result.
 
 A 0.5 s window holds two fsyncs of 0.2 s, which is a leader's rate on a disk with 20 IOPS (measured). Followers do not
@@ -39,16 +39,16 @@ class Syncs:
     @property
     def are_slow(self) -> bool:
         """Whether the median is above `SLOW_BUCKET`."""
-        return self.total >= FEWEST and self.bearable < self.total / 2
+        return self.total >= MIN_SYNCS and self.bearable < self.total / 2
 
     @property
     def are_quick(self) -> bool:
         """Whether the median is at most `FAST_BUCKET`."""
-        return self.total >= FEWEST and self.quick >= self.total / 2
+        return self.total >= MIN_SYNCS and self.quick >= self.total / 2
 
 
 @dataclass(frozen=True)
-class Look:
+class MetricsSample:
     """Sample of a member's metrics."""
 
     member_id: int
@@ -57,22 +57,22 @@ class Look:
     syncs: Syncs
 
 
-def parse(metrics: str) -> Look:
+def parse(metrics: str) -> MetricsSample:
     """Parse etcd's metrics, or raise `ValueError` if a required metric is missing."""
     syncs = "etcd_disk_wal_fsync_duration_seconds"
-    return Look(
+    return MetricsSample(
         member_id=int(_after(metrics, 'etcd_server_id{server_id="', '"'), 16),
         leads=float(_after(metrics, "etcd_server_is_leader ")) == 1,
         votes=float(_after(metrics, "etcd_server_is_learner ")) == 0,
         syncs=Syncs(
-            quick=float(_after(metrics, f'{syncs}_bucket{{le="{QUICK}"}} ')),
-            bearable=float(_after(metrics, f'{syncs}_bucket{{le="{BEARABLE}"}} ')),
+            quick=float(_after(metrics, f'{syncs}_bucket{{le="{FAST_BUCKET}"}} ')),
+            bearable=float(_after(metrics, f'{syncs}_bucket{{le="{SLOW_BUCKET}"}} ')),
             total=float(_after(metrics, f"{syncs}_count ")),
         ),
     )
 
 
-def quicker(before: Mapping[str, Look], after: Mapping[str, Look]) -> dict[str, Look]:
+def fast_voters(before: Mapping[str, MetricsSample], after: Mapping[str, MetricsSample]) -> dict[str, MetricsSample]:
     """Return the voting members whose disk was fast between two samples, by name."""
     return {
         name: sample

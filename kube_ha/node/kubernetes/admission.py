@@ -28,7 +28,7 @@ def objects(name: str, *, binding: Document | None = None, **policy: Any) -> lis
     ]
 
 
-def matched(resource: str, *operations: str) -> Document:
+def match_constraints(resource: str, *operations: str) -> Document:
     """Return `matchConstraints` for one resource of the core API group."""
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": list(operations), "resources": [resource]}
     return {"resourceRules": [rule]}
@@ -39,11 +39,11 @@ def conditions(expressions: Mapping[str, str]) -> list[Document]:
     return [{"name": name, "expression": expression} for name, expression in expressions.items()]
 
 
-def applied(expression: str) -> Document:
+def apply_mutation(expression: str) -> Document:
     """Return an ApplyConfiguration mutation, which merges fields."""
     return {"patchType": "ApplyConfiguration", "applyConfiguration": {"expression": expression}}
 
 
-def patched(expression: str) -> Document:
+def patch_mutation(expression: str) -> Document:
     """Return a JSONPatch mutation, which can also write lists that cannot be merged."""
     return {"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}

@@ -9,7 +9,16 @@ from typing import Final
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import kubelet
 from kube_ha.node.kubernetes.addons import NAMESPACE
-from kube_ha.node.kubernetes.workloads import CONFINED, Document, allowed, bound, budget, leading, rbac, replicated
+from kube_ha.node.kubernetes.workloads import (
+    RESTRICTED_SECURITY_CONTEXT,
+    Document,
+    account_with_cluster_role,
+    control_plane_deployment,
+    disruption_budget,
+    leader_election_rules,
+    rbac_object,
+    role_binding,
+)
 
 NAME: Final = "kube-ha-cluster-autoscaler"
 IMAGE: Final = "registry.k8s.io/autoscaling/cluster-autoscaler:v1.36.1"
@@ -38,10 +47,10 @@ def objects(machine: Machine) -> list[Document]:
     metadata = {"name": NAME, "namespace": NAMESPACE}
     return [
         deployment(machine),
-        *allowed(NAME, cluster_rules()),
-        rbac("Role", metadata, rules=own_rules()),
-        bound(metadata, "Role", NAME, NAME),
-        budget(NAME),
+        *account_with_cluster_role(NAME, cluster_rules()),
+        rbac_object("Role", metadata, rules=namespace_rules()),
+        role_binding(metadata, "Role", NAME, NAME),
+        disruption_budget(NAME),
     ]
 
 
@@ -68,11 +77,11 @@ def cluster_rules() -> list[Document]:
     ]
 
 
-def own_rules() -> list[Document]:
+def namespace_rules() -> list[Document]:
     """Return RBAC rules for the leader election lease and the status ConfigMap."""
     config_maps = {"apiGroups": [""], "resources": ["configmaps"]}
     return [
-        *leading(LEASE),
+        *leader_election_rules(LEASE),
         {**config_maps, "verbs": ["create", "list", "watch"]},
         {**config_maps, "resourceNames": [STATUS], "verbs": ["delete", "get", "update"]},
     ]
@@ -92,7 +101,7 @@ def deployment(machine: Machine) -> Document:
             "timeoutSeconds": 5,
         },
         "resources": {"requests": {"cpu": "10m", "memory": "100Mi"}},
-        "securityContext": CONFINED,
+        "securityContext": RESTRICTED_SECURITY_CONTEXT,
     }
     pod = {
         "serviceAccountName": NAME,
@@ -107,4 +116,4 @@ def deployment(machine: Machine) -> Document:
         },
         "containers": [container],
     }
-    return replicated(NAME, pod, machine.kubernetes)
+    return control_plane_deployment(NAME, pod, machine.kubernetes)

@@ -10,7 +10,7 @@ from typing import Any, Final
 from kube_ha.node import platforms
 
 NAMESPACE: Final = "kube-system"
-LIFE: Final = timedelta(days=1)
+LIFETIME: Final = timedelta(days=1)
 """Token lifetime, which is kubeadm's default."""
 RENEW_BEFORE: Final = timedelta(hours=12)
 """Minimum remaining lifetime of the token that a booting machine receives."""
@@ -22,7 +22,7 @@ CLOUDS: Final = tuple(cloud for cloud, platform in platforms.PLATFORMS.items() i
 _ALPHABET: Final = string.ascii_lowercase + string.digits
 
 
-def make() -> str:
+def generate() -> str:
     """Generate a random token such as `abcdef.0123456789abcdef`."""
     identity, secret = ("".join(secrets.choice(_ALPHABET) for _ in range(length)) for length in (6, 16))
     return f"{identity}.{secret}"
@@ -53,7 +53,7 @@ def manifest(token: str, expires: datetime) -> dict[str, Any]:
     }
 
 
-def lasts(token: str, secret: Mapping[str, Any] | None, now: datetime) -> bool:
+def is_fresh(token: str, secret: Mapping[str, Any] | None, now: datetime) -> bool:
     """Return whether `secret` matches the token and is valid for more than `RENEW_BEFORE`.
 
     `secret` is the Secret from the API server, or None if it does not exist.

@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-LIFE: Final = timedelta(days=365)
+LIFETIME: Final = timedelta(days=365)
 """Certificate lifetime, the same as for kubeadm's leaf certificates."""
 
 BACKDATED: Final = timedelta(minutes=5)
@@ -61,7 +61,7 @@ def public_key_hash(certificate: bytes) -> str:
     return f"sha256:{hashlib.sha256(der).hexdigest()}"
 
 
-def authority(secret: bytes, name: str) -> KeyPair:
+def parse_ca(secret: bytes, name: str) -> KeyPair:
     """Parse a secret of the form `{"certificate": pem, "key": pem}`, or raise `CertificateError`."""
     try:
         document = json.loads(secret)
@@ -72,7 +72,7 @@ def authority(secret: bytes, name: str) -> KeyPair:
         ) from None
 
 
-def signing(certificates: bytes) -> bytes:
+def signing_certificate(certificates: bytes) -> bytes:
     """Return the first certificate of a CA bundle, which is the signing certificate."""
     return x509.load_pem_x509_certificate(certificates).public_bytes(serialization.Encoding.PEM)
 
@@ -89,7 +89,7 @@ def issue(issuer: KeyPair, request: Request, now: datetime | None = None) -> Key
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
         .not_valid_before(now - BACKDATED)
-        .not_valid_after(min(now + LIFE, issuer_certificate.not_valid_after_utc))
+        .not_valid_after(min(now + LIFETIME, issuer_certificate.not_valid_after_utc))
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_key_usage(), critical=True)
         .add_extension(x509.ExtendedKeyUsage(_extended_usages(request)), critical=False)
@@ -105,7 +105,7 @@ def issue(issuer: KeyPair, request: Request, now: datetime | None = None) -> Key
     )
 
 
-def good(leaf: KeyPair, issuer: bytes, request: Request, now: datetime | None = None) -> bool:
+def is_current(leaf: KeyPair, issuer: bytes, request: Request, now: datetime | None = None) -> bool:
     """Return whether `leaf` is signed by `issuer`, matches `request` and is not due for renewal."""
     now = now or datetime.now(UTC)
     try:

@@ -11,7 +11,16 @@ from kube_ha.node.health import API_PORT
 from kube_ha.node.kubernetes import kubelet, service_balancers
 from kube_ha.node.kubernetes.addons import NAMESPACE
 from kube_ha.node.kubernetes.kubeadm import LEADER_ELECTION
-from kube_ha.node.kubernetes.workloads import CONFINED, GROUP, Document, account, bound, leading, rbac, workload
+from kube_ha.node.kubernetes.workloads import (
+    GROUP,
+    RESTRICTED_SECURITY_CONTEXT,
+    Document,
+    leader_election_rules,
+    rbac_object,
+    role_binding,
+    service_account,
+    workload,
+)
 
 IMAGES: Final = {
     "aws": {
@@ -36,7 +45,7 @@ def manifests(machine: Machine) -> list[Document]:
     """Return all objects of the cloud controller manager, or an empty list if the cloud has none."""
     if machine.cloud not in IMAGES:
         return []
-    return [account(NAME), *permissions(), configuration(machine), daemon_set(machine)]
+    return [service_account(NAME), *permissions(), configuration(machine), daemon_set(machine)]
 
 
 def flags(machine: Machine) -> dict[str, str]:
@@ -62,25 +71,25 @@ def permissions() -> list[Document]:
     events = {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch", "update"]}
     cluster = f"kube-ha:{NAME}"
     return [
-        rbac("ClusterRole", {"name": cluster}, rules=[nodes, status, events]),
-        bound({"name": cluster}, "ClusterRole", cluster, NAME),
-        rbac("Role", _metadata(), rules=leading(NAME)),
-        bound(_metadata(), "Role", NAME, NAME, MASTERS),
+        rbac_object("ClusterRole", {"name": cluster}, rules=[nodes, status, events]),
+        role_binding({"name": cluster}, "ClusterRole", cluster, NAME),
+        rbac_object("Role", _metadata(), rules=leader_election_rules(NAME)),
+        role_binding(_metadata(), "Role", NAME, NAME, MASTERS),
         # This role lets its HTTPS endpoint read the client CAs to trust.
-        bound(
+        role_binding(
             {**_metadata(), "name": f"{NAME}-authentication"}, "Role", "extension-apiserver-authentication-reader", NAME
         ),
     ]
 
 
-def permissions_to_balance() -> list[Document]:
+def load_balancer_permissions() -> list[Document]:
     """Return the extra RBAC objects for load balancers, needed to update a Service's addresses and finalizer."""
     name = f"kube-ha:{NAME}:{service_balancers.CONTROLLER}"
     services = {"apiGroups": [""], "resources": ["services"], "verbs": ["get", "list", "watch"]}
     status = {"apiGroups": [""], "resources": ["services/status"], "verbs": ["patch"]}
     return [
-        rbac("ClusterRole", {"name": name}, rules=[services, status]),
-        bound({"name": name}, "ClusterRole", name, NAME),
+        rbac_object("ClusterRole", {"name": name}, rules=[services, status]),
+        role_binding({"name": name}, "ClusterRole", name, NAME),
     ]
 
 
@@ -118,7 +127,7 @@ def daemon_set(machine: Machine) -> Document:
         },
         "resources": {"requests": {"cpu": "50m", "memory": "64Mi"}},
         "securityContext": {
-            **CONFINED,
+            **RESTRICTED_SECURITY_CONTEXT,
             "runAsNonRoot": True,
             # AWS's image does not set a user.
             "runAsUser": 65532,

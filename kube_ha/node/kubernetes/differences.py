@@ -7,10 +7,10 @@ from typing import Any, Final
 HIDDEN: Final = ("data", "stringData", "metadata.annotations")
 """Secret fields whose values are hidden. Annotations can contain a copy of the whole Secret."""
 
-BY_ITSELF: Final = ("metadata.managedFields", "metadata.resourceVersion", "metadata.generation")
+IGNORED_FIELDS: Final = ("metadata.managedFields", "metadata.resourceVersion", "metadata.generation")
 """Fields that change with every update and are left out of the diff."""
 
-COPY: Final = "kubectl.kubernetes.io/last-applied-configuration"
+LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 
 Values = Mapping[str, Any]
 
@@ -36,17 +36,17 @@ def line(path: str, before: Values, after: Values, *, hidden: bool) -> str:
     return f"  {path}: {'changed (hidden)' if hidden else f'{old} → {new}'}"
 
 
-def values(one: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+def values(obj: Any, path: str = "") -> Iterator[tuple[str, Any]]:
     """Yield each leaf value with its path. List items are identified by name if all of them have a unique name."""
-    if path in BY_ITSELF or path.endswith(COPY):
+    if path in IGNORED_FIELDS or path.endswith(LAST_APPLIED):
         return
-    if isinstance(one, Mapping) and one:
-        for name, value in one.items():
+    if isinstance(obj, Mapping) and obj:
+        for name, value in obj.items():
             yield from values(value, f"{path}.{name}" if path else name)
-    elif isinstance(one, list) and one:
-        names = [item.get("name") if isinstance(item, Mapping) else None for item in one]
+    elif isinstance(obj, list) and obj:
+        names = [item.get("name") if isinstance(item, Mapping) else None for item in obj]
         has_unique_names = None not in names and len(set(names)) == len(names)
-        for number, item in enumerate(one):
+        for number, item in enumerate(obj):
             yield from values(item, f"{path}[{names[number] if has_unique_names else number}]")
     else:
-        yield path, one
+        yield path, obj

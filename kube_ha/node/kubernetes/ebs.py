@@ -10,16 +10,16 @@ from typing import Final
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import kubelet
 from kube_ha.node.kubernetes.addons import NAMESPACE
-from kube_ha.node.kubernetes.storage_class import OURS, default
+from kube_ha.node.kubernetes.storage_class import MANAGED_LABELS, default
 from kube_ha.node.kubernetes.workloads import (
-    CONFINED,
+    RESTRICTED_SECURITY_CONTEXT,
     Document,
-    allowed,
-    bound,
-    budget,
-    leading,
-    rbac,
-    replicated,
+    account_with_cluster_role,
+    control_plane_deployment,
+    disruption_budget,
+    leader_election_rules,
+    rbac_object,
+    role_binding,
     workload,
 )
 
@@ -70,7 +70,7 @@ def csi_driver() -> Document:
     return {
         "apiVersion": "storage.k8s.io/v1",
         "kind": "CSIDriver",
-        "metadata": {"name": DRIVER, "labels": OURS},
+        "metadata": {"name": DRIVER, "labels": MANAGED_LABELS},
         "spec": {"attachRequired": True, "podInfoOnMount": False, "fsGroupPolicy": "File"},
     }
 
@@ -97,11 +97,11 @@ def objects(machine: Machine) -> list[Document]:
     node = [rule("", "nodes"), rule(storage, "csinodes volumeattachments")]
     return [
         csi_driver(),
-        *allowed(CONTROLLER, controller),
-        rbac("Role", {"name": CONTROLLER, "namespace": NAMESPACE}, rules=leading(*LEASES)),
-        bound({"name": CONTROLLER, "namespace": NAMESPACE}, "Role", CONTROLLER, CONTROLLER),
-        *allowed(NODE, node),
-        budget(CONTROLLER),
+        *account_with_cluster_role(CONTROLLER, controller),
+        rbac_object("Role", {"name": CONTROLLER, "namespace": NAMESPACE}, rules=leader_election_rules(*LEASES)),
+        role_binding({"name": CONTROLLER, "namespace": NAMESPACE}, "Role", CONTROLLER, CONTROLLER),
+        *account_with_cluster_role(NODE, node),
+        disruption_budget(CONTROLLER),
         controller_deployment(machine),
         node_daemon_set(),
     ]
@@ -139,7 +139,7 @@ def controller_deployment(machine: Machine) -> Document:
         "containers": containers,
         "volumes": [{"name": "csi", "emptyDir": {}}],
     }  # fmt: skip
-    return replicated(CONTROLLER, pod, machine.kubernetes)
+    return control_plane_deployment(CONTROLLER, pod, machine.kubernetes)
 
 
 def node_daemon_set() -> Document:
@@ -190,6 +190,6 @@ def _container(name: str, image: str, flags: Mapping[str, str], *mode: str, env:
         "args": [*mode, *(f"--{flag}={value}" for flag, value in flags.items())],
         "env": list(env),
         "resources": {"requests": {"cpu": "10m", "memory": "40Mi"}},
-        "securityContext": CONFINED,
+        "securityContext": RESTRICTED_SECURITY_CONTEXT,
         "volumeMounts": [{"name": "csi", "mountPath": "/csi"}],
     }

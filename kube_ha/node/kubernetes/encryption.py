@@ -22,19 +22,21 @@ def name(number: int) -> str:
     return f"key{number}"
 
 
-def earlier(secret: Mapping[str, Any]) -> dict[str, str]:
+def numbered_keys(secret: Mapping[str, Any]) -> dict[str, str]:
     """Return the numbered keys by name. The result is empty before the first rotation."""
     return {field: str(key) for field, key in secret.items() if NAME.fullmatch(field)}
 
 
-def named(secret: Mapping[str, Any]) -> dict[str, str]:
+def keys_by_name(secret: Mapping[str, Any]) -> dict[str, str]:
     """Return the keys of all generations by name."""
-    return earlier(secret) or {name(1): str(secret["key"])}
+    return numbered_keys(secret) or {name(1): str(secret["key"])}
 
 
 def generation(secret: Mapping[str, Any]) -> int:
     """Return the generation number of the write key."""
-    return next(int(key_name.removeprefix("key")) for key_name, key in named(secret).items() if key == secret["key"])
+    return next(
+        int(key_name.removeprefix("key")) for key_name, key in keys_by_name(secret).items() if key == secret["key"]
+    )
 
 
 def render(keys: Mapping[str, str]) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kube_ha.node.boot.machine import Machine
-from kube_ha.node.etcd.passthrough import ENDPOINT
+from kube_ha.node.etcd.local_proxy import ENDPOINT
 from kube_ha.node.health import (
     API_PORT,
     ETCD_READY_SECONDS,
@@ -26,7 +26,7 @@ AUTHENTICATION_FILE: Final = f"{POLICY}/authentication.json"
 ENCRYPTION_FILE: Final = f"{POLICY}/encryption.json"
 AUDIT_FILE: Final = f"{POLICY}/audit.json"
 PKI: Final = "/etc/kubernetes/pki"
-SIGNING_AUTHORITY: Final = f"{PKI}/signing-ca.crt"
+SIGNING_CA: Final = f"{PKI}/signing-ca.crt"
 """File with only the signing certificate from ca.crt."""
 
 LEADER_ELECTION: Final = {
@@ -55,7 +55,7 @@ def render(machine: Machine, host: Host, bootstrap_token: str | None = None) -> 
     Pass `bootstrap_token` only for the phase that uploads it. Without the token, the file contains no secret.
     """
     documents = (
-        initialisation(machine, bootstrap_token),
+        init_configuration(machine, bootstrap_token),
         cluster(machine),
         kubelet.render(machine, host),
         proxy(machine, host),
@@ -63,7 +63,7 @@ def render(machine: Machine, host: Host, bootstrap_token: str | None = None) -> 
     return "---\n".join(json.dumps(document, indent=2) + "\n" for document in documents)
 
 
-def initialisation(machine: Machine, bootstrap_token: str | None) -> Document:
+def init_configuration(machine: Machine, bootstrap_token: str | None) -> Document:
     labels = ",".join(f"{name}={value}" for name, value in kubelet.node_labels(machine).items())
     return {
         "apiVersion": API_VERSION,
@@ -131,7 +131,7 @@ def cluster(machine: Machine) -> Document:
             "extraArgs": _arguments(
                 {
                     **LEADER_ELECTION,
-                    "cluster-signing-cert-file": SIGNING_AUTHORITY,
+                    "cluster-signing-cert-file": SIGNING_CA,
                     # A single control plane node that is partitioned would mark all workers NotReady and empty their
                     # Services.
                     **({"node-monitor-grace-period": f"{NODE_SILENT_SECONDS}s"} if kubernetes.masters > 1 else {}),

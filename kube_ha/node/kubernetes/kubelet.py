@@ -77,7 +77,7 @@ def master_patch() -> dict[str, Any]:
 
 def region(cloud: str, zone: str) -> str:
     """Return the region of a zone such as eu-west-1a, europe-west1-b or westeurope-1."""
-    return platforms.named(cloud).region(zone)
+    return platforms.get_platform(cloud).region(zone)
 
 
 def node_labels(machine: Machine) -> dict[str, str]:

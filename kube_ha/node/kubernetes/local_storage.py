@@ -9,7 +9,15 @@ from typing import Final
 
 from kube_ha.node.kubernetes.addons import NAMESPACE
 from kube_ha.node.kubernetes.storage_class import default
-from kube_ha.node.kubernetes.workloads import CONFINED, ON_CONTROL_PLANE, Document, account, bound, rbac, workload
+from kube_ha.node.kubernetes.workloads import (
+    ON_CONTROL_PLANE,
+    RESTRICTED_SECURITY_CONTEXT,
+    Document,
+    rbac_object,
+    role_binding,
+    service_account,
+    workload,
+)
 
 VERSION: Final = "0.0.37"
 IMAGE: Final = f"localhost/kube-ha/local-path-provisioner:v{VERSION}"
@@ -33,7 +41,7 @@ SCRIPTS: Final = {
 
 
 def storage_class() -> Document:
-    return default(STORAGE_CLASS, PROVISIONER, {}, grows=False)
+    return default(STORAGE_CLASS, PROVISIONER, {}, allow_expansion=False)
 
 
 def objects() -> list[Document]:
@@ -53,11 +61,11 @@ def objects() -> list[Document]:
     ]
     data = {"config.json": json.dumps(CONFIGURATION), "helperPod.yaml": json.dumps(helper()), **SCRIPTS}
     return [
-        account(NAME),
-        rbac("ClusterRole", {"name": NAME}, rules=cluster_rules),
-        bound({"name": NAME}, "ClusterRole", NAME, NAME),
-        rbac("Role", metadata, rules=namespace_rules),
-        bound(metadata, "Role", NAME, NAME),
+        service_account(NAME),
+        rbac_object("ClusterRole", {"name": NAME}, rules=cluster_rules),
+        role_binding({"name": NAME}, "ClusterRole", NAME, NAME),
+        rbac_object("Role", metadata, rules=namespace_rules),
+        role_binding(metadata, "Role", NAME, NAME),
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data},
         deployment(),
     ]
@@ -96,7 +104,7 @@ def deployment() -> Document:
         "livenessProbe": {"httpGet": {"path": "/health", "port": PORT}, "initialDelaySeconds": 10},
         "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}},
         "securityContext": {
-            **CONFINED,
+            **RESTRICTED_SECURITY_CONTEXT,
             "runAsNonRoot": True,
             "runAsUser": 65532,
         },

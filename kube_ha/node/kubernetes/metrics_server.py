@@ -8,7 +8,16 @@ from typing import Any, Final
 
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.addons import NAMESPACE
-from kube_ha.node.kubernetes.workloads import CONFINED, GROUP, Document, account, bound, budget, rbac, replicated
+from kube_ha.node.kubernetes.workloads import (
+    GROUP,
+    RESTRICTED_SECURITY_CONTEXT,
+    Document,
+    control_plane_deployment,
+    disruption_budget,
+    rbac_object,
+    role_binding,
+    service_account,
+)
 
 VERSION: Final = "0.9.0"
 IMAGE: Final = f"registry.k8s.io/metrics-server/metrics-server:v{VERSION}"
@@ -31,7 +40,7 @@ FLAGS: Final = {
 }
 
 
-def ours(service: Mapping[str, Any]) -> bool:
+def is_managed(service: Mapping[str, Any]) -> bool:
     """Return whether an APIService points to kube-ha's metrics-server."""
     return bool((service["spec"].get("service") or {}).get("name") == NAME)
 
@@ -44,23 +53,23 @@ def objects(machine: Machine) -> list[Document]:
     user_rule = {"apiGroups": ["metrics.k8s.io"], "resources": ["nodes", "pods"], **reads}
     aggregated = {f"{GROUP}/aggregate-to-{role}": "true" for role in ("admin", "edit", "view")}
     return [
-        account(NAME),
-        rbac(
+        service_account(NAME),
+        rbac_object(
             "ClusterRole",
             {"name": NAME},
             rules=[node_metrics, {"apiGroups": [""], "resources": ["nodes", "pods"], **reads}],
         ),
-        rbac("ClusterRole", {"name": f"{NAME}:users", "labels": aggregated}, rules=[user_rule]),
-        bound({"name": NAME}, "ClusterRole", NAME, NAME),
-        bound({"name": f"{NAME}:auth-delegator"}, "ClusterRole", "system:auth-delegator", NAME),
-        bound(metadata, "Role", "extension-apiserver-authentication-reader", NAME),
+        rbac_object("ClusterRole", {"name": f"{NAME}:users", "labels": aggregated}, rules=[user_rule]),
+        role_binding({"name": NAME}, "ClusterRole", NAME, NAME),
+        role_binding({"name": f"{NAME}:auth-delegator"}, "ClusterRole", "system:auth-delegator", NAME),
+        role_binding(metadata, "Role", "extension-apiserver-authentication-reader", NAME),
         {
             "apiVersion": "v1",
             "kind": "Service",
             "metadata": metadata,
             "spec": {"selector": {"k8s-app": NAME}, "ports": [{"port": 443, "targetPort": PORT}]},
         },
-        budget(NAME),
+        disruption_budget(NAME),
         deployment(machine),
     ]
 
@@ -95,7 +104,7 @@ def deployment(machine: Machine) -> Document:
         "livenessProbe": {"httpGet": {**probe, "path": "/livez"}, "initialDelaySeconds": 30, "timeoutSeconds": 5},
         "resources": {"requests": {"cpu": "50m", "memory": "64Mi"}},
         "securityContext": {
-            **CONFINED,
+            **RESTRICTED_SECURITY_CONTEXT,
             "runAsNonRoot": True,
             "runAsUser": 65534,
         },
@@ -106,4 +115,4 @@ def deployment(machine: Machine) -> Document:
         "securityContext": {"seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [container],
     }
-    return replicated(NAME, pod, machine.kubernetes)
+    return control_plane_deployment(NAME, pod, machine.kubernetes)

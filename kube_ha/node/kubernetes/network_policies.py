@@ -8,7 +8,14 @@ from typing import Final
 
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import HTTP2_IDLE_SECONDS
-from kube_ha.node.kubernetes.workloads import CONFINED, Document, account, bound, rbac, workload
+from kube_ha.node.kubernetes.workloads import (
+    RESTRICTED_SECURITY_CONTEXT,
+    Document,
+    rbac_object,
+    role_binding,
+    service_account,
+    workload,
+)
 
 VERSION: Final = "0.8.0"
 IMAGE: Final = f"registry.k8s.io/networking/kube-network-policies:v{VERSION}"
@@ -44,9 +51,9 @@ def objects() -> list[Document]:
         {"apiGroups": ["networking.k8s.io"], "resources": ["networkpolicies"], **reads},
     ]
     return [
-        account(NAME),
-        rbac("ClusterRole", {"name": NAME}, rules=rules),
-        bound({"name": NAME}, "ClusterRole", NAME, NAME),
+        service_account(NAME),
+        rbac_object("ClusterRole", {"name": NAME}, rules=rules),
+        role_binding({"name": NAME}, "ClusterRole", NAME, NAME),
         daemon_set(),
     ]
 
@@ -64,7 +71,7 @@ def daemon_set() -> Document:
             {"name": "HTTP2_PING_TIMEOUT_SECONDS", "value": str(HTTP2_IDLE_SECONDS)},
         ],
         "resources": {"requests": {"cpu": "25m", "memory": "50Mi"}},
-        "securityContext": {**CONFINED, "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]}},
+        "securityContext": {**RESTRICTED_SECURITY_CONTEXT, "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]}},
         "volumeMounts": [{"name": "runtime", "mountPath": RUNTIME}],
     }
     pod = {

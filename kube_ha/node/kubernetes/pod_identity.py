@@ -48,7 +48,7 @@ def objects(machine: Machine) -> list[Document]:
         NAME,
         paramKind={"apiVersion": "v1", "kind": "ServiceAccount"},
         binding={"paramRef": {"selector": {}, "parameterNotFoundAction": "Allow"}},
-        matchConstraints=admission.matched("pods", "CREATE"),
+        matchConstraints=admission.match_constraints("pods", "CREATE"),
         matchConditions=admission.conditions(
             {
                 # Static pods have no service account.
@@ -58,8 +58,8 @@ def objects(machine: Machine) -> list[Document]:
             }
         ),
         mutations=[
-            admission.patched(volume()),
-            admission.applied(containers(kubelet.region(machine.cloud, machine.zone))),
+            admission.patch_mutation(volume()),
+            admission.apply_mutation(containers(kubelet.region(machine.cloud, machine.zone))),
         ],
     )
 

@@ -24,7 +24,7 @@ ROUNDS: Final = (
 )
 
 
-def opens(key: bytes, box: bytes) -> bool:
+def verify_key(key: bytes, box: bytes) -> bool:
     """Return whether `box` was encrypted with `key` and is unmodified."""
     nonce, tag, ciphertext = (
         box[:NONCE_BYTES],
@@ -56,13 +56,13 @@ def _mix(state: Words) -> Words:
     for _ in range(10):
         for quarters in ROUNDS:
             for a, b, c, d in quarters:
-                words[b] ^= _turned(words[a] + words[d], 7)
-                words[c] ^= _turned(words[b] + words[a], 9)
-                words[d] ^= _turned(words[c] + words[b], 13)
-                words[a] ^= _turned(words[d] + words[c], 18)
+                words[b] ^= _rotate_left(words[a] + words[d], 7)
+                words[c] ^= _rotate_left(words[b] + words[a], 9)
+                words[d] ^= _rotate_left(words[c] + words[b], 13)
+                words[a] ^= _rotate_left(words[d] + words[c], 18)
     return words
 
 
-def _turned(word: int, bits: int) -> int:
+def _rotate_left(word: int, bits: int) -> int:
     word &= 0xFFFFFFFF
     return (word << bits | word >> (32 - bits)) & 0xFFFFFFFF

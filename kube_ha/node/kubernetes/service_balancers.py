@@ -11,7 +11,7 @@ from kube_ha.node.kubernetes import admission
 from kube_ha.node.kubernetes.workloads import Document
 
 NAME: Final = "kube-ha-network-load-balancers"
-TYPE: Final = "service.beta.kubernetes.io/aws-load-balancer-type"
+TYPE_ANNOTATION: Final = "service.beta.kubernetes.io/aws-load-balancer-type"
 NETWORK: Final = "nlb"
 
 CONTROLLER: Final = "service-lb-controller"
@@ -25,35 +25,39 @@ workers' security group always allows the node ports, and the controller does no
 
 def objects() -> list[Document]:
     """Return the admission policy that adds the `nlb` annotation to Services."""
-    expression = f"Object{{metadata: Object.metadata{{annotations: {{'{TYPE}': '{NETWORK}'}}}}}}"
+    expression = f"Object{{metadata: Object.metadata{{annotations: {{'{TYPE_ANNOTATION}': '{NETWORK}'}}}}}}"
     return admission.objects(
         NAME,
-        matchConstraints=admission.matched("services", "CREATE", "UPDATE"),
+        matchConstraints=admission.match_constraints("services", "CREATE", "UPDATE"),
         matchConditions=admission.conditions(
             {
                 "load-balancer": "object.spec.?type.orValue('') == 'LoadBalancer'",
                 "no-class": "!has(object.spec.loadBalancerClass)",
-                "no-type": f"!object.metadata.?annotations[?'{TYPE}'].hasValue()",
+                "no-type": f"!object.metadata.?annotations[?'{TYPE_ANNOTATION}'].hasValue()",
             }
         ),
-        mutations=[admission.applied(expression)],
+        mutations=[admission.apply_mutation(expression)],
     )
 
 
-def waiting(services: Iterable[Document]) -> list[Document]:
+def annotation_patches(services: Iterable[Document]) -> list[Document]:
     """Return patches that add the `nlb` annotation to Services that were created before the policy."""
     unannotated: list[dict[str, Any]] = [
         item["metadata"]
         for item in services
         if item["spec"].get("type") == "LoadBalancer"
         and "loadBalancerClass" not in item["spec"]
-        and TYPE not in item["metadata"].get("annotations", {})
+        and TYPE_ANNOTATION not in item["metadata"].get("annotations", {})
     ]
     return [
         {
             "apiVersion": "v1",
             "kind": "Service",
-            "metadata": {"name": item["name"], "namespace": item["namespace"], "annotations": {TYPE: NETWORK}},
+            "metadata": {
+                "name": item["name"],
+                "namespace": item["namespace"],
+                "annotations": {TYPE_ANNOTATION: NETWORK},
+            },
         }
         for item in unannotated
     ]

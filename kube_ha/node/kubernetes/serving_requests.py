@@ -28,17 +28,17 @@ def pending(requests: Collection[Object]) -> list[Object]:
     newest: dict[str, str] = {}
     for request in requests:
         user = request["spec"]["username"]
-        newest[user] = max(newest.get(user, ""), made(request))
+        newest[user] = max(newest.get(user, ""), creation_time(request))
     undecided = (request for request in requests if not request.get("status", {}).get("conditions"))
-    return [request for request in undecided if made(request) == newest[request["spec"]["username"]]]
+    return [request for request in undecided if creation_time(request) == newest[request["spec"]["username"]]]
 
 
-def made(request: Object) -> str:
+def creation_time(request: Object) -> str:
     """Return the creation timestamp, which sorts chronologically as a string."""
     return str(request["metadata"]["creationTimestamp"])
 
 
-def refusal(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str]) -> str | None:
+def rejection_reason(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str]) -> str | None:
     """Return the reason to reject a request, or None if the request is valid.
 
     Args:
@@ -58,7 +58,7 @@ def refusal(request: Object, nodes: Iterable[Object], reserved: Mapping[str, str
     expected_subject = {(NameOID.ORGANIZATION_NAME, GROUP), (NameOID.COMMON_NAME, user)}
     if {(part.oid, part.value) for part in parsed.subject} != expected_subject:
         return f"the subject {parsed.subject.rfc4514_string()} does not match the requesting user {user}"
-    requested_names = alternatives(parsed)
+    requested_names = subject_alt_names(parsed)
     if not requested_names:
         return "the request contains no address"
     foreign = [alt_name for alt_name in requested_names if alt_name != name and owners[alt_name] != {name}]
@@ -73,7 +73,7 @@ def addresses(node: Object) -> list[str]:
     return [entry["address"] for entry in node.get("status", {}).get("addresses", ())]
 
 
-def alternatives(request: x509.CertificateSigningRequest) -> list[str]:
+def subject_alt_names(request: x509.CertificateSigningRequest) -> list[str]:
     try:
         names = request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:

@@ -10,10 +10,10 @@ PREFIX: Final = "/registry/"
 PROTOBUF: Final = b"k8s\0"
 """Prefix of a `runtime.Unknown` message. Custom resources are stored as JSON instead."""
 
-OTHER_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
+LEGACY_NAMES: Final = {"minions": "nodes", "ingress": "ingresses", "controllers": "replicationcontrollers"}
 """Current resource names by the legacy names that etcd keys still use."""
 
-SHORT: Final = {
+SHORT_NAMES: Final = {
     "cj": "cronjobs", "cm": "configmaps", "crd": "customresourcedefinitions", "deploy": "deployments",
     "ds": "daemonsets", "ep": "endpoints", "ev": "events", "hpa": "horizontalpodautoscalers", "ing": "ingresses",
     "netpol": "networkpolicies", "no": "nodes", "ns": "namespaces", "pc": "priorityclasses",
@@ -43,7 +43,7 @@ class Name:
         return "/".join(filter(None, (self.resource, self.namespace, self.name)))
 
 
-def named(key: bytes) -> Name | None:
+def parse_key(key: bytes) -> Name | None:
     """Return the name of the object stored under an etcd key, or None if the key is not an object's key."""
     first, *rest = key.decode(errors="replace").removeprefix(PREFIX).split("/")
     group = ""
@@ -53,38 +53,39 @@ def named(key: bytes) -> Name | None:
         group, first = first, rest.pop(0)
     if not key.startswith(PREFIX.encode()) or len(rest) not in (1, 2):
         return None
-    return Name(OTHER_NAMES.get(first, first), rest[0] if len(rest) == 2 else "", rest[-1], group)
+    return Name(LEGACY_NAMES.get(first, first), rest[0] if len(rest) == 2 else "", rest[-1], group)
 
 
-def is_kind(resource: str, said: str) -> bool:
+def is_kind(resource: str, user_input: str) -> bool:
     """Return whether user input such as deployment, Deployments, deploy or deployments.apps refers to `resource`."""
-    word = said.lower().partition(".")[0]
-    return resource in (SHORT.get(word, word), f"{word}s", f"{word}es", f"{word.removesuffix('y')}ies")
+    word = user_input.lower().partition(".")[0]
+    return resource in (SHORT_NAMES.get(word, word), f"{word}s", f"{word}es", f"{word.removesuffix('y')}ies")
 
 
-def is_ending(value: bytes) -> bool:
+def is_terminating(value: bytes) -> bool:
     """Return whether the object is being deleted and waits for finalizers. Return False if the value is unreadable."""
     try:
         if not value.startswith(PROTOBUF):
             return bool(json.loads(value)["metadata"].get("deletionTimestamp"))
-        metadata = nested(nested(value.removeprefix(PROTOBUF), 2), METADATA)
+        metadata = bytes_field(bytes_field(value.removeprefix(PROTOBUF), 2), METADATA)
         return DELETION_TIMESTAMP in dict(fields(metadata))
     except (ValueError, KeyError, TypeError, AttributeError):
         return False
 
 
-def manager(value: bytes) -> str:
+def last_manager(value: bytes) -> str:
     """Return the object's last field manager, such as kubectl-create, or an empty string if unknown."""
     try:
         if value.startswith(PROTOBUF):
-            metadata = nested(nested(value.removeprefix(PROTOBUF), 2), METADATA)
+            metadata = bytes_field(bytes_field(value.removeprefix(PROTOBUF), 2), METADATA)
             entries = [
                 payload
                 for number, payload in fields(metadata)
                 if number == MANAGED_FIELDS and isinstance(payload, bytes)
             ]
             updates = [
-                (dict(fields(nested(entry, TIME))).get(1, 0), nested(entry, MANAGER).decode()) for entry in entries
+                (dict(fields(bytes_field(entry, TIME))).get(1, 0), bytes_field(entry, MANAGER).decode())
+                for entry in entries
             ]
         else:
             entries = json.loads(value)["metadata"]["managedFields"]
@@ -99,12 +100,12 @@ def api_version(value: bytes) -> str:
     try:
         if not value.startswith(PROTOBUF):
             return str(json.loads(value)["apiVersion"])
-        return nested(nested(value.removeprefix(PROTOBUF), 1), 1).decode()
+        return bytes_field(bytes_field(value.removeprefix(PROTOBUF), 1), 1).decode()
     except (ValueError, KeyError, TypeError):
         return ""
 
 
-def nested(message: bytes, number: int) -> bytes:
+def bytes_field(message: bytes, number: int) -> bytes:
     """Return a protobuf field of type message or string, or empty bytes if the field is missing."""
     field_value = dict(fields(message)).get(number, b"")
     return field_value if isinstance(field_value, bytes) else b""

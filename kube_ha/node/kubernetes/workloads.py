@@ -16,7 +16,7 @@ ON_CONTROL_PLANE: Final[Document] = {
 }
 """Pod spec fields that schedule a pod only on control plane nodes."""
 
-CONFINED: Final[Document] = {
+RESTRICTED_SECURITY_CONTEXT: Final[Document] = {
     "allowPrivilegeEscalation": False,
     "capabilities": {"drop": ["ALL"]},
     "readOnlyRootFilesystem": True,
@@ -24,35 +24,35 @@ CONFINED: Final[Document] = {
 """Security context for containers that need no access to the node."""
 
 
-def account(name: str) -> Document:
+def service_account(name: str) -> Document:
     return {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "namespace": NAMESPACE}}
 
 
-def rbac(kind: str, metadata: Document, **content: Any) -> Document:
+def rbac_object(kind: str, metadata: Document, **content: Any) -> Document:
     return {"apiVersion": f"{GROUP}/v1", "kind": kind, "metadata": metadata, **content}
 
 
-def bound(metadata: Document, kind: str, role: str, account: str, *others: Document) -> Document:
+def role_binding(metadata: Document, kind: str, role: str, account: str, *other_subjects: Document) -> Document:
     """Bind a role to a service account and other subjects. Return a RoleBinding if `metadata` has a namespace,
     otherwise a ClusterRoleBinding.
     """
-    return rbac(
+    return rbac_object(
         "RoleBinding" if "namespace" in metadata else "ClusterRoleBinding",
         metadata,
         roleRef={"apiGroup": GROUP, "kind": kind, "name": role},
-        subjects=[{"kind": "ServiceAccount", "name": account, "namespace": NAMESPACE}, *others],
+        subjects=[{"kind": "ServiceAccount", "name": account, "namespace": NAMESPACE}, *other_subjects],
     )
 
 
-def allowed(name: str, rules: list[Document]) -> list[Document]:
+def account_with_cluster_role(name: str, rules: list[Document]) -> list[Document]:
     return [
-        account(name),
-        rbac("ClusterRole", {"name": name}, rules=rules),
-        bound({"name": name}, "ClusterRole", name, name),
+        service_account(name),
+        rbac_object("ClusterRole", {"name": name}, rules=rules),
+        role_binding({"name": name}, "ClusterRole", name, name),
     ]
 
 
-def leading(*leases: str) -> list[Document]:
+def leader_election_rules(*leases: str) -> list[Document]:
     lease = {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"]}
     return [{**lease, "verbs": ["create"]}, {**lease, "resourceNames": list(leases), "verbs": ["get", "update"]}]
 
@@ -68,7 +68,7 @@ def workload(kind: str, name: str, pod: Document, **spec: Any) -> Document:
     }
 
 
-def replicated(name: str, pod: Document, kubernetes: Kubernetes) -> Document:
+def control_plane_deployment(name: str, pod: Document, kubernetes: Kubernetes) -> Document:
     """Return a Deployment on control plane nodes, with as many replicas as CoreDNS and at most one per node."""
     anti_affinity_term = {"labelSelector": {"matchLabels": {"k8s-app": name}}, "topologyKey": "kubernetes.io/hostname"}
     affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [anti_affinity_term]}}
@@ -78,7 +78,7 @@ def replicated(name: str, pod: Document, kubernetes: Kubernetes) -> Document:
     return workload("Deployment", name, pods, replicas=replicas(kubernetes), strategy=strategy)
 
 
-def budget(name: str) -> Document:
+def disruption_budget(name: str) -> Document:
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",

@@ -11,5 +11,5 @@ PLATFORMS: Final[dict[str, Platform]] = {
 }
 
 
-def named(cloud: str) -> Platform:
+def get_platform(cloud: str) -> Platform:
     return PLATFORMS.get(cloud) or Platform()

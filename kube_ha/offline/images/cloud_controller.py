@@ -9,13 +9,13 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.offline.images import plain_images
-from kube_ha.offline.images.container_images import CERTIFICATES, UNPRIVILEGED, program
+from kube_ha.offline.images.container_images import CERTIFICATES, UNPRIVILEGED, executable_file
 from kube_ha.toolchain import cloud_images
 from kube_ha.toolchain.artifacts import Artifact
 from kube_ha.toolchain.fetcher import UnreachableError
 from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import Tool
 from kube_ha.toolchain.versions import tool
 
@@ -32,17 +32,17 @@ def build(cloud: str, architecture: str = "", installer: Installer | None = None
     Raises:
         InstallMethodError: The pull failed, or the registry is unreachable and substitutes are not allowed.
     """
-    architecture, installer = architecture or here().architecture, installer or Installer()
-    reference = f"{REPOSITORIES[cloud]}:v{wanted(cloud).version}"
+    architecture, installer = architecture or host_platform().architecture, installer or Installer()
+    reference = f"{REPOSITORIES[cloud]}:v{controller_tool(cloud).version}"
     try:
-        archive = cloud_images.official(reference, architecture, installer.fetcher)
+        archive = cloud_images.pull_official(reference, architecture, installer.fetcher)
     except UnreachableError as error:
         installer.substitutes.permit(f"the image {reference}", error)
-        archive = plain_images.place(reference, architecture)
+        archive = plain_images.archive_path(reference, architecture)
         if not archive.exists():
             source = installer.for_machines(architecture)(TOOLS[cloud])
             with tempfile.TemporaryDirectory() as folder:
-                root = plain_images.unpacked(architecture, Path(folder), installer)
+                root = plain_images.unpack_debian(architecture, Path(folder), installer)
                 plain_images.write(image(cloud, source, root / CERTIFICATES, architecture), archive)
     return cloud_images.artifact(reference, archive, TOOLS[cloud])
 
@@ -51,15 +51,15 @@ def image(cloud: str, binary: Path, certificates: Path, architecture: str) -> oc
     """Return an image with the controller binary and the CA bundle for calls to the cloud API."""
     path = f"usr/local/bin/{TOOLS[cloud]}"
     return oci.Image(
-        reference=f"{REPOSITORIES[cloud]}:v{wanted(cloud).version}",
+        reference=f"{REPOSITORIES[cloud]}:v{controller_tool(cloud).version}",
         architecture=architecture,
         entrypoint=(f"/{path}",),
-        content=(program(path, binary), oci.File(path=CERTIFICATES, source=certificates)),
+        content=(executable_file(path, binary), oci.File(path=CERTIFICATES, source=certificates)),
         user=UNPRIVILEGED,
     )
 
 
-def wanted(cloud: str) -> Tool:
+def controller_tool(cloud: str) -> Tool:
     return tool(TOOLS[cloud])
 
 

@@ -68,7 +68,7 @@ def components(
             name,
             version,
             Image(
-                reference=called(name, references),
+                reference=find_reference(name, references),
                 architecture=architecture,
                 entrypoint=tuple(entrypoint),
                 content=content,
@@ -79,7 +79,11 @@ def components(
     def kubernetes(name: str, *extra_content: File | Link) -> Component:
         path = f"usr/local/bin/{name}"
         return component(
-            name, versions.chosen.get().kubernetes, (f"/{path}",), program(path, binary(name)), *extra_content
+            name,
+            versions.selected_release.get().kubernetes,
+            (f"/{path}",),
+            executable_file(path, binary(name)),
+            *extra_content,
         )
 
     return [
@@ -87,9 +91,9 @@ def components(
         kubernetes("kube-proxy", *netfilter),
         component(
             "coredns",
-            versions.chosen.get().coredns,
+            versions.selected_release.get().coredns,
             ("/coredns",),
-            program("coredns", binary("coredns")),
+            executable_file("coredns", binary("coredns")),
             File(path=CERTIFICATES, source=root / CERTIFICATES),
             user=UNPRIVILEGED,
         ),
@@ -97,16 +101,16 @@ def components(
             "kube-network-policies",
             add_ons.NETWORK_POLICIES,
             ("/bin/netpol",),
-            program("bin/netpol", binary("kube-network-policies")),
+            executable_file("bin/netpol", binary("kube-network-policies")),
         ),
         component(
             "metrics-server",
             add_ons.METRICS_SERVER,
             ("/metrics-server",),
-            program("metrics-server", binary("metrics-server")),
+            executable_file("metrics-server", binary("metrics-server")),
             user=UNPRIVILEGED,
         ),
-        component("pause", PAUSE, ("/catatonit", "-P"), program("catatonit", root / "usr/bin/catatonit")),
+        component("pause", PAUSE, ("/catatonit", "-P"), executable_file("catatonit", root / "usr/bin/catatonit")),
     ]
 
 
@@ -116,9 +120,9 @@ def sources() -> list[Path]:
     return [cache.binary(name) for name in (*CONTROL_PLANE, "kube-proxy", "coredns", *add_on_binaries)]
 
 
-def asked_by_kubeadm() -> list[str]:
+def kubeadm_images() -> list[str]:
     """Return the image references that kubeadm expects for the selected Kubernetes version."""
-    version = f"--kubernetes-version=v{versions.chosen.get().kubernetes}"
+    version = f"--kubernetes-version=v{versions.selected_release.get().kubernetes}"
     output = run(cache.binary("kubeadm"), "config", "images", "list", version)
     return re.findall(r"^\S+/\S+:\S+$", output, re.MULTILINE)
 
@@ -131,12 +135,12 @@ def aliases(references: Sequence[str]) -> dict[str, str]:
     targets = {}
     for release in RELEASES:
         for name, version in (("kube-proxy", release.kubernetes), ("coredns", release.coredns)):
-            target = called(name, references)
+            target = find_reference(name, references)
             targets[f"{target.rpartition(':')[0]}:v{version}"] = target
     return {alias: target for alias, target in targets.items() if alias != target}
 
 
-def called(name: str, references: Sequence[str]) -> str:
+def find_reference(name: str, references: Sequence[str]) -> str:
     match = next((reference for reference in references if f"/{name}:" in reference), None)
     if match is None:
         raise ImageError(
@@ -145,5 +149,5 @@ def called(name: str, references: Sequence[str]) -> str:
     return match
 
 
-def program(path: str, source: Path) -> File:
+def executable_file(path: str, source: Path) -> File:
     return File(path=path, source=source, executable=True)

@@ -10,12 +10,12 @@ from typing import Final
 
 from kube_ha.node.kubernetes import ebs
 from kube_ha.offline.images import debian_programs, plain_images
-from kube_ha.offline.images.container_images import CERTIFICATES, program
+from kube_ha.offline.images.container_images import CERTIFICATES, executable_file
 from kube_ha.toolchain import cloud_artifacts, store
 from kube_ha.toolchain.image import oci
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.platforms import here
-from kube_ha.toolchain.progress import say
+from kube_ha.toolchain.platforms import host_platform
+from kube_ha.toolchain.progress import print_info
 from kube_ha.toolchain.tool import GoModules, Match, Tool
 
 DRIVER: Final = "aws-ebs-csi-driver"
@@ -34,11 +34,11 @@ TOOL: Final = Tool(
     version=VERSION,
     binaries={name: name for name in PACKAGES},
     match=Match.NEVER,
-    ways=(GoModules(module=DRIVER, packages=PACKAGES),),
-    machines=here(),
+    install_methods=(GoModules(module=DRIVER, packages=PACKAGES),),
+    machines=host_platform(),
 )
 
-CALLED: Final = (
+HELPER_PROGRAMS: Final = (
     "usr/bin/lsblk", "usr/bin/mount", "usr/bin/umount", "usr/sbin/blkid", "usr/sbin/blockdev", "usr/sbin/fsck",
     "usr/sbin/fsck.ext4", "usr/sbin/mkfs.ext4", "usr/sbin/resize2fs",
 )  # fmt: skip
@@ -53,13 +53,15 @@ def build(root: Path) -> list[Path]:
     Raises:
         InstallMethodError: An image can be neither pulled nor built.
     """
-    provided = cloud_artifacts.provide("aws", here().architecture, substitutes=True)
+    provided = cloud_artifacts.provide("aws", host_platform().architecture, substitutes=True)
     if any(artifact.name == f"image-{DRIVER}" for artifact in provided):
         return []
     references = {DRIVER: ebs.DRIVER_IMAGE, **ebs.SIDECARS}
-    archives = {name: plain_images.place(f"{name}:{VERSION}", here().architecture) for name in references}
+    archives = {
+        name: plain_images.archive_path(f"{name}:{VERSION}", host_platform().architecture) for name in references
+    }
     if not all(archive.exists() for archive in archives.values()):
-        with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
+        with store.lock(lambda holder: print_info(f"waiting for {holder}, which is installing tools …")):
             binaries = Installer().install(TOOL).binaries
         for name, archive in archives.items():
             plain_images.write(image(name, references[name], binaries[name], root), archive)
@@ -69,10 +71,10 @@ def build(root: Path) -> list[Path]:
 def image(name: str, reference: str, binary: Path, root: Path) -> oci.Image:
     """Return the image for one binary. The driver image also gets its helper programs and the CA bundle for AWS."""
     path = f"usr/bin/{name}"
-    content: list[oci.File | oci.Link] = [program(path, binary)]
+    content: list[oci.File | oci.Link] = [executable_file(path, binary)]
     if name == DRIVER:
-        content += debian_programs.content(root, CALLED)
+        content += debian_programs.content(root, HELPER_PROGRAMS)
         content.append(oci.File(path=CERTIFICATES, source=root / CERTIFICATES))
     return oci.Image(
-        reference=reference, architecture=here().architecture, entrypoint=(f"/{path}",), content=tuple(content)
+        reference=reference, architecture=host_platform().architecture, entrypoint=(f"/{path}",), content=tuple(content)
     )

@@ -5,7 +5,7 @@ from typing import Final
 
 from kube_ha.node.kubernetes import local_storage
 from kube_ha.offline.images import debian_programs
-from kube_ha.offline.images.container_images import Component, program
+from kube_ha.offline.images.container_images import Component, executable_file
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.image.oci import Image, Link
 
@@ -22,7 +22,7 @@ def component(root: Path, architecture: str) -> Component:
     """
     path = f"usr/bin/{cache.binary('local-path-provisioner').name}"
     content = (
-        program(path, cache.binary("local-path-provisioner")),
+        executable_file(path, cache.binary("local-path-provisioner")),
         *debian_programs.content(root, PROGRAMS),
         Link(path="usr/bin/sh", target="dash"),
     )

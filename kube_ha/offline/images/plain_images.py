@@ -21,7 +21,7 @@ PURPOSE: Final = "images"
 REVISION: Final = 2
 """Increase this number when the content of an image changes, because archives are cached by name."""
 
-LOADED: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*", "usr/lib/*/xtables/*.so")
+LIBRARY_PATTERNS: Final = ("usr/lib/*.so*", "usr/lib64/*.so*", "usr/lib/*-linux-gnu/*.so*", "usr/lib/*/xtables/*.so")
 """Glob patterns of the dynamic loader and the shared libraries."""
 
 
@@ -31,21 +31,23 @@ def build(references: Sequence[str], architecture: str, installer: Installer) ->
     Raises:
         InstallMethodError: A binary or package cannot be obtained.
     """
-    archives = {reference: place(reference, architecture) for reference in references}
+    archives = {reference: archive_path(reference, architecture) for reference in references}
     if not all(archive.exists() for archive in archives.values()):
         with tempfile.TemporaryDirectory() as folder:
-            root = unpacked(architecture, Path(folder), installer)
+            root = unpack_debian(architecture, Path(folder), installer)
             binary = installer.for_machines(architecture)
-            for component in container_images.components(root, references, netfilter_of(root), architecture, binary):
+            for component in container_images.components(
+                root, references, netfilter_content(root), architecture, binary
+            ):
                 write(component.image, archives[component.image.reference])
     return archives
 
 
-def place(reference: str, architecture: str) -> Path:
-    return folder() / f"{name_of(reference)}-{version_of(reference)}-{architecture}-r{REVISION}-made-here.tar"
+def archive_path(reference: str, architecture: str) -> Path:
+    return folder() / f"{short_name(reference)}-{image_version(reference)}-{architecture}-r{REVISION}-made-here.tar"
 
 
-def unpacked(architecture: str, root: Path, installer: Installer) -> Path:
+def unpack_debian(architecture: str, root: Path, installer: Installer) -> Path:
     """Unpack the Debian packages into `root`, create the CA bundle that their installation would create, and return
     `root`.
     """
@@ -59,17 +61,19 @@ def unpacked(architecture: str, root: Path, installer: Installer) -> Path:
     return root
 
 
-def netfilter_of(root: Path) -> list[File | Link]:
+def netfilter_content(root: Path) -> list[File | Link]:
     """Return kube-proxy's helper programs and all libraries, because the needed ones are known only at run time."""
-    paths = {path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LOADED) for path in root.glob(pattern)}
+    paths = {
+        path for pattern in (*netfilter.PROGRAMS, netfilter.PROTOCOLS, *LIBRARY_PATTERNS) for path in root.glob(pattern)
+    }
     return [
-        *(entry(root, path) for path in sorted(paths)),
+        *(image_entry(root, path) for path in sorted(paths)),
         *netfilter.LINKS,
-        *(Link(path=name, target=f"usr/{name}") for name in debian_programs.MERGED),
+        *(Link(path=name, target=f"usr/{name}") for name in debian_programs.MERGED_USR_DIRECTORIES),
     ]
 
 
-def entry(root: Path, path: Path) -> File | Link:
+def image_entry(root: Path, path: Path) -> File | Link:
     name = str(path.relative_to(root))
     if path.is_symlink():
         return Link(path=name, target=str(path.readlink()))
@@ -88,10 +92,10 @@ def folder() -> Path:
     return cache.root() / "images"
 
 
-def name_of(reference: str) -> str:
+def short_name(reference: str) -> str:
     return reference.rpartition("/")[2].partition(":")[0]
 
 
-def version_of(reference: str) -> str:
+def image_version(reference: str) -> str:
     """Return the image's tag without a leading "v"."""
     return reference.rpartition(":")[2].removeprefix("v")

@@ -5,21 +5,21 @@ from typing import Any
 from google.protobuf import json_format, struct_pb2
 
 
-def plain(properties: Any) -> dict[str, Any]:
-    decoded: dict[str, Any] = whole(json_format.MessageToDict(properties))
+def to_dict(properties: Any) -> dict[str, Any]:
+    decoded: dict[str, Any] = restore_integers(json_format.MessageToDict(properties))
     return decoded
 
 
-def struct(properties: Any) -> struct_pb2.Struct:
+def to_struct(properties: Any) -> struct_pb2.Struct:
     message = struct_pb2.Struct()
     message.update(properties)
     return message
 
 
-def whole(value: Any) -> Any:
+def restore_integers(value: Any) -> Any:
     """Recursively convert whole floats to integers, because protobuf Struct values have no integer type."""
     if isinstance(value, dict):
-        return {name: whole(item) for name, item in value.items()}
+        return {name: restore_integers(item) for name, item in value.items()}
     if isinstance(value, list):
-        return [whole(item) for item in value]
+        return [restore_integers(item) for item in value]
     return int(value) if isinstance(value, float) and value.is_integer() else value

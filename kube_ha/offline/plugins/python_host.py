@@ -10,47 +10,47 @@ import shutil
 import sys
 from pathlib import Path
 
-from kube_ha.places import shipped
+from kube_ha.places import shipped_path
 from kube_ha.toolchain import cache, store
+from kube_ha.toolchain.install_method import run
 from kube_ha.toolchain.progress import step
 from kube_ha.toolchain.tool import Match, Tool
 from kube_ha.toolchain.versions import PULUMI
 from kube_ha.toolchain.versions import tool as tool_named
-from kube_ha.toolchain.way_error import run
 
 NAME = "pulumi-language-python"
 SOURCES = Path(__file__).parent / "language_host"
-LOCK = shipped("requirements.lock")
+LOCK = shipped_path("requirements.lock")
 
 
 def fingerprint() -> str:
     """Return a hash of the language host's sources and the Python interpreter that runs it."""
-    digest = hashlib.sha256(f"{sys.base_prefix} {sys.version} {beside()}".encode())
+    digest = hashlib.sha256(f"{sys.base_prefix} {sys.version} {link_path()}".encode())
     for path in sorted(SOURCES.glob("*.py")):
         digest.update(path.read_bytes())
     return digest.hexdigest()[:12]
 
 
-def host() -> Tool:
+def host_tool() -> Tool:
     """Return the tool entry for the current sources of the language host."""
     return Tool(name=NAME, version=f"{PULUMI}-{fingerprint()}", binaries={NAME: NAME}, match=Match.NEVER)
 
 
-def beside() -> Path:
+def link_path() -> Path:
     """Return the path next to the CLI where Pulumi first looks for the language host."""
     return cache.folder(tool_named("pulumi")) / NAME
 
 
-def official() -> bool:
+def uses_official_host() -> bool:
     """Return whether no substitute is needed: Pulumi is not cached, or it includes its own language host."""
-    return not beside().with_name("pulumi").exists() or (beside().exists() and not beside().is_symlink())
+    return not link_path().with_name("pulumi").exists() or (link_path().exists() and not link_path().is_symlink())
 
 
-def ready() -> bool:
+def is_ready() -> bool:
     """Return whether the language host is up to date or not needed."""
-    directory = cache.folder(host())
-    return official() or (
-        beside().is_symlink() and beside().readlink() == directory / NAME and (directory / NAME).exists()
+    directory = cache.folder(host_tool())
+    return uses_official_host() or (
+        link_path().is_symlink() and link_path().readlink() == directory / NAME and (directory / NAME).exists()
     )
 
 
@@ -60,29 +60,29 @@ def ensure() -> None:
     Raises:
         InstallMethodError: The virtual environment cannot be created.
     """
-    if ready():
+    if is_ready():
         return
-    tool = host()
+    tool = host_tool()
     if not (cache.folder(tool) / "venv/bin/python").exists():
-        with step(f"{NAME} {PULUMI}: virtual environment"), store.partial(tool) as staging:
-            make(staging, cache.folder(tool))
+        with step(f"{NAME} {PULUMI}: virtual environment"), store.staging_directory(tool) as staging:
+            build_host(staging, cache.folder(tool))
             store.publish(tool, staging, store.Receipt(source="kube_ha/offline/plugins/language_host", seconds=0))
-    store.replace_link(beside(), cache.folder(tool) / NAME)
+    store.replace_link(link_path(), cache.folder(tool) / NAME)
 
 
-def make(into: Path, final: Path) -> None:
+def build_host(staging: Path, final: Path) -> None:
     """Build the language host in `staging`. Its launcher refers to the `final` directory."""
-    python = into / "venv/bin/python"
-    run([sys.executable, "-m", "uv", "venv", "--quiet", "--python", sys.executable, str(into / "venv")])
+    python = staging / "venv/bin/python"
+    run([sys.executable, "-m", "uv", "venv", "--quiet", "--python", sys.executable, str(staging / "venv")])
     # Use the lock file as constraints, to pin the versions and hashes of the SDK's dependencies.
     install = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--python", str(python)]
     run([*install, "--constraint", str(LOCK), "pulumi"])
-    package = next((into / "venv/lib").glob("python3*/site-packages")) / "language_host"
+    package = next((staging / "venv/lib").glob("python3*/site-packages")) / "language_host"
     shutil.copytree(SOURCES, package, ignore=shutil.ignore_patterns("__pycache__"))
-    launcher = into / NAME
+    launcher = staging / NAME
     # -I prevents the program's directory and the user's environment from changing what the host imports.
     launcher.write_text(
-        f'#!/bin/sh\nexport KUBE_HA_PYTHON_EXEC="{beside()}-exec"\n'
+        f'#!/bin/sh\nexport KUBE_HA_PYTHON_EXEC="{link_path()}-exec"\n'
         f'exec "{final}/venv/bin/python" -I -u -m language_host "$@"\n'
     )
     launcher.chmod(0o755)

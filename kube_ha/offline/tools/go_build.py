@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.install_method import InstallMethodError, run
+from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.tool import GoModules
-from kube_ha.toolchain.way_error import WayError, run
 
 MODULES: Final = Path(__file__).parent / "go"
 
@@ -43,23 +43,33 @@ def environment() -> dict[str, str]:
     }
 
 
-def command(way: GoModules, go: Path, binary: str, into: Path, *more: str) -> list[str]:
+def command(way: GoModules, go: Path, binary: str, into: Path, *extra_flags: str) -> list[str]:
     """Return the command that builds one binary. Paths are trimmed, so that all clones share the build cache."""
     flags = ["-trimpath", f"-p={min(MAX_COMPILERS, os.cpu_count() or 1)}", f"-gcflags=all={NO_DEBUG_INFORMATION}"]
     flags += [f"-gcflags={pattern}={UNOPTIMIZED}" for pattern in way.unoptimized]
     if way.tags:
         flags += ["-tags", way.tags]
-    return [str(go), "build", *flags, *more, "-ldflags", way.ldflags, "-o", str(into / binary), way.packages[binary]]
+    return [
+        str(go),
+        "build",
+        *flags,
+        *extra_flags,
+        "-ldflags",
+        way.ldflags,
+        "-o",
+        str(into / binary),
+        way.packages[binary],
+    ]
 
 
 def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
     """Build a tool's binaries into a folder, and return their origin for the tool listing.
 
     Raises:
-        WayError: The build failed. The message ends with the compiler's output.
+        InstallMethodError: The build failed. The message ends with the compiler's output.
     """
-    if way.cgo and target != here():
-        raise WayError(f"{way.module} contains C code: build it on {target}, or use its official download")
+    if way.cgo and target != host_platform():
+        raise InstallMethodError(f"{way.module} contains C code: build it on {target}, or use its official download")
     env = {
         **environment(),
         **COMPILER_MEMORY,
@@ -68,11 +78,11 @@ def obtain(way: GoModules, into: Path, go: Path, target: Platform) -> str:
         "GOARCH": target.architecture,
     }
     with tempfile.TemporaryDirectory() as folder:
-        flags = [f"-modfile={patched(way, go, Path(folder))}"] if way.patched else []
+        flags = [f"-modfile={patched_go_mod(way, go, Path(folder))}"] if way.patched else []
         for binary in way.packages:
             run(command(way, go, binary, into, *flags), cwd=MODULES / way.module, env=env)
     if missing := [binary for binary in way.packages if not (into / binary).is_file()]:
-        raise WayError(f"the Go build did not produce {', '.join(missing)}")
+        raise InstallMethodError(f"the Go build did not produce {', '.join(missing)}")
     for module, path in way.files:
         shutil.copyfile(source_folder(way, go, module) / path, into / Path(path).name)
     return f"{SOURCE} (kube_ha/offline/tools/go/{way.module})"
@@ -87,7 +97,7 @@ def source_folder(way: GoModules, go: Path, module: str) -> Path:
     )
 
 
-def patched(way: GoModules, go: Path, folder: Path) -> Path:
+def patched_go_mod(way: GoModules, go: Path, folder: Path) -> Path:
     """Return a go.mod that replaces the patched module with a copy that includes the files from `_patch`."""
     module_folder, copy = MODULES / way.module, folder / "module"
     shutil.copytree(source_folder(way, go, way.patched), copy, copy_function=shutil.copyfile)

@@ -6,15 +6,15 @@ from types import FrameType
 
 from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.image.build import build
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.progress import console
-from kube_ha.toolchain.way_error import WayError
 
 
 def main() -> int:
-    signal.signal(signal.SIGTERM, end)
+    signal.signal(signal.SIGTERM, raise_interrupt)
     try:
         built = build()
-    except (WayError, MissingToolError) as error:
+    except (InstallMethodError, MissingToolError) as error:
         console.print(f"machine image: {error}", style="red", soft_wrap=True)
         return 1
     except KeyboardInterrupt:
@@ -24,7 +24,7 @@ def main() -> int:
     return 0
 
 
-def end(number: int, frame: FrameType | None) -> None:
+def raise_interrupt(signal_number: int, frame: FrameType | None) -> None:
     """Handle SIGTERM like Ctrl-C, so that partial results are deleted."""
     raise KeyboardInterrupt
 

@@ -11,7 +11,7 @@ MASKED: Final = "/dev/null"
 
 CLOUD_INIT: Final = "cloud-init-all-stages.service"
 
-UNITS_LEFT_OUT: Final = (
+MASKED_UNITS: Final = (
     # All four cloud-init stages run in one process instead.
     "cloud-config.service",
     "cloud-final.service",
@@ -46,7 +46,7 @@ UNITS_LEFT_OUT: Final = (
     "systemd-tmpfiles-clean.timer",
 )
 
-GENERATORS_LEFT_OUT: Final = (
+MASKED_GENERATORS: Final = (
     "cloud-init-generator",
     "systemd-cryptsetup-generator",
     "systemd-fstab-generator",
@@ -151,7 +151,7 @@ FILES: Final = {
     "etc/systemd/system-preset/00-kube-ha.preset": PRESET,
 }
 
-REMOVED: Final = (
+REMOVED_FILES: Final = (
     "etc/cloud/cloud.cfg.d/05_logging.cfg",
     # These files come from the build host. The local cloud writes new ones for each machine.
     "etc/hostname",
@@ -162,6 +162,6 @@ PROGRAMS: Final = {"usr/local/lib/cloud-init/all-stages": ALL_STAGES}
 
 LINKS: Final = {
     "etc/systemd/system/default.target": "/lib/systemd/system/multi-user.target",
-    **{f"etc/systemd/system/{unit}": MASKED for unit in UNITS_LEFT_OUT},
-    **{f"etc/systemd/system-generators/{generator}": MASKED for generator in GENERATORS_LEFT_OUT},
+    **{f"etc/systemd/system/{unit}": MASKED for unit in MASKED_UNITS},
+    **{f"etc/systemd/system-generators/{generator}": MASKED for generator in MASKED_GENERATORS},
 }

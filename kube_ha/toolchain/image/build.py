@@ -11,7 +11,7 @@ from typing import Final
 from kube_ha.node.boot.bare_source import bare
 from kube_ha.offline.images import container_images, debian_programs, local_path, netfilter
 from kube_ha.offline.images.container_images import Component
-from kube_ha.places import shipped
+from kube_ha.places import shipped_path
 from kube_ha.releases import RELEASES
 from kube_ha.toolchain import artifacts, cache, store, versions
 from kube_ha.toolchain.artifacts import Artifact, Artifacts
@@ -19,11 +19,11 @@ from kube_ha.toolchain.cache import MissingToolError
 from kube_ha.toolchain.image import boot, catalogue, debian, image_store, libraries, machine_root, oci, stage
 from kube_ha.toolchain.image.command import ImageError
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.progress import console, say
-from kube_ha.toolchain.release_tools import of_release
+from kube_ha.toolchain.progress import console, print_info
+from kube_ha.toolchain.release_tools import tools_for_release
 
 IMPORTS: Final = re.compile(r"^(from|import) .*\n", re.MULTILINE)
-LOCK_FILE: Final = shipped("requirements.lock")
+LOCK_FILE: Final = shipped_path("requirements.lock")
 
 ARCHITECTURES: Final = {"x86_64": "amd64", "aarch64": "arm64"}
 
@@ -35,39 +35,39 @@ def build() -> Artifacts:
         InstallMethodError: The user is not root, or a stage failed.
         MissingToolError: The toolchain is not installed.
     """
-    if built := there():
+    if built := find_existing_build():
         return built
     check_root()
     with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds the lock on {cache.root()}")):
-        return stages()
+        return run_stages()
 
 
-def provide() -> Artifacts:
+def install_and_build() -> Artifacts:
     """Install the tools for the selected Kubernetes and etcd versions, then build like `build`.
 
     Raises:
         InstallMethodError: The user is not root, a tool cannot be installed, or a stage failed.
     """
-    if built := there():
+    if built := find_existing_build():
         return built
     check_root()
-    with store.lock(lambda holder: say(f"waiting for {holder}, which is installing tools …")):
+    with store.lock(lambda holder: print_info(f"waiting for {holder}, which is installing tools …")):
         installer = Installer()
-        for tool in of_release(versions.chosen.get()):
+        for tool in tools_for_release(versions.selected_release.get()):
             if not tool.on_demand:
                 installer.install(tool)
-        return stages()
+        return run_stages()
 
 
-def there() -> Artifacts | None:
+def find_existing_build() -> Artifacts | None:
     """Return the finished build for the current inputs, or None. Do not wait for a running build."""
-    token = stage.looking.set(True)
+    token = stage.lookup_only.set(True)
     try:
-        return stages()
+        return run_stages()
     except (stage.NotBuiltError, MissingToolError):
         return None
     finally:
-        stage.looking.reset(token)
+        stage.lookup_only.reset(token)
 
 
 def check_root() -> None:
@@ -79,42 +79,44 @@ def check_root() -> None:
         )
 
 
-def stages() -> Artifacts:
+def run_stages() -> Artifacts:
     """Build each stage that is not cached, and delete outdated stages."""
-    debian_root = bare_debian()
+    debian_root = base_debian()
     archives = image_archives(debian_root)
     dependencies = agent_libraries()
 
     def contents() -> list[Artifact]:
         return [
-            *catalogue.binaries(),
-            *catalogue.images(components(debian_root), archives),
-            catalogue.libraries(dependencies / libraries.ARCHIVE),
+            *catalogue.binary_artifacts(),
+            *catalogue.image_artifacts(image_components(debian_root), archives),
+            catalogue.libraries_artifact(dependencies / libraries.ARCHIVE),
         ]
 
-    image = machine(debian_root, archives, dependencies, contents)
-    built = described(image, contents)
-    if not stage.looking.get():
-        artifacts.forget()
-        stage.remove(stage.outdated((debian_root.parent, archives, dependencies, image), stage.uses()))
+    image = machine_image(debian_root, archives, dependencies, contents)
+    built = load_or_save_artifacts(image, contents)
+    if not stage.lookup_only.get():
+        artifacts.prune_manifests()
+        stage.remove(
+            stage.outdated_results((debian_root.parent, archives, dependencies, image), stage.references_in_use())
+        )
     return built
 
 
-def described(image: Path, contents: Callable[[], Sequence[Artifact]]) -> Artifacts:
+def load_or_save_artifacts(image: Path, contents: Callable[[], Sequence[Artifact]]) -> Artifacts:
     """Return the artifact list for `image`. Reuse the saved list, because checksums of a gigabyte take seconds."""
     try:
         saved = artifacts.load()
     except artifacts.MissingArtifactsError:
         saved = None
     if saved is None or saved.image != image:
-        if stage.looking.get():
+        if stage.lookup_only.get():
             raise stage.NotBuiltError("description")
         saved = Artifacts(image=image, artifacts=tuple(contents()))
         artifacts.save(saved)
     return saved
 
 
-def bare_debian() -> Path:
+def base_debian() -> Path:
     """Return the root file system of an unmodified Debian installation."""
     inputs = {"machine": platform.machine(), "recipe": recipe(debian)}
 
@@ -124,30 +126,30 @@ def bare_debian() -> Path:
     return stage.cached("debian", "machine image: Debian 12", inputs, bootstrap) / "root"
 
 
-def image_archives(bare: Path) -> Path:
+def image_archives(debian_root: Path) -> Path:
     """Return a directory with one archive per container image."""
     inputs = {
-        "debian": bare.parent.name,
-        "binaries": [stage.identity(path) for path in (*container_images.sources(), cache.binary("kubeadm"))],
+        "debian": debian_root.parent.name,
+        "binaries": [stage.file_identity(path) for path in (*container_images.sources(), cache.binary("kubeadm"))],
         "recipe": recipe(container_images, debian_programs, local_path, netfilter, oci),
     }
 
     def write(folder: Path) -> None:
-        for component in components(bare):
+        for component in image_components(debian_root):
             oci.write(component.image, folder / f"{component.name}.tar")
 
     return stage.cached("archives", "machine image: container images", inputs, write)
 
 
-def components(bare: Path) -> list[Component]:
-    references = [*container_images.asked_by_kubeadm(), *container_images.ADD_ONS]
-    built = container_images.components(bare, references, netfilter.content(bare), architecture())
-    return [*built, local_path.component(bare, architecture())]
+def image_components(debian_root: Path) -> list[Component]:
+    references = [*container_images.kubeadm_images(), *container_images.ADD_ONS]
+    built = container_images.components(debian_root, references, netfilter.content(debian_root), architecture())
+    return [*built, local_path.component(debian_root, architecture())]
 
 
 def agent_libraries() -> Path:
     """Return a directory with the archive of the agent's Python dependencies."""
-    requirements = libraries.locked(LOCK_FILE.read_text())
+    requirements = libraries.locked_requirements(LOCK_FILE.read_text())
     inputs = {"requirements": requirements, "platform": libraries.PLATFORM, "recipe": recipe(libraries)}
     return stage.cached(
         "libraries",
@@ -157,19 +159,21 @@ def agent_libraries() -> Path:
     )
 
 
-def machine(bare: Path, archives: Path, dependencies: Path, contents: Callable[[], Sequence[Artifact]]) -> Path:
+def machine_image(
+    debian_root: Path, archives: Path, dependencies: Path, contents: Callable[[], Sequence[Artifact]]
+) -> Path:
     """Return the image directory, which holds the root file system and the containerd image store."""
     inputs = {
-        "stages": [bare.parent.name, archives.name, dependencies.name],
-        "binaries": [stage.identity(path) for path in catalogue.sources()],
+        "stages": [debian_root.parent.name, archives.name, dependencies.name],
+        "binaries": [stage.file_identity(path) for path in catalogue.binary_sources()],
         "releases": [[release.kubernetes, release.coredns] for release in RELEASES],
         "recipe": recipe(boot, catalogue, machine_root, image_store),
     }
 
     def build_root(folder: Path) -> None:
-        aliases = container_images.aliases(container_images.asked_by_kubeadm())
-        image_store.fill(folder / "containerd", sorted(archives.glob("*.tar")), aliases)
-        machine_root.furnish(folder / "root", bare, contents())
+        aliases = container_images.aliases(container_images.kubeadm_images())
+        image_store.import_images(folder / "containerd", sorted(archives.glob("*.tar")), aliases)
+        machine_root.build_root(folder / "root", debian_root, contents())
 
     return stage.cached("machine", "machine image: root file system and image store", inputs, build_root)
 

@@ -18,7 +18,7 @@ LIBRARIES: Final = "/opt/kube-ha/libraries"
 MASTER: Final = ("master",)
 ETCD: Final = ("master", "member")
 """Roles that run etcd. With stacked etcd, members run on control plane nodes."""
-EVERY: Final = ("master", "member", "balancer")
+ALL_ROLES: Final = ("master", "member", "balancer")
 
 ROLES: Final = {
     "etcd": ETCD,
@@ -36,7 +36,7 @@ WORKER_IMAGES: Final = (
     "pause", "kube-proxy", "kube-network-policies", "coredns", "aws-ebs-csi-driver", "csi-node-driver-registrar",
 )  # fmt: skip
 """Images of the system pods that can run on workers."""
-FOR_WORKERS: Final = {
+WORKER_ARTIFACT_PATHS: Final = {
     **{
         name: f"{BINARIES}/{name}"
         for tool in ("containerd", "kubeadm", "kubelet", "runc")
@@ -49,7 +49,7 @@ FOR_WORKERS: Final = {
 """Path of each artifact on a worker, by artifact name."""
 
 
-def binaries(where: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
+def binary_artifacts(locate: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
     """Return the binaries of all tools that run on machines. `locate` returns the host path of a binary.
 
     Raises:
@@ -57,24 +57,24 @@ def binaries(where: Callable[[str], Path] = cache.pinned) -> list[Artifact]:
     """
     return [
         *(
-            binary(name, versions.tool(tool).version, f"{BINARIES}/{name}", where(name), roles)
+            binary_artifact(name, versions.tool(tool).version, f"{BINARIES}/{name}", locate(name), roles)
             for tool, roles in ROLES.items()
             for name in versions.tool(tool).binaries
         ),
         *(
-            binary(f"cni-{name}", versions.CNI_PLUGINS, f"{CNI_PLUGINS}/{name}", where(name), MASTER)
+            binary_artifact(f"cni-{name}", versions.CNI_PLUGINS, f"{CNI_PLUGINS}/{name}", locate(name), MASTER)
             for name in versions.tool("cni-plugins").binaries
         ),
     ]
 
 
-def binary(artifact: str, version: str, path: str, source: Path, roles: tuple[str, ...]) -> Artifact:
+def binary_artifact(artifact: str, version: str, path: str, source: Path, roles: tuple[str, ...]) -> Artifact:
     return Artifact(
         name=artifact, version=version, source=source, sha256=sha256(source), path=path, executable=True, roles=roles
     )
 
 
-def sources() -> list[Path]:
+def binary_sources() -> list[Path]:
     """Return the host paths of the binaries.
 
     Raises:
@@ -83,11 +83,11 @@ def sources() -> list[Path]:
     return [cache.pinned(name) for tool in (*ROLES, "cni-plugins") for name in versions.tool(tool).binaries]
 
 
-def images(components: Iterable[Component], archives: Path) -> list[Artifact]:
-    return [image(component, archives / f"{component.name}.tar") for component in components]
+def image_artifacts(components: Iterable[Component], archives: Path) -> list[Artifact]:
+    return [image_artifact(component, archives / f"{component.name}.tar") for component in components]
 
 
-def image(component: Component, archive: Path) -> Artifact:
+def image_artifact(component: Component, archive: Path) -> Artifact:
     return Artifact(
         name=f"image-{component.name}",
         version=component.version,
@@ -99,7 +99,7 @@ def image(component: Component, archive: Path) -> Artifact:
     )
 
 
-def libraries(archive: Path) -> Artifact:
+def libraries_artifact(archive: Path) -> Artifact:
     digest = sha256(archive)
     return Artifact(
         name=AGENT_LIBRARIES,
@@ -108,7 +108,7 @@ def libraries(archive: Path) -> Artifact:
         sha256=digest,
         path=f"{LIBRARIES}/{digest}",
         executable=False,
-        roles=EVERY,
+        roles=ALL_ROLES,
     )
 
 

@@ -5,20 +5,20 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 
-LAST_LINES: Final = 20
+TAIL_LINES: Final = 20
 """Number of output lines of a failed program to include in the error message."""
 
-ENDS_WITH_US: Final = ("setpriv", "--pdeathsig", "KILL")
+KILL_ON_PARENT_EXIT: Final = ("setpriv", "--pdeathsig", "KILL")
 """Command prefix that makes the kernel kill the program when this process exits, even after a crash."""
 
 
-class ImageError(WayError):
+class ImageError(InstallMethodError):
     """The image build failed. The message names the failed step and includes its last output."""
 
 
-def run(*command: str | Path, feed: str = "") -> str:
+def run(*command: str | Path, stdin: str = "") -> str:
     """Run a program and return its output.
 
     The program runs in its own mount and PID namespaces and is killed when this process exits. The kernel therefore
@@ -30,8 +30,18 @@ def run(*command: str | Path, feed: str = "") -> str:
     argv = [str(argument) for argument in command]
     try:
         result = subprocess.run(
-            [*ENDS_WITH_US, "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "--", *argv],
-            input=feed,
+            [
+                *KILL_ON_PARENT_EXIT,
+                "unshare",
+                "--mount",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "--mount-proc",
+                "--",
+                *argv,
+            ],
+            input=stdin,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -40,13 +50,13 @@ def run(*command: str | Path, feed: str = "") -> str:
     except FileNotFoundError as error:
         raise ImageError("setpriv is not installed. Install the util-linux package") from error
     if result.returncode:
-        raise ImageError(f"{' '.join(argv[:3])} … failed with status {result.returncode}:\n{ending(result.stdout)}")
+        raise ImageError(f"{' '.join(argv[:3])} … failed with status {result.returncode}:\n{last_lines(result.stdout)}")
     return result.stdout
 
 
-def ending(output: str) -> str:
-    return "\n".join(output.splitlines()[-LAST_LINES:])
+def last_lines(output: str) -> str:
+    return "\n".join(output.splitlines()[-TAIL_LINES:])
 
 
-def within(root: Path, *command: str | Path) -> Sequence[str | Path]:
+def chroot_command(root: Path, *command: str | Path) -> Sequence[str | Path]:
     return ("chroot", root, *command)

@@ -37,10 +37,10 @@ PACKAGES: Final = (
     "util-linux",
 )
 
-UNREAD: Final = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/info/*", "/usr/share/locale/*")
+EXCLUDED_PATHS: Final = ("/usr/share/man/*", "/usr/share/doc/*", "/usr/share/info/*", "/usr/share/locale/*")
 """Documentation and translations, which machines do not need."""
 
-CARRIED: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
+INHERITED_APT_PREFIXES: Final = ("Acquire::http::", "Acquire::https::", "Acquire::Check-")
 """Prefixes of the host's apt settings that affect access to mirrors: proxies, certificates and date checks."""
 
 KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
@@ -49,19 +49,19 @@ KEYRING: Final = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 TARGET_FORMAT: Final = "$(CREATED_BY) $(ORIGIN) $(REPO_URI) $(RELEASE) $(COMPONENT)"
 
 
-def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterable[str] = UNREAD) -> None:
+def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterable[str] = EXCLUDED_PATHS) -> None:
     """Create a Debian root file system in `folder`, without the files that match `excluded`.
 
     The packages come from this host's Debian mirrors. Another distribution uses mmdebstrap's default mirror.
 
     Raises:
-        WayError: mmdebstrap or the keyring is missing, or mmdebstrap failed.
+        InstallMethodError: mmdebstrap or the keyring is missing, or mmdebstrap failed.
     """
     if not shutil.which("mmdebstrap"):
         raise ImageError("mmdebstrap is not installed. Run `apt-get install mmdebstrap` or `kube-ha tools`")
     if not KEYRING.exists():
         Apt().obtain(DebianPackage(package="debian-archive-keyring"))
-    sources = mirrors(asked("apt-get", "indextargets", "--format", TARGET_FORMAT))
+    sources = mirrors(apt_output("apt-get", "indextargets", "--format", TARGET_FORMAT))
     run(
         "mmdebstrap",
         "--mode=root",
@@ -69,19 +69,19 @@ def bootstrap(folder: Path, packages: Iterable[str] = PACKAGES, excluded: Iterab
         f"--keyring={KEYRING}",
         "--aptopt=APT::Install-Recommends false",
         "--aptopt=Acquire::Retries 3",
-        *(f"--aptopt={setting}" for setting in carried(asked("apt-config", "dump"))),
+        *(f"--aptopt={setting}" for setting in inherited_apt_settings(apt_output("apt-config", "dump"))),
         *(f"--dpkgopt=path-exclude={pattern}" for pattern in excluded),
         f"--include={','.join(packages)}",
         SUITE,
         folder,
         *(["-"] if sources else []),
-        feed="\n".join(sources),
+        stdin="\n".join(sources),
     )
     # The host's proxy and date check settings do not apply to machines.
     (folder / "etc/apt/apt.conf.d/99mmdebstrap").unlink(missing_ok=True)
 
 
-def asked(*command: str) -> str:
+def apt_output(*command: str) -> str:
     """Return the output of an apt command, or an empty string if apt is not installed."""
     if not shutil.which(command[0]):
         return ""
@@ -106,6 +106,6 @@ def mirrors(targets: str) -> list[str]:
     return sorted(f"deb {' '.join(source)}" for source in sources) if has_main_suite else []
 
 
-def carried(configuration: str) -> Iterable[str]:
+def inherited_apt_settings(configuration: str) -> Iterable[str]:
     """Return the settings from `apt-config dump` that the build inherits from the host."""
-    return [line.removesuffix(";") for line in configuration.splitlines() if line.startswith(CARRIED)]
+    return [line.removesuffix(";") for line in configuration.splitlines() if line.startswith(INHERITED_APT_PREFIXES)]

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.toolchain import cache
-from kube_ha.toolchain.image.command import ENDS_WITH_US, ImageError, ending, run
+from kube_ha.toolchain.image.command import KILL_ON_PARENT_EXIT, ImageError, last_lines, run
 
 NAMESPACE: Final = "k8s.io"
 """The containerd namespace that the kubelet uses."""
@@ -31,13 +31,13 @@ address = "{state}/containerd.sock.ttrpc"
 """
 
 
-def fill(folder: Path, archives: Iterable[Path], aliases: Mapping[str, str]) -> None:
+def import_images(folder: Path, archives: Iterable[Path], aliases: Mapping[str, str]) -> None:
     """Import `archives` into a containerd root at `folder`. `aliases` maps additional image names to imported names.
 
     Raises:
         ImageError: containerd did not start or rejected an archive.
     """
-    with running(folder) as address:
+    with run_containerd(folder) as address:
         images = (cache.binary("ctr"), "--address", address, "--namespace", NAMESPACE, "images")
         for archive in archives:
             # Without --local, containerd 2.4 lists the image but does not unpack it, so the kubelet tries to pull it.
@@ -47,7 +47,7 @@ def fill(folder: Path, archives: Iterable[Path], aliases: Mapping[str, str]) -> 
 
 
 @contextmanager
-def running(folder: Path) -> Iterator[Path]:
+def run_containerd(folder: Path) -> Iterator[Path]:
     """Run containerd on `folder` with the CRI plugins disabled, and yield its socket path."""
     # A socket path is limited to 108 bytes, so the socket cannot be in the cache directory.
     with tempfile.TemporaryDirectory(prefix="kube-ha-", dir="/run") as state_directory:
@@ -57,24 +57,24 @@ def running(folder: Path) -> Iterator[Path]:
         with log.open("w") as output:
             # A separate mount namespace ensures that no mounts are left behind.
             containerd = subprocess.Popen(
-                [*ENDS_WITH_US, "unshare", "--mount", cache.binary("containerd"), "--config", config],
+                [*KILL_ON_PARENT_EXIT, "unshare", "--mount", cache.binary("containerd"), "--config", config],
                 stdout=output,
                 stderr=subprocess.STDOUT,
             )
         try:
             address = state / "containerd.sock"
-            wait(containerd, address, log)
+            wait_for_containerd(containerd, address, log)
             yield address
         finally:
             containerd.terminate()
             containerd.wait()
 
 
-def wait(containerd: subprocess.Popen[bytes], address: Path, log: Path) -> None:
+def wait_for_containerd(containerd: subprocess.Popen[bytes], address: Path, log: Path) -> None:
     deadline = time.monotonic() + START_SECONDS
     while containerd.poll() is None and time.monotonic() < deadline:
         if address.exists():
             run(cache.binary("ctr"), "--address", address, "version")
             return
         time.sleep(0.05)
-    raise ImageError(f"containerd did not start:\n{ending(log.read_text())}")
+    raise ImageError(f"containerd did not start:\n{last_lines(log.read_text())}")

@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
-from kube_ha.toolchain.way_error import run
+from kube_ha.toolchain.install_method import run
 
 REQUIRED: Final = ("cryptography", "pydantic")
 """Libraries that kube_ha/node imports. The architecture document lists the allowed libraries."""
@@ -20,12 +20,12 @@ PYTHON: Final = "3.11"
 PLATFORM: Final = f"{platform.machine()}-manylinux_2_28"
 """Wheel platform. It selects wheels for glibc 2.28 or older. Debian 12 has glibc 2.36."""
 
-MODIFIED: Final = 0
+MTIME: Final = 0
 
 ARCHIVE: Final = "libraries.tar"
 
 
-def locked(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
+def locked_requirements(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
     """Return the entries of a hashed requirements file for `required` and all their dependencies.
 
     Dependencies are read from the `# via` comments.
@@ -43,7 +43,7 @@ def locked(lock: str, required: tuple[str, ...] = REQUIRED) -> str:
     return "".join(blocks[name] for name in sorted(chosen))
 
 
-def write(requirements: str, archive: Path, wheels: str = PLATFORM) -> None:
+def write(requirements: str, archive: Path, wheel_platform: str = PLATFORM) -> None:
     """Install `requirements` into the tar file `archive`. This works on any workstation for any machine platform.
 
     Raises:
@@ -54,28 +54,45 @@ def write(requirements: str, archive: Path, wheels: str = PLATFORM) -> None:
         requirements_file.write_text(requirements)
         target = Path(folder) / "libraries"
         install: list[str | Path] = [
-            sys.executable, "-m", "uv", "pip", "install", "--quiet", "--no-deps", "--require-hashes",
-            "--target", target, "--python-version", PYTHON, "--python-platform", wheels, "--only-binary", ":all:",
-            "--link-mode", "copy", "--requirements", requirements_file,
-        ]  # fmt: skip
+            sys.executable,
+            "-m",
+            "uv",
+            "pip",
+            "install",
+            "--quiet",
+            "--no-deps",
+            "--require-hashes",
+            "--target",
+            target,
+            "--python-version",
+            PYTHON,
+            "--python-platform",
+            wheel_platform,
+            "--only-binary",
+            ":all:",
+            "--link-mode",
+            "copy",
+            "--requirements",
+            requirements_file,
+        ]
         run(install)
         pack(target, archive)
 
 
 def pack(folder: Path, archive: Path) -> None:
     """Write a reproducible tar file. It is not compressed, because zlib and zlib-ng produce different bytes."""
-    files = sorted(path for path in folder.rglob("*") if path.is_file() and belongs(path.relative_to(folder)))
+    files = sorted(path for path in folder.rglob("*") if path.is_file() and is_library_file(path.relative_to(folder)))
     with tarfile.open(archive, mode="w", format=tarfile.PAX_FORMAT) as tar:
         for path in files:
             member = tarfile.TarInfo(str(path.relative_to(folder)))
             member.size = path.stat().st_size
             member.mode = 0o755 if path.suffix == ".so" else 0o644
-            member.mtime = MODIFIED
+            member.mtime = MTIME
             with path.open("rb") as content:
                 tar.addfile(member, content)
 
 
-def belongs(path: Path) -> bool:
+def is_library_file(path: Path) -> bool:
     """Return whether an installed file is part of a library, and not a cache, script or installer record."""
     return not (
         path.parts[0] in {"bin", ".lock"}

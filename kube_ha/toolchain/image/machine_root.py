@@ -9,10 +9,10 @@ from typing import Final
 from kube_ha.toolchain.artifacts import AGENT_LIBRARIES, Artifact
 from kube_ha.toolchain.image import boot
 from kube_ha.toolchain.image.catalogue import BINARIES, LIBRARIES
-from kube_ha.toolchain.image.command import run, within
+from kube_ha.toolchain.image.command import chroot_command, run
 from kube_ha.toolchain.image.libraries import PYTHON
 
-FOLDERS: Final = ("etc/kube-ha", "lib/modules", "var/lib/containerd", "var/lib/etcd", "var/lib/kubelet")
+MOUNT_POINTS: Final = ("etc/kube-ha", "lib/modules", "var/lib/containerd", "var/lib/etcd", "var/lib/kubelet")
 
 SELF_TEST: Final = {
     "containerd": ("--version",),
@@ -24,42 +24,42 @@ SELF_TEST: Final = {
 """One binary of each build, run inside the image to detect binaries that need newer libraries than the image has."""
 
 
-def furnish(root: Path, debian: Path, artifacts: Iterable[Artifact]) -> None:
+def build_root(root: Path, debian: Path, artifacts: Iterable[Artifact]) -> None:
     """Create `root` as a hard-linked copy of `debian`, then add the boot configuration and the artifacts.
 
     Raises:
         ImageError: A program does not run in the new root.
     """
     run("cp", "--archive", "--link", debian, root)
-    configure(root)
+    configure_boot(root)
     for artifact in artifacts:
         install(root, artifact)
     compile_libraries(root)
     for name, arguments in SELF_TEST.items():
-        run(*within(root, f"{BINARIES}/{name}", *arguments))
+        run(*chroot_command(root, f"{BINARIES}/{name}", *arguments))
 
 
-def configure(root: Path) -> None:
-    for folder in FOLDERS:
+def configure_boot(root: Path) -> None:
+    for folder in MOUNT_POINTS:
         (root / folder).mkdir(parents=True, exist_ok=True)
     for path, content in {**boot.FILES, **boot.PROGRAMS}.items():
-        write(root / path, content, 0o755 if path in boot.PROGRAMS else 0o644)
-    for path in boot.REMOVED:
+        replace_file(root / path, content, 0o755 if path in boot.PROGRAMS else 0o644)
+    for path in boot.REMOVED_FILES:
         (root / path).unlink(missing_ok=True)
-    run(*within(root, "systemctl", "preset-all"))
+    run(*chroot_command(root, "systemctl", "preset-all"))
     for path, target in boot.LINKS.items():
-        clear(root / path)
+        prepare_path(root / path)
         (root / path).symlink_to(target)
 
 
-def write(path: Path, content: str, mode: int) -> None:
+def replace_file(path: Path, content: str, mode: int) -> None:
     """Write `path` as a new file, because the existing file may be a hard link into the base Debian tree."""
-    clear(path)
+    prepare_path(path)
     path.write_text(content)
     path.chmod(mode)
 
 
-def clear(path: Path) -> None:
+def prepare_path(path: Path) -> None:
     """Create the parent directories of `path` and delete any existing file at `path`."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.unlink(missing_ok=True)
@@ -72,14 +72,14 @@ def install(root: Path, artifact: Artifact) -> None:
     """
     path = root / artifact.path.removeprefix("/")
     if artifact.executable:
-        place(artifact.source, path)
+        link_or_copy(artifact.source, path)
     elif artifact.name == AGENT_LIBRARIES:
         path.mkdir(parents=True)
         # Use tar, as cloud machines do. Python's tarfile is safe only from 3.11.4, and Debian 12 has 3.11.2.
         run("tar", "--extract", "--no-same-owner", "--file", artifact.source, "--directory", path)
 
 
-def place(source: Path, path: Path) -> None:
+def link_or_copy(source: Path, path: Path) -> None:
     """Hard-link `source` to `path`, or copy it if the paths are on different file systems."""
     path.parent.mkdir(parents=True, exist_ok=True)
     try:
@@ -91,4 +91,4 @@ def place(source: Path, path: Path) -> None:
 
 def compile_libraries(root: Path) -> None:
     """Compile the agent's libraries to bytecode, so that machines do not do it at first boot."""
-    run(*within(root, f"/usr/bin/python{PYTHON}", "-m", "compileall", "-q", LIBRARIES))
+    run(*chroot_command(root, f"/usr/bin/python{PYTHON}", "-m", "compileall", "-q", LIBRARIES))

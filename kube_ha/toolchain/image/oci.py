@@ -47,8 +47,8 @@ def write(image: Image, archive: Path) -> None:
         write_layer(image.content, layer)
         with layer.open("rb") as file:
             layer_digest = hashlib.file_digest(file, "sha256").hexdigest()
-        config = encoded(configuration(image, layer_digest))
-        manifest = encoded(
+        config = encode_json(configuration(image, layer_digest))
+        manifest = encode_json(
             {
                 "schemaVersion": 2,
                 "mediaType": MANIFEST,
@@ -57,12 +57,12 @@ def write(image: Image, archive: Path) -> None:
             }
         )
         with tarfile.open(archive, "w", format=tarfile.PAX_FORMAT) as tar:
-            add(tar, "oci-layout", encoded({"imageLayoutVersion": "1.0.0"}))
-            add(tar, "index.json", encoded(index(image.reference, manifest)))
-            add(tar, blob(digest(manifest)), manifest)
-            add(tar, blob(digest(config)), config)
+            add_file(tar, "oci-layout", encode_json({"imageLayoutVersion": "1.0.0"}))
+            add_file(tar, "index.json", encode_json(index(image.reference, manifest)))
+            add_file(tar, blob_path(digest(manifest)), manifest)
+            add_file(tar, blob_path(digest(config)), config)
             with layer.open("rb") as file:
-                entry = tarfile.TarInfo(blob(f"sha256:{layer_digest}"))
+                entry = tarfile.TarInfo(blob_path(f"sha256:{layer_digest}"))
                 entry.size = layer.stat().st_size
                 tar.addfile(entry, file)
     finally:
@@ -104,7 +104,7 @@ def write_layer(content: Iterable[File | Link], path: Path) -> None:
     """Write a tar file of the content and its parent directories, owned by root and without timestamps."""
     entries = sorted(content, key=lambda entry: entry.path)
     with tarfile.open(path, "w", format=tarfile.PAX_FORMAT) as tar:
-        for folder in folders(entry.path for entry in entries):
+        for folder in parent_directories(entry.path for entry in entries):
             member = tarfile.TarInfo(folder)
             member.type, member.mode = tarfile.DIRTYPE, 0o755
             tar.addfile(member)
@@ -120,18 +120,18 @@ def write_layer(content: Iterable[File | Link], path: Path) -> None:
                 tar.addfile(member, file)
 
 
-def folders(paths: Iterable[str]) -> list[str]:
+def parent_directories(paths: Iterable[str]) -> list[str]:
     """Return all parent directories of the paths, outermost first."""
     return sorted({str(parent) for path in paths for parent in Path(path).parents if str(parent) != "."})
 
 
-def add(tar: tarfile.TarFile, path: str, content: bytes) -> None:
+def add_file(tar: tarfile.TarFile, path: str, content: bytes) -> None:
     entry = tarfile.TarInfo(path)
     entry.size = len(content)
     tar.addfile(entry, io.BytesIO(content))
 
 
-def encoded(content: Mapping[str, Any]) -> bytes:
+def encode_json(content: Mapping[str, Any]) -> bytes:
     """Encode `content` as deterministic JSON."""
     return json.dumps(content, sort_keys=True).encode()
 
@@ -140,5 +140,5 @@ def digest(content: bytes) -> str:
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
 
 
-def blob(digest: str) -> str:
+def blob_path(digest: str) -> str:
     return f"blobs/{digest.replace(':', '/')}"

@@ -14,7 +14,7 @@ from typing import Any, Final
 from kube_ha.toolchain import cache
 from kube_ha.toolchain.progress import step
 
-DIGITS: Final = 16
+FINGERPRINT_LENGTH: Final = 16
 """Length of the hash in a directory name, in hex digits. 64 bits are enough for a few directories."""
 
 LOCAL_CLOUD: Final = Path(os.environ.get("KUBE_HA_LOCAL_ROOT", "/var/lib/kube-ha/local"))
@@ -33,11 +33,11 @@ class NotBuiltError(Exception):
     """A stage is not cached, and building is disabled by `lookup_only`."""
 
 
-looking: Final = ContextVar("looking", default=False)
+lookup_only: Final = ContextVar("looking", default=False)
 """Whether stages are only looked up and never built. A lookup needs neither root nor the cache lock."""
 
 
-def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Path], None]) -> Path:
+def cached(name: str, description: str, inputs: Mapping[str, Any], build: Callable[[Path], None]) -> Path:
     """Return the result directory for `inputs`. If it is not cached, call `build` to fill it.
 
     The directory gets its final name only when it is complete, so an interrupted build is never mistaken for a result.
@@ -46,7 +46,7 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
     complete = folder() / f"{name}-{fingerprint(inputs)}"
     if complete.exists():
         return complete
-    if looking.get():
+    if lookup_only.get():
         raise NotBuiltError(name)
     partial = complete.with_name(f"{name}{PARTIAL}")
     remove([partial])
@@ -54,7 +54,7 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
     umask = os.umask(0o022)
     try:
         partial.mkdir(parents=True)
-        with step(what):
+        with step(description):
             build(partial)
         partial.rename(complete)
     finally:
@@ -65,26 +65,26 @@ def cached(name: str, what: str, inputs: Mapping[str, Any], build: Callable[[Pat
 
 def fingerprint(inputs: Mapping[str, Any]) -> str:
     """Return a hash of the inputs that does not depend on their order."""
-    return hashlib.sha256(json.dumps(inputs, sort_keys=True, default=str).encode()).hexdigest()[:DIGITS]
+    return hashlib.sha256(json.dumps(inputs, sort_keys=True, default=str).encode()).hexdigest()[:FINGERPRINT_LENGTH]
 
 
-def identity(path: Path) -> tuple[str, int, int]:
+def file_identity(path: Path) -> tuple[str, int, int]:
     """Return a cheap substitute for a content hash. This is safe because the cache never modifies files in place."""
     status = path.stat()
     return (str(path), status.st_size, status.st_mtime_ns)
 
 
-def outdated(kept: Iterable[Path], uses: str) -> list[Path]:
+def outdated_results(kept: Iterable[Path], references: str) -> list[Path]:
     """Return the results that are not in `kept` and not mentioned in `references`."""
     kept_names = {path.name for path in kept}
     return [
         path
         for path in sorted(folder().iterdir())
-        if path.name not in kept_names and not re.search(rf"{re.escape(str(path))}\b", uses)
+        if path.name not in kept_names and not re.search(rf"{re.escape(str(path))}\b", references)
     ]
 
 
-def uses() -> str:
+def references_in_use() -> str:
     """Return text that mentions every result that is in use.
 
     The text combines all mount tables (a machine's overlay mount names its lower directory), the local cloud's state

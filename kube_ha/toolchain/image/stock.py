@@ -28,7 +28,7 @@ FILES: Final = {
     "etc/machine-id": "",
 }
 
-LEFT_OUT: Final = (
+MASKED_UNITS: Final = (
     # These timers would contact a mirror during an emulated run.
     "apt-daily.timer",
     "apt-daily-upgrade.timer",
@@ -42,35 +42,35 @@ def build() -> Path:
     Raises:
         ImageError: mmdebstrap is not installed or failed.
     """
-    directory = place()
+    directory = image_directory()
     if not directory.exists():
         with store.lock(lambda holder: console.print(f"waiting for {holder}, which holds the lock on {cache.root()}")):
             if not directory.exists():
-                make(directory)
+                bootstrap(directory)
     return directory
 
 
-def place() -> Path:
+def image_directory() -> Path:
     """Return the image's cache directory, which is named after a hash of its inputs."""
     inputs = {"machine": platform.machine(), "recipe": Path(__file__).read_text()}
     return cache.root() / "stock" / f"debian-{stage.fingerprint(inputs)}"
 
 
-def make(complete: Path) -> None:
+def bootstrap(directory: Path) -> None:
     """Build the file system, after deleting unused results of interrupted or outdated builds."""
-    complete.parent.mkdir(parents=True, exist_ok=True)
-    references = stage.uses()
-    stage.remove(other for other in complete.parent.iterdir() if str(other) not in references)
-    partial = complete.with_name(f"{complete.name}{stage.PARTIAL}")
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    references = stage.references_in_use()
+    stage.remove(other for other in directory.parent.iterdir() if str(other) not in references)
+    partial = directory.with_name(f"{directory.name}{stage.PARTIAL}")
     partial.mkdir()
     with step("stock image: Debian 12 as on EC2"):
         root = partial / "root"
         debian.bootstrap(root, PACKAGES, excluded=())
         for path, content in FILES.items():
             (root / path).write_text(content)
-        for unit in LEFT_OUT:
+        for unit in MASKED_UNITS:
             (root / "etc/systemd/system" / unit).symlink_to("/dev/null")
-    partial.rename(complete)
+    partial.rename(directory)
 
 
 if __name__ == "__main__":

@@ -8,10 +8,10 @@ import pytest
 
 from kube_ha.node.agent.base.reader import Reader
 from kube_ha.node.agent.kubernetes import metrics
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import local_storage, metrics_server, storage_class
-from kube_ha.node.kubernetes.storage_class import DEFAULT, defaults
+from kube_ha.node.kubernetes.storage_class import DEFAULT_ANNOTATION, default_class_names
 from tests.support import api_server
 from tests.support.agent.fixtures import idle_member
 from tests.support.api_server import ApiServer
@@ -36,7 +36,7 @@ def reader(api: ApiServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> R
     context = idle_member(tmp_path)
     api.reached_by(context, monkeypatch)
     api.kubectl.delete([metrics_server.api_service()])
-    put_objects(api.kubectl, OFF)
+    apply_objects(api.kubectl, OFF)
     return Reader(context)
 
 
@@ -65,34 +65,34 @@ def available(api: ApiServer) -> None:
 
 
 def test_it_is_asked_when_it_can_answer_and_goes_with_the_setting(api: ApiServer, reader: Reader) -> None:
-    put_objects(api.kubectl, ON)
-    assert metrics.keep(ON, reader, api.kubectl) is None
+    apply_objects(api.kubectl, ON)
+    assert metrics.reconcile(ON, reader, api.kubectl) is None
     assert (there(api), answers(api)) == (True, "")
     available(api)
-    assert metrics.keep(ON, reader, api.kubectl) is not None
+    assert metrics.reconcile(ON, reader, api.kubectl) is not None
     assert answers(api) == metrics_server.NAME
-    assert metrics.starting(reader, metrics_server.API)
-    put_objects(api.kubectl, OFF)
-    assert metrics.keep(OFF, reader, api.kubectl) is None
+    assert metrics.is_starting(reader, metrics_server.API)
+    apply_objects(api.kubectl, OFF)
+    assert metrics.reconcile(OFF, reader, api.kubectl) is None
     assert (there(api), answers(api)) == (False, "")
 
 
 def test_what_the_user_installed_stays_and_ours_keeps_away(api: ApiServer, reader: Reader) -> None:
-    put_objects(api.kubectl, ON)
+    apply_objects(api.kubectl, ON)
     api.kubectl.apply([theirs()])
-    assert not metrics.starting(reader, metrics_server.API)
+    assert not metrics.is_starting(reader, metrics_server.API)
     for machine in (ON, OFF):
-        put_objects(api.kubectl, machine)
-        assert metrics.keep(machine, reader, api.kubectl) is None
+        apply_objects(api.kubectl, machine)
+        assert metrics.reconcile(machine, reader, api.kubectl) is None
         assert (there(api), answers(api)) == (False, "metrics-server")
 
 
 @pytest.mark.parametrize(("machine", "made"), [(ON, True), (OFF, False)])
 def test_it_comes_when_the_users_goes(api: ApiServer, reader: Reader, machine: Machine, made: bool) -> None:
     api.kubectl.apply([theirs()])
-    put_objects(api.kubectl, machine)
+    apply_objects(api.kubectl, machine)
     api.kubectl("delete", "apiservice", metrics_server.API)
-    assert (metrics.keep(machine, reader, api.kubectl) is not None) is made
+    assert (metrics.reconcile(machine, reader, api.kubectl) is not None) is made
     assert there(api) is made
 
 
@@ -107,23 +107,23 @@ def provisions(api: ApiServer) -> bool:
 
 
 def test_claims_get_volumes_unless_a_stack_says_otherwise(api: ApiServer) -> None:
-    put_objects(api.kubectl, ON)
+    apply_objects(api.kubectl, ON)
     assert (classes(api), provisions(api)) == ({"local-path": local_storage.PROVISIONER}, True)
-    api.kubectl("annotate", "storageclass", "local-path", f"{DEFAULT}=false", "--overwrite")
-    put_objects(api.kubectl, ON)
-    assert not defaults((api.kubectl.get("storageclasses") or {})["items"]), "what a user changed stays"
-    put_objects(api.kubectl, WITHOUT_STORAGE)
+    api.kubectl("annotate", "storageclass", "local-path", f"{DEFAULT_ANNOTATION}=false", "--overwrite")
+    apply_objects(api.kubectl, ON)
+    assert not default_class_names((api.kubectl.get("storageclasses") or {})["items"]), "what a user changed stays"
+    apply_objects(api.kubectl, WITHOUT_STORAGE)
     assert (classes(api), provisions(api)) == ({}, False)
 
 
 @pytest.mark.parametrize(("name", "default"), [("mine", True), ("local-path", False)])
 def test_a_users_own_storage_stays_and_ours_keeps_away(api: ApiServer, name: str, default: bool) -> None:
     """A default of any name, or one that has the name of ours."""
-    put_objects(api.kubectl, WITHOUT_STORAGE)
+    apply_objects(api.kubectl, WITHOUT_STORAGE)
     own = storage_class.default(name, "rancher.io/local-path", {})
-    own["metadata"] = {"name": name, "annotations": {DEFAULT: str(default).lower()}}
+    own["metadata"] = {"name": name, "annotations": {DEFAULT_ANNOTATION: str(default).lower()}}
     api.kubectl.apply([own])
     for machine in (ON, WITHOUT_STORAGE):
-        put_objects(api.kubectl, machine)
+        apply_objects(api.kubectl, machine)
         assert (classes(api), provisions(api)) == ({name: "rancher.io/local-path"}, False)
     api.kubectl.delete([own])

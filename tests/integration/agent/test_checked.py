@@ -15,10 +15,10 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.backup.throwaway import free_ports
-from kube_ha.node.agent.machine import checked, nginx
-from kube_ha.node.agent.machine.balancer import front
+from kube_ha.node.agent.machine import checked_proxy, nginx
+from kube_ha.node.agent.machine.balancer import create_proxy
 from kube_ha.node.balancers import active_checks, envoy, keepalived
-from kube_ha.node.balancers.active_checks import STILL_SECONDS
+from kube_ha.node.balancers.active_checks import LATE_CONNECTION_SECONDS
 from kube_ha.node.balancers.haproxy import UNIT
 from kube_ha.node.boot.machine import Proxy
 from tests.support.agent.processes import eventually, needs_root
@@ -55,7 +55,7 @@ def test_a_node_that_is_not_ready_loses_its_connections_and_the_others_keep_thei
 
 def test_the_metrics_show_which_nodes_are_up_and_their_connections(balancer, monkeypatch):
     # A real health check is a connection too, and would be counted while it lasts.
-    monkeypatch.setattr(checked, "ready", lambda address: address != balancer.nodes.peers[1].address)
+    monkeypatch.setattr(checked_proxy, "ready", lambda address: address != balancer.nodes.peers[1].address)
     balancer.leads_to("master-1", "master-3")
 
     def measured(name):
@@ -78,7 +78,7 @@ def test_where_no_node_is_ready_all_are_tried_and_no_connection_ends(balancer: B
         node.ready = False
     eventually(lambda: not balancer.front.up(), "none is ready")
     # What ends those to the first one that is not ready goes on for a moment.
-    time.sleep(STILL_SECONDS)
+    time.sleep(LATE_CONNECTION_SECONDS)
     open_ones = balancer.connections(6)
     assert set(open_ones) == {"master-1", "master-2", "master-3"}
     time.sleep(0.3)
@@ -100,7 +100,7 @@ def test_a_node_that_says_that_etcd_has_no_leader_is_left_out_at_once(
                     return
 
         threading.Thread(target=tell, daemon=True).start()
-        monkeypatch.setattr(checked, "LEADER_PORT", port)
+        monkeypatch.setattr(checked_proxy, "LEADER_PORT", port)
         balancer.leads_to("master-2", "master-3")
 
 
@@ -108,18 +108,20 @@ def test_an_api_server_that_takes_a_connection_and_says_nothing_is_not_waited_fo
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as hanging:
-        monkeypatch.setattr(checked, "API_PORT", hanging.getsockname()[1])
+        monkeypatch.setattr(checked_proxy, "API_PORT", hanging.getsockname()[1])
         # Only the limit of the handshake can end this check.
-        monkeypatch.setattr(checked, "FRONT", replace(checked.FRONT, timeout_check=10**9, timeout_connect=10**9))
-        assert checked.ready("127.0.0.1") is False
-    assert checked.ready("127.0.0.1") is None
+        monkeypatch.setattr(
+            checked_proxy, "FRONT", replace(checked_proxy.FRONT, timeout_check=10**9, timeout_connect=10**9)
+        )
+        assert checked_proxy.ready("127.0.0.1") is False
+    assert checked_proxy.ready("127.0.0.1") is None
 
 
 @only_nginx
 def test_an_overload_leaves_no_more_workers_than_the_machine_has_memory_for(
     balancer: Balancer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(nginx, "MOST_WORKERS", 2)
+    monkeypatch.setattr(nginx, "MAX_WORKERS", 2)
     kept = [balancer.connections(6)]
     for ready in (False, True, False):
         balancer.nodes.running["master-2"].ready = ready
@@ -151,7 +153,7 @@ def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer:
     node = balancer.nodes.running["master-2"]
     node.ready = False
     balancer.leads_to("master-1", "master-3")
-    time.sleep(STILL_SECONDS)
+    time.sleep(LATE_CONNECTION_SECONDS)
     node.ready = True
     balancer.leads_to("master-1", "master-2", "master-3")
     kept = balancer.connections(6)["master-2"]
@@ -162,7 +164,7 @@ def test_a_busy_node_that_is_left_out_again_soon_keeps_its_connections(balancer:
 
 @only_envoy
 def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(checked, "ready", lambda _: True)
+    monkeypatch.setattr(checked_proxy, "ready", lambda _: True)
     balancer.leads_to("master-1", "master-2", "master-3")
     balancer.nodes.running["master-2"].shutdown()
     balancer.nodes.running["master-2"].socket.close()
@@ -172,7 +174,7 @@ def test_a_connection_that_a_node_refuses_goes_to_another(balancer: Balancer, mo
 @only_envoy
 def test_a_restarted_agent_ends_no_connection(balancer: Balancer) -> None:
     kept = balancer.connections(6)["master-1"]
-    front(balancer.context).run()
+    create_proxy(balancer.context).run()
     assert lives(kept)
 
 

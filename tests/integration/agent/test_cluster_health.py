@@ -13,9 +13,15 @@ import pytest
 
 from kube_ha.node.agent.base.reader import Reader, ReadError
 from kube_ha.node.agent.health import cluster_health
-from kube_ha.node.agent.health.cluster_health import ADMINISTRATORS, LOOK_SECONDS, SAY_AFTER, SUBJECTS, ClusterHealth
+from kube_ha.node.agent.health.cluster_health import (
+    ADMINISTRATORS,
+    CHECK_SECONDS,
+    FAILURE_THRESHOLD,
+    SUBJECTS,
+    ClusterHealth,
+)
 from kube_ha.node.agent.kubernetes import dns_version
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.loop import TICK_SECONDS
 from kube_ha.node.agent.step import Context
@@ -65,15 +71,15 @@ def context(tmp_path: Path, api: ApiServer, service: socket.socket, monkeypatch:
 
     made.machine = with_kubernetes(made.machine, service_cidr="127.0.0.0/24")
     monkeypatch.setattr(cluster_health, "kubeadm_init", phase)
-    monkeypatch.setattr(cluster_health, "local", lambda _: api.kubectl)
+    monkeypatch.setattr(cluster_health, "local_kubectl", lambda _: api.kubectl)
     return made
 
 
 def concerns(step: ClusterHealth, context: Context) -> dict[str, str]:
     """After as many looks as it takes to say so."""
-    for _ in range(SAY_AFTER):
+    for _ in range(FAILURE_THRESHOLD):
         step.look(context)
-    return dict(context.concerns)
+    return dict(context.warnings)
 
 
 def test_what_users_break_is_named_and_what_they_delete_is_back(
@@ -141,7 +147,7 @@ def test_coredns_goes_back_to_what_an_older_kubeadm_brings(api: ApiServer, conte
     api.kubectl("set", "image", "deployment/coredns", SYSTEM, f"coredns={newer}")
     with pytest.raises(subprocess.CalledProcessError):
         cluster_health.kubeadm_init(context, ("addon", "coredns"))
-    dns_version.go_back(context, api.kubectl, tmp_path / "kubeadm.yaml")
+    dns_version.prepare_downgrade(context, api.kubectl, tmp_path / "kubeadm.yaml")
     assert api.kubectl(*look) == f"{own}true"
     cluster_health.kubeadm_init(context, ("addon", "coredns"))
     assert api.kubectl(*look) == own
@@ -164,12 +170,12 @@ def test_a_flood_is_named_while_it_lasts_though_other_reads_time_out(
     def said() -> str:
         for _ in range(cluster_health.COUNT_EVERY):
             step.look(context)
-        return context.concerns.get(subject, "")
+        return context.warnings.get(subject, "")
 
     assert not said()
     api.kubectl.apply([last])
     assert f"more than {most} {limit.kind}s" in said()
-    assert (step.tick(context), context.replacement) == (None, None)
+    assert (step.tick(context), context.replacement_reason) == (None, None)
     assert not said(), "it has stopped growing"
 
 
@@ -189,7 +195,7 @@ def one_of(kind: str, name: str) -> dict[str, Any]:
 
 
 def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
-    assert max(SAY_AFTER, cluster_health.COUNT_EVERY) * LOOK_SECONDS + TICK_SECONDS <= 15
+    assert max(FAILURE_THRESHOLD, cluster_health.COUNT_EVERY) * CHECK_SECONDS + TICK_SECONDS <= 15
 
 
 def test_who_brings_a_pod_network_may_do_without_kube_proxy(api: ApiServer, context: Context) -> None:
@@ -211,7 +217,7 @@ def test_enforcing_policies_is_switched_off_and_on_again(api: ApiServer, context
     on = context.machine
     off = with_kubernetes(on, network_policies=False)
     for machine in (on, off, off, on):
-        put_objects(api.kubectl, machine)
+        apply_objects(api.kubectl, machine)
         there = api.kubectl.get("daemonset", network_policies.NAME, SYSTEM) is not None
         assert there is machine.kubernetes.network_policies
         context.machine = machine
@@ -234,7 +240,7 @@ def test_a_machine_that_leaves_takes_its_pods_out_of_their_services(api: ApiServ
         patch = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         api.kubectl("patch", "pod", name, "--subresource=status", f"--patch={json.dumps(patch)}")
     withdraw(api.kubectl, context.machine.name)
-    ready = {name: cluster_health.ready(api.kubectl.get("pod", name) or {}) for name in ("there", "elsewhere")}
+    ready = {name: cluster_health.is_pod_ready(api.kubectl.get("pod", name) or {}) for name in ("there", "elsewhere")}
     assert ready == {"there": False, "elsewhere": True}
 
 

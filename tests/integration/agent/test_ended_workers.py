@@ -37,7 +37,7 @@ def context(tmp_path: Path, api: ApiServer, monkeypatch: pytest.MonkeyPatch) -> 
     """A master; there are Nodes `master-1`, `ip-1` and `ip-2`, each with a pod and a volume."""
     made = only_master(tmp_path, Aws)
     api.reached_by(made, monkeypatch)
-    monkeypatch.setattr(ended_workers, "local", lambda _: api.kubectl)
+    monkeypatch.setattr(ended_workers, "local_kubectl", lambda _: api.kubectl)
     clear(api)
     # A controller manager would have made it.
     api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}])

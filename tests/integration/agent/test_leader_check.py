@@ -8,12 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.etcd.leader_check import (
-    Answer,
-    Question,
-    Watch,
-    listen,
-)
+from kube_ha.node.agent.etcd.leader_check import LeaderStatus, MemberCheck, Watch, listen
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import LEADER_PORT
 from tests.support.agent.fixtures import idle_member
@@ -32,9 +27,11 @@ __all__ = ["clock"]
         (503, b'{"health":"false","reason":"RANGE ERROR:etcdserver: request timed out"}', NONE),
     ],
 )
-def test_health_is_read_as_etcd_writes_it(open_things: ExitStack, status: int, content: bytes, answer: Answer) -> None:
+def test_health_is_read_as_etcd_writes_it(
+    open_things: ExitStack, status: int, content: bytes, answer: LeaderStatus
+) -> None:
     listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
-    question = Question(*listener.getsockname())
+    question = MemberCheck(*listener.getsockname())
     head = f"HTTP/1.1 {status} x\r\nContent-Length: {len(content)}\r\n\r\n".encode()
     # It waits in the socket's queue: nobody has to serve meanwhile.
     question._connection.connect()
@@ -44,7 +41,7 @@ def test_health_is_read_as_etcd_writes_it(open_things: ExitStack, status: int, c
 
 def test_a_member_that_takes_connections_and_says_nothing_is_not_waited_for(open_things: ExitStack) -> None:
     listener = open_things.enter_context(socket.create_server(("127.0.0.1", 0)))
-    question = Question(*listener.getsockname())
+    question = MemberCheck(*listener.getsockname())
     assert [question.ask(), question.ask()] == [NONE, NONE]
 
 

@@ -11,7 +11,14 @@ from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError
 from kube_ha.node.agent.base.reader import ReadError
 from kube_ha.node.agent.kubernetes import leaders
-from kube_ha.node.agent.kubernetes.leaders import ANSWER_SECONDS, IDLE_AFTER, LOOK_SECONDS, TRY_AFTER, Leaders, refused
+from kube_ha.node.agent.kubernetes.leaders import (
+    IDLE_AFTER,
+    LOOK_SECONDS,
+    REQUEST_TIMEOUT_SECONDS,
+    TRY_AFTER,
+    Leaders,
+    try_lease_write,
+)
 from kube_ha.node.agent.loop import TICK_SECONDS
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.toolchain import cache
@@ -34,15 +41,15 @@ class Api:
     """kubectl, and what reads, against an API server whose leases are as a test says."""
 
     def __init__(self) -> None:
-        self.versions: dict[str, int] = {}
-        self.refusal: str | None = None
+        self.enable_versioning: dict[str, int] = {}
+        self.write_rejection: str | None = None
         self.down = False
         self.writes = 0
 
     def __call__(self, *_: str) -> str:
         self.writes += 1
-        if self.refusal is not None:
-            raise KubectlError(self.refusal)
+        if self.write_rejection is not None:
+            raise KubectlError(self.write_rejection)
         return ""
 
     def items(self, what: str) -> list[dict[str, Any]]:
@@ -50,7 +57,7 @@ class Api:
             return []
         if self.down:
             raise ReadError("connection refused")
-        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.versions.items()]
+        return [{"metadata": {"name": name, "resourceVersion": str(at)}} for name, at in self.enable_versioning.items()]
 
 
 GOOD, STALE, DOWN = "renewed", "not renewed", "no API server answers"
@@ -73,22 +80,22 @@ def test_only_a_lease_that_stays_as_it_was_is_a_concern(
     context: Context, monkeypatch: pytest.MonkeyPatch, looks: list[str], refusal: str | None, said: str | None
 ) -> None:
     api, step = Api(), Leaders()
-    monkeypatch.setattr(leaders, "local", lambda *_: api)
+    monkeypatch.setattr(leaders, "local_kubectl", lambda *_: api)
     monkeypatch.setattr(leaders, "Reader", lambda *_, **__: api)
     work = Background(context, step.name, lambda: step.look(context), LOOK_SECONDS)
-    api.versions, api.refusal = {MANAGER: 0, SCHEDULER: 0}, refusal
+    api.enable_versioning, api.write_rejection = {MANAGER: 0, SCHEDULER: 0}, refusal
     for look in looks:
         api.down = look == DOWN
-        api.versions[MANAGER] += look == GOOD
-        api.versions[SCHEDULER] += 1
+        api.enable_versioning[MANAGER] += look == GOOD
+        api.enable_versioning[SCHEDULER] += 1
         work.once()
-    assert context.concerns == ({} if said is None else {"leaders": f"leaders: nobody renews the lease of {said}"})
+    assert context.warnings == ({} if said is None else {"leaders": f"leaders: nobody renews the lease of {said}"})
     assert api.writes == 0 or STALE in looks
 
 
 def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
     """The last renewal may come just after a look, and the write that is tried may not be answered at all."""
-    assert (TRY_AFTER + 1) * LOOK_SECONDS + ANSWER_SECONDS + TICK_SECONDS <= 15
+    assert (TRY_AFTER + 1) * LOOK_SECONDS + REQUEST_TIMEOUT_SECONDS + TICK_SECONDS <= 15
     assert LOOK_SECONDS > 2 * 1.2, "a leader renews every 2 s, and up to a fifth later"
 
 
@@ -104,7 +111,7 @@ def test_a_quarter_of_a_minute_is_enough_to_notice_and_to_say_so() -> None:
 )
 def test_webhooks_for_other_things_are_not_blamed(groups: list[str], resources: list[str], asked: bool) -> None:
     found = configuration("w", {"rules": [{"apiGroups": groups, "resources": resources}]})
-    assert leaders.asked_about_leases([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
+    assert leaders.lease_webhooks([found]) == (["validatingwebhookconfiguration/w"] if asked else [])
 
 
 def configuration(name: str, webhook: dict[str, Any]) -> dict[str, Any]:
@@ -128,8 +135,8 @@ def test_a_real_api_server_tells_which_webhook_it_is(
         lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "spec": {"holderIdentity": "a"}}
         lease["metadata"] = {"name": name, "namespace": "kube-system"}
         api.kubectl.apply([lease])
-    kubectl = Kubectl(cache.binary("kubectl"), api.folder / "kubeconfig", api.url, leaders.ANSWER_SECONDS)
-    monkeypatch.setattr(leaders, "local", lambda *_: kubectl)
+    kubectl = Kubectl(cache.binary("kubectl"), api.folder / "kubeconfig", api.url, leaders.REQUEST_TIMEOUT_SECONDS)
+    monkeypatch.setattr(leaders, "local_kubectl", lambda *_: kubectl)
     api.reached_by(context, monkeypatch)
     step = Leaders()
     for _ in range(TRY_AFTER + 1):
@@ -149,15 +156,15 @@ def test_a_real_api_server_tells_which_webhook_it_is(
             },
         }  # fmt: skip
         api.kubectl.apply([configuration(kind, webhooks[kind])])
-        eventually(lambda: refused(kubectl, MANAGER) is not None, "the API server asks the webhook")
+        eventually(lambda: try_lease_write(kubectl, MANAGER) is not None, "the API server asks the webhook")
         with pytest.raises(StepError) as said:
             step.look(context)
-        assert context.refusal is not None
+        assert context.write_rejection is not None
         assert f"{MANAGER}, {SCHEDULER}, as it cannot be written" in str(said.value)
         assert f"asked about leases: validatingwebhookconfiguration/{kind}" in str(said.value)
         assert kind == "silent" or REFUSAL in str(said.value)
         # What docs/on-call.md advises.
         api.kubectl("delete", f"validatingwebhookconfiguration/{kind}")
-        eventually(lambda: refused(kubectl, MANAGER) is None, "writes are taken again")
+        eventually(lambda: try_lease_write(kubectl, MANAGER) is None, "writes are taken again")
         step.look(context)
-        assert context.refusal is None
+        assert context.write_rejection is None

@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 
 from kube_ha.node.agent.kubernetes import leases
-from kube_ha.node.agent.kubernetes.leases import CONTROLLER_MANAGER, HELD, give_back
+from kube_ha.node.agent.kubernetes.leases import CONTROLLER_MANAGER, UNRELEASED_LEASES, release_lease
 from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.toolchain import cache
 from tests.support.api_server import ApiServer
 
 
-@pytest.mark.parametrize("name", HELD.values())
+@pytest.mark.parametrize("name", UNRELEASED_LEASES.values())
 @pytest.mark.parametrize(
     ("holder", "words"), [(f"{socket.gethostname()}_1", "free"), ("another-machine_1", "another machine's")]
 )
@@ -27,11 +27,11 @@ def test_only_the_lease_of_this_machine_is_given_back(
     api.kubectl.apply([lease, *cloud_controller.permissions()])
     administrator = {"client-certificate": str(api.folder / "admin.crt"), "client-key": str(api.folder / "admin.key")}
     controller = api.kubeconfig({**administrator, "as": "system:kube-controller-manager"})
-    assert give_back(name, cache.binary("kubectl"), controller) == f"lease of {name}: {words}"
+    assert release_lease(name, cache.binary("kubectl"), controller) == f"lease of {name}: {words}"
     found = api.kubectl.get("lease", name, "--namespace=kube-system")
     assert found is not None
     assert found["spec"].get("holderIdentity", "") == ("" if words == "free" else holder)
 
 
 def test_without_an_api_server_nothing_is_kept_from_ending(tmp_path: Any) -> None:
-    assert "runs out by itself" in give_back(CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none")
+    assert "runs out by itself" in release_lease(CONTROLLER_MANAGER, tmp_path / "kubectl", tmp_path / "none")

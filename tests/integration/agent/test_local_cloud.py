@@ -81,7 +81,7 @@ def test_routes_are_made_listed_and_ended(cloud: Local, monkeypatch: pytest.Monk
     routes = set()
     monkeypatch.setattr(network, "route", lambda _, cidr, slot: routes.add((cidr, slot.address)))
     monkeypatch.setattr(network, "routes", lambda _: dict(routes))
-    monkeypatch.setattr(network, "end_route", lambda _, cidr, via: routes.remove((cidr, via)))
+    monkeypatch.setattr(network, "delete_route", lambda _, cidr, via: routes.remove((cidr, via)))
     cloud.route("10.244.1.0/24")
     cloud.route("10.244.2.0/24", "10.0.1.41")
     assert cloud.routes() == {"10.244.1.0/24": "127.0.0.1", "10.244.2.0/24": "10.0.1.41"}

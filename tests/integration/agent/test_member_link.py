@@ -9,10 +9,10 @@ from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.etcd import member_link, slow_member
 from kube_ha.node.agent.etcd.member_link import Watch, is_near
 from kube_ha.node.boot.machine import Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import CLIENT_PORT
 from kube_ha.node.etcd.round_trips import CONFIRM_SECONDS, Stream
-from kube_ha.node.etcd.slowness import WELL_SECONDS
+from kube_ha.node.etcd.slowness import RECOVERY_SECONDS
 from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 
 NEAR, FAR = 0.002, 0.25
@@ -24,7 +24,7 @@ class World:
     def __init__(self, folder: Path, patch: pytest.MonkeyPatch) -> None:
         self.context = idle_member(folder)
         self.context.machine = document("master-1", (ME, OTHER, THIRD), role=Role.MASTER)
-        self.asked = passthrough.order(self.context.machine)[0]
+        self.asked = local_proxy.preferred_members(self.context.machine)[0]
         self.away = {member.name: NEAR for member in (ME, OTHER, THIRD)}
         self.now = 1000.0
         self.spared: list[bool] = []
@@ -32,7 +32,7 @@ class World:
         patch.setattr(sock_diag, "established", self._established)
         patch.setattr(member_link, "is_near", lambda other, seconds: self.away[other.name] <= seconds)
         patch.setattr(member_link, "time", self)
-        patch.setattr(slow_member, "spare", self._spare)
+        patch.setattr(slow_member, "set_drained", self._spare)
         self.watch = Watch(self.context)
 
     def seconds(self, seconds: float) -> None:
@@ -71,10 +71,10 @@ def test_a_member_that_is_far_is_spared_until_its_link_was_well_for_a_while(worl
     world.away[world.asked.name] = FAR
     world.seconds(CONFIRM_SECONDS + member_link.ROUND_SECONDS)
     assert world.spared[-1] is True
-    assert f"{world.asked.name}'s link is slow" in world.context.concerns[member_link.CAUSE.concern]
-    world.seconds(WELL_SECONDS + 1)
+    assert f"{world.asked.name}'s link is slow" in world.context.warnings[member_link.CAUSE.warning_subject]
+    world.seconds(RECOVERY_SECONDS + 1)
     assert world.spared[-1] is False
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 def test_a_member_that_is_far_for_less_than_a_second_is_asked_on(world: World) -> None:

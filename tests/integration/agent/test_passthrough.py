@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.etcd.passthrough import spare
-from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.agent.etcd.local_proxy import set_drained
+from kube_ha.node.agent.machine.proxy import query_haproxy
 from kube_ha.node.agent.step import StepError
-from kube_ha.node.balancers.dead_sessions import PATIENCE_SECONDS, POLL_MILLISECONDS
+from kube_ha.node.balancers.dead_sessions import BACKOFF_SECONDS, POLL_MILLISECONDS
 from kube_ha.node.boot.machine import Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from tests.support.agent.fixtures import document
 from tests.support.agent.front import start_passthrough
@@ -34,7 +34,7 @@ class Running:
         self._stack = stack
         self.clock = ScriptClock(folder)
         self._port = start_passthrough(document(OWN.name, (OWN, OTHER), role=Role.MASTER), folder, stack, self.clock)
-        patch.setattr(passthrough, "SOCKET", str(folder / "admin.sock"))
+        patch.setattr(local_proxy, "SOCKET", str(folder / "admin.sock"))
         eventually((folder / "admin.sock").exists, "HAProxy listens")
 
     def connect(self) -> Any:
@@ -48,7 +48,7 @@ class Running:
 
     def having(self, status: str) -> set[str]:
         """Names of the members with this status. One that is "UP 1/2" still gets connections."""
-        rows = csv.DictReader(ask("show stat", passthrough.SOCKET).lstrip("# ").splitlines())
+        rows = csv.DictReader(query_haproxy("show stat", local_proxy.SOCKET).lstrip("# ").splitlines())
         return {row["svname"] for row in rows if row["svname"] in self.members and row["status"] == status}
 
 
@@ -62,13 +62,13 @@ def test_a_spared_member_loses_its_connections_to_another_one_until_it_is_not_sp
 ) -> None:
     first, member = running.connect()
     assert member == OWN.address
-    spare(OWN.name, spared=True)
+    set_drained(OWN.name, spared=True)
     assert first.recv(100) == b""
     assert running.connect()[1] == OTHER.address
-    spare(OWN.name, spared=False)
+    set_drained(OWN.name, spared=False)
     assert running.connect()[1] == OWN.address
     with pytest.raises(StepError, match="nobody"):
-        spare("nobody", spared=True)
+        set_drained("nobody", spared=True)
 
 
 def test_a_connection_made_while_no_member_was_well_ends_when_another_one_is(running: Running) -> None:
@@ -99,5 +99,5 @@ def test_a_member_that_is_late_again_and_again_loses_its_connections_once(runnin
         return lives(connection)
 
     assert [survives_an_outage() for _ in range(3)] == [False, True, True]
-    running.clock.advance(1000 * PATIENCE_SECONDS)
+    running.clock.advance(1000 * BACKOFF_SECONDS)
     assert not survives_an_outage()

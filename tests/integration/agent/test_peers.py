@@ -8,7 +8,7 @@ from contextlib import ExitStack, suppress
 import pytest
 
 from kube_ha.node.agent.base import sock_diag
-from kube_ha.node.agent.etcd.peers import QUESTION_BYTES, drop_unsent, end_silent
+from kube_ha.node.agent.etcd.peers import MAX_REQUEST_BYTES, close_stalled, drop_unsent
 from kube_ha.node.agent.step import Context
 from tests.support.agent.processes import needs_root
 
@@ -49,7 +49,7 @@ def pair(open_things: ExitStack) -> Pair:
 @needs_root
 def test_connection_over_which_nothing_comes_is_ended_on_both_sides(context: Context, pair: Pair) -> None:
     time.sleep(0.06)
-    end_silent(context, pair.port, seconds=0.05)
+    close_stalled(context, pair.port, seconds=0.05)
     with pytest.raises(ConnectionError):
         pair.reader.recv(100)
     with pytest.raises(ConnectionError):
@@ -59,7 +59,7 @@ def test_connection_over_which_nothing_comes_is_ended_on_both_sides(context: Con
 @needs_root
 def test_connection_that_was_written_to_a_moment_ago_stays(context: Context, pair: Pair) -> None:
     pair.tell()
-    end_silent(context, pair.port, seconds=5.0)
+    close_stalled(context, pair.port, seconds=5.0)
     assert pair.alive()
 
 
@@ -74,9 +74,9 @@ def test_silence_is_counted_from_what_was_heard_last_and_not_from_what_was_asked
 
 @needs_root
 def test_database_on_its_way_to_a_member_is_not_cut_short(context: Context, pair: Pair) -> None:
-    pair.ask(b"x" * QUESTION_BYTES)
+    pair.ask(b"x" * MAX_REQUEST_BYTES)
     time.sleep(0.06)
-    end_silent(context, pair.port, seconds=0.05)
+    close_stalled(context, pair.port, seconds=0.05)
     assert pair.alive()
 
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.etcd.leader_check import Question, Watch
+from kube_ha.node.agent.etcd.leader_check import MemberCheck, Watch
 from kube_ha.node.agent.health import rolling
-from kube_ha.node.agent.health.probe import ARTIFACT, Probe, said
+from kube_ha.node.agent.health.probe import ARTIFACT, Probe, run_script
 from kube_ha.node.agent.machine import status
 from kube_ha.node.agent.step import Context, Paths
 from kube_ha.node.boot.machine import Artifact, Role
@@ -55,13 +55,13 @@ def script() -> Iterator[Script]:
     ids=["yes", "no", "silent", "killed", "no such program", "says too much", "nobody"],
 )
 def test_what_a_script_says(script: Script, text: str, why: str | None) -> None:
-    answer = said(script(text), 5)
+    answer = run_script(script(text), 5)
     assert answer == why if why is None else why in str(answer)
 
 
 def test_a_script_that_hangs_ends_with_all_that_it_started(script: Script) -> None:
     file = script("#!/bin/sh\nsleep 987 &\nwait\n")
-    assert said(file, 0.3) == "it did not end within 0.3 s"
+    assert run_script(file, 0.3) == "it did not end within 0.3 s"
     running = [one.read_bytes() for one in Path("/proc").glob("[0-9]*/cmdline") if one.exists()]
     assert b"sleep\x00987\x00" not in running
 
@@ -73,18 +73,18 @@ def test_several_answers_change_the_verdict_and_one_does_not(script: Script, con
     context.machine = context.machine.model_copy(update={"artifacts": (artifact(file),)})
     probe = Probe()
     asked = Background(context, Probe.name, lambda: probe.look(context), 0)
-    watch = Watch(context, Question("127.0.0.1", 9), [])
+    watch = Watch(context, MemberCheck("127.0.0.1", 9), [])
     heard = []
     for text in [yes, *[no] * PROBE.threshold, yes, no, *[yes] * PROBE.threshold]:
         file.write_text(text)
         asked.once()
         heard.append(watch.state().decode().strip())
     assert heard == ["up", "up", "down", "down", "down", "down", "up"]
-    assert not context.concerns
+    assert not context.warnings
     file.write_text(no)
     for _ in range(PROBE.threshold):
         asked.once()
-    assert "stack's probe says no: exit status 1: the uplink is down" in context.concerns[Probe.name]
+    assert "stack's probe says no: exit status 1: the uplink is down" in context.warnings[Probe.name]
 
 
 def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -102,7 +102,7 @@ def test_a_clouds_load_balancer_hears_it_too(context: Context, monkeypatch: pyte
     assert heard() == 503
     answers["api"] = ""
     assert heard() == 200
-    context.unfit = "exit status 1"
+    context.probe_failure = "exit status 1"
     assert heard() == 503
 
 
@@ -116,7 +116,7 @@ def test_a_roll_waits_for_a_node_whose_probe_says_no(context: Context, monkeypat
     reporter = status.Reporter(context)
     monkeypatch.setattr(rolling, "AGENT_PORT", status.serve(context, reporter, 0).server_port)
     heard = []
-    for context.unfit in (None, "exit status 1"):
-        reporter.say(ready=True, phase="ready", message="all is well")
+    for context.probe_failure in (None, "exit status 1"):
+        reporter.publish(ready=True, phase="ready", message="all is well")
         heard.append(rolling._ready({"address": "127.0.0.1"}))
     assert heard == [True, False]

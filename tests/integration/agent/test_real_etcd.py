@@ -17,7 +17,7 @@ from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.hand_over import hand_over
 from kube_ha.node.agent.etcd.member import cluster, joining
-from kube_ha.node.agent.etcd.slow_disk import Watch, look_at
+from kube_ha.node.agent.etcd.slow_disk import Watch, fetch_member_metrics
 from kube_ha.node.agent.etcd.slow_member import SlowMember
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.boot.machine import Peer
@@ -25,7 +25,7 @@ from kube_ha.node.etcd.etcd import client_url
 from kube_ha.node.etcd.membership import decide
 from kube_ha.node.etcd.record import State
 from kube_ha.node.etcd.round_trips import Stream
-from kube_ha.node.etcd.sync_times import Look
+from kube_ha.node.etcd.sync_times import MetricsSample
 from tests.support.agent.fixtures import World
 from tests.support.agent.processes import HANG_SECONDS, eventually, needs_root
 
@@ -57,7 +57,9 @@ def leader_of(world: World) -> Peer:
     leaders: list[Peer] = []
 
     def elected() -> bool:
-        leaders[:] = [member for member in world.members if (look := look_at(member)) is not None and look.leads]
+        leaders[:] = [
+            member for member in world.members if (look := fetch_member_metrics(member)) is not None and look.leads
+        ]
         return len(leaders) == 1
 
     eventually(elected, "one member leads")
@@ -86,7 +88,7 @@ def test_members_write_a_deleted_record_again_and_a_blank_disk_joins_them(formed
     context = formed.machine("member-3")
     with pytest.raises(NotYetError, match="waiting for member-1, member-2"):
         formed.steps["member-3"].run(context)
-    joining(formed.machines["member-1"]).keep_record(serves=False)
+    joining(formed.machines["member-1"]).repair_record(serves=False)
     after = formed.record()
     assert (after.cluster_id, after.members, after.state) == (before.cluster_id, before.members, State.FORMED)
     formed.steps["member-3"].run(context)
@@ -169,22 +171,22 @@ def test_leadership_leaves_a_member_whose_log_takes_long_to_reach_its_disk(
         for number in range(3):
             formed.put("k", str(number), by=leader.name)
 
-    def timed(member: Peer, *, packed: bool = False) -> Look | None:
-        look = look_at(member, packed=packed)
+    def timed(member: Peer, *, packed: bool = False) -> MetricsSample | None:
+        look = fetch_member_metrics(member, packed=packed)
         assert look is not None
         within = 0 if member == leader else look.syncs.total
         return replace(look, syncs=replace(look.syncs, quick=within, bearable=within))
 
-    monkeypatch.setattr(slow_disk, "ANSWER_SECONDS", HANG_SECONDS)
+    monkeypatch.setattr(slow_disk, "TIMEOUT_SECONDS", HANG_SECONDS)
     monkeypatch.setattr(slow_member, "START_SECONDS", HANG_SECONDS)
     monkeypatch.setattr(slow_disk, "sync_seconds", lambda volume: 0.2)
-    monkeypatch.setattr(slow_disk, "look_at", timed)
+    monkeypatch.setattr(slow_disk, "fetch_member_metrics", timed)
     # Not `time.sleep` itself: `subprocess` sleeps too, while it waits for etcdctl.
     monkeypatch.setattr(slow_disk, "time", SimpleNamespace(monotonic=time.monotonic, sleep=write_more))
     Watch(formed.machines[leader.name]).once()
     monkeypatch.undo()
     await_successor(formed, leader)
-    looks = {member.name: look_at(member) for member in formed.members}
+    looks = {member.name: fetch_member_metrics(member) for member in formed.members}
     assert {name: look.member_id for name, look in looks.items() if look is not None} == formed.listed(leader.name)
 
 
@@ -202,12 +204,12 @@ def test_leadership_leaves_a_member_whose_link_is_slow(
         return {identity: replace(one, peer=identity.hex(), round_trip_seconds=seconds) for identity, one in known}
 
     monkeypatch.setattr(sock_diag, "streams", far)
-    monkeypatch.setattr(slow_link, "is_quick", lambda other: True)
+    monkeypatch.setattr(slow_link, "has_fast_link", lambda other: True)
     watch = slow_link.Watch(formed.machines[leader.name])
 
     def moved() -> bool:
         watch.once()
-        look = look_at(leader)
+        look = fetch_member_metrics(leader)
         return look is not None and not look.leads
 
     eventually(moved, f"{leader.name} does not lead")

@@ -14,7 +14,7 @@ from kube_ha.node.agent.etcd.secrets import AUTHORITIES, Secrets
 from kube_ha.node.agent.kubernetes import phases
 from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.etcd.etcd import Files
-from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, issue
+from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_ca
 from kube_ha.node.kubernetes.kubeadm import API_VERSION
 from kube_ha.settings.authorities import AuthoritySettings
 from kube_ha.toolchain import cache
@@ -23,7 +23,7 @@ from tests.support.agent.fixtures import World
 
 STEPS = [AuthoritySettings()]
 for _ in range(3):
-    STEPS.append(STEPS[-1].following)
+    STEPS.append(STEPS[-1].next_step)
 GENERATIONS = {number: generation("etcd-peer-ca") for number in (1, 2)}
 LEAF = Request("m", names=("m",), server=True, client=True)
 
@@ -37,7 +37,7 @@ def secret(step: AuthoritySettings) -> bytes:
 
 def context(step: AuthoritySettings, folder: Path, *, server: bool) -> ssl.SSLContext:
     """One end of a connection, as a machine of this step has it."""
-    issuer = authority(secret(step), "etcd-peer-ca")
+    issuer = parse_ca(secret(step), "etcd-peer-ca")
     leaf: KeyPair = issue(issuer, LEAF)
     folder.mkdir()
     for name, content in (("ca", issuer.certificate), ("crt", leaf.certificate), ("key", leaf.key)):

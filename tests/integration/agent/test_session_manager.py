@@ -13,7 +13,7 @@ import pytest
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.machine import session_manager
-from kube_ha.node.agent.machine.session_manager import SessionManager, provide
+from kube_ha.node.agent.machine.session_manager import SessionManager, ensure_running
 from kube_ha.node.agent.machine.session_manager_key import FINGERPRINT, KEY
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Role
@@ -79,7 +79,7 @@ def master(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
 
 
 def test_what_is_signed_is_installed_and_started(master: Context, bucket: Bucket) -> None:
-    provide(master, bucket.source, bucket.key)
+    ensure_running(master, bucket.source, bucket.key)
     root = master.paths.root
     assert (root / "usr/bin/amazon-ssm-agent").is_file()
     assert (root / "started").read_text() == session_manager.UNIT
@@ -87,7 +87,7 @@ def test_what_is_signed_is_installed_and_started(master: Context, bucket: Bucket
 
 def test_what_aws_did_not_sign_is_not_installed(master: Context, bucket: Bucket) -> None:
     with pytest.raises(StepError, match=r"amazon-ssm-agent\.deb is not signed by AWS: .*No public key"):
-        provide(master, bucket.source)
+        ensure_running(master, bucket.source)
     assert not (master.paths.root / "usr").exists()
 
 
@@ -96,7 +96,7 @@ def test_a_package_that_was_changed_is_not_installed(master: Context, bucket: Bu
     bucket.package.write_bytes(content[:-1] + b"x")
     try:
         with pytest.raises(StepError, match="BAD signature"):
-            provide(master, bucket.source, bucket.key)
+            ensure_running(master, bucket.source, bucket.key)
     finally:
         bucket.package.write_bytes(content)
     assert not (master.paths.root / "usr").exists()
@@ -104,8 +104,8 @@ def test_a_package_that_was_changed_is_not_installed(master: Context, bucket: Bu
 
 def test_without_a_way_to_aws_the_master_says_so_in_one_line_and_goes_on(master: Context) -> None:
     nowhere = "http://127.0.0.1:1/{package}.deb"
-    assert not Background(master, SessionManager.name, lambda: provide(master, nowhere), 1).once()
-    assert master.concerns == {
+    assert not Background(master, SessionManager.name, lambda: ensure_running(master, nowhere), 1).once()
+    assert master.warnings == {
         "session-manager": "session-manager: http://127.0.0.1:1/amazon-ssm-agent.deb:"
         " <urlopen error [Errno 111] Connection refused>"
     }

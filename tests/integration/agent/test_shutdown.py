@@ -26,7 +26,7 @@ def test_a_container_that_ignores_sigterm_holds_a_machine_up_for_seconds(
             process.stdout.readline()
             (tmp_path / str(process.pid)).mkdir()
             (tmp_path / str(process.pid) / "cgroup").write_text(group + "\n")
-        static_pods.end_pods(tmp_path)
+        static_pods.stop_pods(tmp_path)
         for process, group in started.items():
             if groups[group]:
                 assert process.wait(10) == -signal.SIGKILL

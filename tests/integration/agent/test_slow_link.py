@@ -20,14 +20,14 @@ def test_a_machine_says_of_itself_what_others_ask(context: Context, monkeypatch:
     here = Peer(name="here", zone="z", address="127.0.0.1")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setattr(other_agent, "AGENT_PORT", listener.getsockname()[1])
-    assert not slow_link.is_quick(here)
+    assert not slow_link.has_fast_link(here)
     server = serve(context, Reporter(context), 0)
     monkeypatch.setattr(other_agent, "AGENT_PORT", server.server_address[1])
-    assert not slow_link.is_quick(here)
+    assert not slow_link.has_fast_link(here)
     context.metrics.set(slow_link.CAUSE.gauge, value=False)
-    assert slow_link.is_quick(here)
+    assert slow_link.has_fast_link(here)
     context.metrics.set(slow_link.CAUSE.gauge, value=True)
-    assert not slow_link.is_quick(here)
+    assert not slow_link.has_fast_link(here)
 
 
 def test_the_kernel_says_how_far_the_other_side_of_a_connection_is(open_things: ExitStack) -> None:

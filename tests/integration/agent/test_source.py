@@ -101,7 +101,7 @@ def test_the_bundle_has_all_that_its_modules_import(tmp_path: Path) -> None:
         sources = [archive.extractfile(entry).read() for entry in archive]
     imports = (node for source in sources for node in ast.walk(ast.parse(source)) if isinstance(node, ast.ImportFrom))
     named = {name for node in imports for one in node.names for name in (node.module, f"{node.module}.{one.name}")}
-    assert not named & {f"kube_ha.node.{name.removesuffix('.py').replace('/', '.')}" for name in bundle.LEFT_OUT}
+    assert not named & {f"kube_ha.node.{name.removesuffix('.py').replace('/', '.')}" for name in bundle.EXCLUDED}
 
 
 @pytest.mark.parametrize("module", [worker, worker_files, draining, worker_drain])
@@ -114,7 +114,7 @@ def test_programs_that_the_agent_starts_do_not_import_its_libraries(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
-    monkeypatch.setattr(__main__, "prepare", lambda *_: sys.exit(subprocess.check_output(["env"])))
+    monkeypatch.setattr(__main__, "create_context", lambda *_: sys.exit(subprocess.check_output(["env"])))
     with pytest.raises(SystemExit) as started:
         __main__.main(["steps"])
     assert b"PATH=" in started.value.code

@@ -12,9 +12,14 @@ import pytest
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import verified_kubelets
 from kube_ha.node.agent.kubernetes.master_keys import PKI
-from kube_ha.node.agent.kubernetes.verified_kubelets import insists, known, tell, unverified
+from kube_ha.node.agent.kubernetes.verified_kubelets import (
+    all_verified,
+    record_all_verified,
+    unverified,
+    verification_enabled,
+)
 from kube_ha.node.agent.step import Context
-from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, issue
+from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_ca
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.fixtures import idle_member
 from tests.support.agent.nodes import node
@@ -29,39 +34,39 @@ def context(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
 
 
 def test_a_new_cluster_insists_from_the_start(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert insists(context)
+    assert verification_enabled(context)
     # So does the next master, which may find the Node of the first.
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: True)
     (context.paths.state / "kubelets-verified").unlink()
-    assert insists(context)
+    assert verification_enabled(context)
 
 
 def test_a_cluster_with_older_machines_insists_once_the_last_of_them_is_gone(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: True)
-    assert not insists(context)
-    assert not known(context)
-    tell(context)
-    assert insists(context)
+    assert not verification_enabled(context)
+    assert not all_verified(context)
+    record_all_verified(context)
+    assert verification_enabled(context)
 
 
 def test_a_silent_cloud_changes_nothing(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     silent = Mock(side_effect=CloudError("no answer"))
 
-    monkeypatch.setattr(verified_kubelets, "known", silent)
-    assert not insists(context)
+    monkeypatch.setattr(verified_kubelets, "all_verified", silent)
+    assert not verification_enabled(context)
     monkeypatch.undo()
     monkeypatch.setattr(verified_kubelets, "has_nodes", lambda _: False)
-    assert insists(context)
-    monkeypatch.setattr(verified_kubelets, "known", silent)
-    assert insists(context)
+    assert verification_enabled(context)
+    monkeypatch.setattr(verified_kubelets, "all_verified", silent)
+    assert verification_enabled(context)
 
 
 @pytest.fixture
 def port(tmp_path: Path) -> Iterator[int]:
     """Where the kubelets of `HOSTS` listen, but for one."""
-    own, others = (authority(authority_secret(name), name) for name in ("kubernetes", "another"))
+    own, others = (parse_ca(authority_secret(name), name) for name in ("kubernetes", "another"))
     (tmp_path / PKI).mkdir(parents=True)
     (tmp_path / PKI / "ca.crt").write_bytes(own.certificate)
     with socket.create_server((HOSTS["signed"], 0)) as first:

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from kube_ha.offline.plugins.aws.connection import Aws, NoEmulatorError
-from kube_ha.offline.plugins.aws.kind import Request, pascal
-from kube_ha.offline.plugins.aws.kinds import KINDS
-from kube_ha.offline.plugins.aws.lookups import LOOKUPS
-from kube_ha.offline.plugins.messages import whole
-from kube_ha.offline.plugins.stand_in import auto_name
+from kube_ha.offline.plugins.messages import restore_integers
+from kube_ha.offline.plugins.mock_provider import auto_name
+from tests.emulation.providers.aws.connection import Aws, NoEmulatorError
+from tests.emulation.providers.aws.kind import Request, to_pascal_case
+from tests.emulation.providers.aws.kinds import KINDS
+from tests.emulation.providers.aws.lookups import LOOKUPS
 
 Refusal = (BotoCoreError, ClientError, ValueError)
 
@@ -199,11 +199,11 @@ def test_names_are_as_the_official_provider_gives_them() -> None:
 
 
 def test_properties_are_spelt_as_aws_does_all_the_way_down() -> None:
-    assert pascal({"httpTokens": "required", "ebs": [{"kmsKeyId": None, "volumeSize": 1}]}) == {
+    assert to_pascal_case({"httpTokens": "required", "ebs": [{"kmsKeyId": None, "volumeSize": 1}]}) == {
         "HttpTokens": "required",
         "Ebs": [{"VolumeSize": 1}],
     }
 
 
 def test_the_engines_numbers_are_whole_where_they_can_be() -> None:
-    assert whole({"size": 20.0, "threshold": 0.5}) == {"size": 20, "threshold": 0.5}
+    assert restore_integers({"size": 20.0, "threshold": 0.5}) == {"size": 20, "threshold": 0.5}

@@ -13,7 +13,7 @@ from kube_ha.cli.kubectl import Kubectl
 from kube_ha.components.aws.self_managed.user_data import AUTOSCALER
 from kube_ha.node.agent.machine import packages
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
-from kube_ha.toolchain.image.catalogue import FOR_WORKERS
+from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 from tests.support.aws.stacks import MADE, NAMES, built, documents, machine_documents, of, register, user_data
 from tests.support.cli.joining import ANSWERS, KUBECONFIG
 from tests.support.program.stacks import settings_of
@@ -32,7 +32,7 @@ def test_cloud_init_accepts_the_user_data_of_every_kind_of_machine(
 @pytest.fixture
 def of_worker(monkeypatch: pytest.MonkeyPatch) -> Callable[[str], str]:
     """What `make worker` prints for a stack that is up."""
-    monkeypatch.setattr("kube_ha.cli.way_in.is_local", lambda _: True)  # its API answers this machine
+    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
     monkeypatch.setattr(Kubectl, "get", lambda kubectl, kind, *more: ANSWERS[kind])
 
     def printed(stack: str) -> str:
@@ -59,7 +59,9 @@ def test_a_workers_user_data_is_accepted_too_and_fits(
 ) -> None:
     text = of_worker(stack)
     assert len(text.encode()) < LIMIT_BYTES
-    assert {path for path in FOR_WORKERS.values() if path not in text} == set(), "a stock image has none of them"
+    assert {path for path in WORKER_ARTIFACT_PATHS.values() if path not in text} == set(), (
+        "a stock image has none of them"
+    )
     accepted(text, tool("cloud-init"), "schema", "--config-file", "{}")
 
 

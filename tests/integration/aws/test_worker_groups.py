@@ -6,7 +6,7 @@ import pytest
 
 from kube_ha.node.boot.cloud_init import LIMIT_BYTES
 from kube_ha.node.kubernetes import failover
-from kube_ha.toolchain.image.catalogue import FOR_WORKERS
+from kube_ha.toolchain.image.catalogue import WORKER_ARTIFACT_PATHS
 from tests.support.aws.stacks import user_data
 from tests.support.aws.worker_groups import stack, template
 from tests.support.program.recorder import Registration
@@ -20,9 +20,9 @@ def test_the_user_data_is_accepted_fits_and_names_files_that_are_in_the_bucket(
 ) -> None:
     text = user_data(template(stack, name))
     assert len(text.encode()) < LIMIT_BYTES - 1024
-    assert {path for path in (*FOR_WORKERS.values(), failover.PROGRAM) if path not in text} == set()
+    assert {path for path in (*WORKER_ARTIFACT_PATHS.values(), failover.PROGRAM) if path not in text} == set()
     uploaded = {one.inputs["key"] for one in stack if one.type.endswith(":BucketObjectv2")}
     wanted = {word for word in text.replace("\\n", " ").split() if word.startswith("artifacts/")}
-    assert len(wanted) == len(FOR_WORKERS)
+    assert len(wanted) == len(WORKER_ARTIFACT_PATHS)
     assert wanted <= uploaded
     accepted(text, tool("cloud-init"), "schema", "--config-file", "{}")

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.plugins.stand_in import UNKNOWN
-from kube_ha.offline.rehearsal import environment
-from kube_ha.offline.rehearsal.project import Project
+from kube_ha.offline.plugins.mock_provider import UNKNOWN
+from tests.emulation.runs import environment
+from tests.emulation.runs.project import Project
 from tests.support.azure.stacks import asked, cluster, covered
 from tests.support.rehearsal import previewing
 
@@ -113,7 +113,7 @@ def flagship(tmp_path: Path) -> Project:
 
 
 def preview(project: Project) -> subprocess.CompletedProcess[str]:
-    return previewing.preview(project, environment.whole(project.home, project.state, {}))
+    return previewing.preview(project, environment.full_environment(project.home, project.state, {}))
 
 
 @pytest.mark.timeout(300)

@@ -18,7 +18,7 @@ from kube_ha.cli.finding import Kind
 from kube_ha.load_balancers.front import Front
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.health import API_PORT
-from kube_ha.node.kubernetes.certificates import Request, authority
+from kube_ha.node.kubernetes.certificates import Request, parse_ca
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.processes import eventually
 from tests.support.cli.api_nodes import Node, Nodes, answering
@@ -102,14 +102,14 @@ def test_connections_to_a_node_that_is_no_longer_ready_end(kind: str, nodes: Nod
     port = balanced(kind, nodes, stack)
     time.sleep(1)  # Envoy and HAProxy know by then that all are ready.
     tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
-    front = balancer_check.Front("127.0.0.1", port, tls)
+    front = balancer_check.Endpoint("127.0.0.1", port, tls)
     node = nodes.running["master-3"]
 
     def of_the_node(one: ssl.SSLSocket) -> bool:
         return str(node.server_address[0]) in str(one.getpeercert())
 
     # Each of Envoy's threads goes round by itself: how many connections it takes until a node has one is chance.
-    open_ones = [stack.enter_context(front.connected()) for _ in range(30)]
+    open_ones = [stack.enter_context(front.connect()) for _ in range(30)]
     lost, others = [*filter(of_the_node, open_ones)], [*itertools.filterfalse(of_the_node, open_ones)]
     assert lost and others
     node.ready = False
@@ -124,7 +124,7 @@ def test_connections_to_a_node_that_is_no_longer_ready_end(kind: str, nodes: Nod
 
 
 def test_one_that_ends_tls_is_told_to_pass_it_on(nodes: Nodes, stack: ExitStack) -> None:
-    other = authority(authority_secret("another"), "another")
+    other = parse_ca(authority_secret("another"), "another")
     request = Request("balancer", addresses=("127.0.0.1",), server=True)
     (problem,) = problems(serving(nodes.tls("other", request, other), stack), nodes)
     assert "answers with another certificate than the API's" in problem

@@ -14,7 +14,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from kube_ha.cli import rewriting, tokens
+from kube_ha.cli import reencryption, tokens
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.kubectl import Kubectl
 from kube_ha.cli.refused import RefusedError
@@ -129,24 +129,24 @@ def test_tokens_and_secrets_outlive_every_step_but_the_last(cluster: Cluster, mo
         annotations = {"kubernetes.io/service-account.name": "default"}
         kept = {"type": tokens.SECRET_TYPE, "metadata": {"name": "kept", "annotations": annotations}}
         kubectl.create({"apiVersion": "v1", "kind": "Secret", **kept, "stringData": {"token": old}})
-        assert tokens.in_secrets(kubectl) == []
+        assert tokens.secrets_with_old_tokens(kubectl) == []
     with cluster.at(1):
         assert cluster.accepts(old)
         assert cluster.published_for() == "public, max-age=3600"
-        assert tokens.LIFE.total_seconds() > 3600
+        assert tokens.TOKEN_LIFETIME.total_seconds() > 3600
         kubectl.run("create", "secret", "generic", "meanwhile")
     assert set(cluster.stored().values()) == {"key1"}
     with cluster.at(2):
         new = cluster.token()
         assert cluster.accepts(old)
-        assert tokens.key_of(old) != tokens.key_of(new)
-        assert tokens.in_secrets(kubectl) == ["default/kept"]
+        assert tokens.signing_key_id(old) != tokens.signing_key_id(new)
+        assert tokens.secrets_with_old_tokens(kubectl) == ["default/kept"]
         interrupted(kubectl, monkeypatch)
         assert set(cluster.stored().values()) == {"key1", "key2"}
         # What was written before is left as it is.
-        rewriting.encrypt_anew(kubectl)
+        reencryption.reencrypt_secrets(kubectl)
         assert cluster.stored() == dict.fromkeys((*names, "kept", "meanwhile"), "key2")
-        rewriting.touch(kubectl, [("default", "deleted-meanwhile"), ("default", "a")])
+        reencryption.touch(kubectl, [("default", "deleted-meanwhile"), ("default", "a")])
     with cluster.at(3):
         assert {kubectl.run("get", "secret", name, "--output=jsonpath={.data.word}") for name in names} == {"b3Blbg=="}
         assert cluster.accepts(new)
@@ -155,20 +155,20 @@ def test_tokens_and_secrets_outlive_every_step_but_the_last(cluster: Cluster, mo
 
 def interrupted(kubectl: Kubectl, monkeypatch: pytest.MonkeyPatch) -> None:
     """Write the first page, and no more."""
-    whole = rewriting.touch
+    whole = reencryption.touch
     pages: list[object] = []
 
-    def once(kubectl: Kubectl, page: list[rewriting.Name]) -> None:
+    def once(kubectl: Kubectl, page: list[reencryption.Name]) -> None:
         if pages:
             raise KeyboardInterrupt
         pages.append(page)
         whole(kubectl, page)
 
     with monkeypatch.context() as patch:
-        patch.setattr(rewriting, "PAGE", 2)
-        patch.setattr(rewriting, "touch", once)
+        patch.setattr(reencryption, "BATCH_SIZE", 2)
+        patch.setattr(reencryption, "touch", once)
         with pytest.raises(KeyboardInterrupt):
-            rewriting.encrypt_anew(kubectl)
+            reencryption.reencrypt_secrets(kubectl)
 
 
 def test_a_write_that_is_refused_is_named_and_the_old_key_stays(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -181,6 +181,6 @@ def test_a_write_that_is_refused_is_named_and_the_old_key_stays(monkeypatch: pyt
         raise RefusedError(f"kubectl: {gone}\nError from server: admission webhook denied the request")
 
     monkeypatch.setattr(Kubectl, "run", run)
-    monkeypatch.setattr(rewriting, "SECONDS", -1)
+    monkeypatch.setattr(reencryption, "RETRY_SECONDS", -1)
     with pytest.raises(EngineError, match=r"Secret .* new key.*: Error from server: admission .* old key stays"):
-        rewriting.encrypt_anew(Kubectl("none"))
+        reencryption.reencrypt_secrets(Kubectl("none"))

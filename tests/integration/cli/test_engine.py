@@ -30,7 +30,7 @@ def test_asking_about_a_stack_that_was_never_up_does_not_make_it(
 ) -> None:
     engine = engine_that_says("no stack named 'prod-gke' found", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="stack prod-gke is not up"):
-        object_store.memory(engine)
+        object_store.open_storage(engine)
     assert (tmp_path / "told").read_text().splitlines() == ["stack export --stack prod-gke --non-interactive"]
 
 
@@ -60,7 +60,11 @@ def test_the_state_is_exported_again_only_after_what_may_have_changed_it(
     engine = engine_that_says("", tmp_path, monkeypatch)
     answer = '{"deployment": {"resources": [{"type": "a"}]}}'
     (tmp_path / "pulumi").write_text(f"#!/bin/sh\necho \"$1 $2\" >>'{tmp_path}/told'\necho '{answer}'\n")
-    for change in (lambda: engine.told("preview"), lambda: engine.read("refresh", "--yes"), lambda: engine.run("up")):
+    for change in (
+        lambda: engine.capture("preview"),
+        lambda: engine.read("refresh", "--yes"),
+        lambda: engine.run("up"),
+    ):
         assert engine.resources() == [{"type": "a"}]
         assert engine.pending() == []
         change()

@@ -36,11 +36,11 @@ def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
     unburied = subprocess.Popen(["true"])
     os.waitid(os.P_PID, unburied.pid, os.WEXITED | os.WNOWAIT)
     here = socket.gethostname()
-    assert interrupted.left_over({"pid": gone.pid, "hostname": here})
-    assert interrupted.left_over({"pid": unburied.pid, "hostname": here})
-    assert not interrupted.left_over({"pid": os.getpid(), "hostname": here})
-    assert not interrupted.left_over({"pid": gone.pid, "hostname": "another"})
-    assert not interrupted.left_over({"hostname": here})
+    assert interrupted.is_stale({"pid": gone.pid, "hostname": here})
+    assert interrupted.is_stale({"pid": unburied.pid, "hostname": here})
+    assert not interrupted.is_stale({"pid": os.getpid(), "hostname": here})
+    assert not interrupted.is_stale({"pid": gone.pid, "hostname": "another"})
+    assert not interrupted.is_stale({"hostname": here})
 
 
 def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) -> None:
@@ -81,7 +81,7 @@ def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them
     operations: list[tuple[str, dict[str, Any]]], told: list[str]
 ) -> None:
     engine = Interrupted(*operations)
-    interrupted.forget_creates(engine)
+    interrupted.clear_pending_creates(engine)
     assert engine.told == told
 
 
@@ -94,7 +94,7 @@ def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_
     engine = SimpleNamespace(stack="test", env=project.env, read=project.run)
     with project.start("up", "--yes", "--skip-preview") as first:
         try:
-            assert waiting.comes_true(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
+            assert waiting.wait_until(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
             with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
                 interrupted.release_lock(engine)
         finally:

@@ -37,10 +37,10 @@ def test_a_stack_that_the_clone_has_stays_there(project: Path) -> None:
     (project / ".state").mkdir()
     env = {**os.environ, login.BACKEND: f"file://{project}/.state"}
     subprocess.run([cache.binary("pulumi"), "stack", "init", "prod-aws"], cwd=project, env=env, check=True)
-    assert login.variables("prod-aws", project, os.environ) == {}
+    assert login.backend_variables("prod-aws", project, os.environ) == {}
 
 
 def test_the_variable_comes_first_and_pulumis_service_gets_its_token(project: Path) -> None:
-    assert login.variables("prod-aws", project, {**os.environ, login.BACKEND: "s3://state"}) == {}
+    assert login.backend_variables("prod-aws", project, {**os.environ, login.BACKEND: "s3://state"}) == {}
     service = {**os.environ, login.BACKEND: "https://pulumi.example.test"}
-    assert login.variables("prod-aws", project, service) == {login.CREDENTIALS: str(project / "home")}
+    assert login.backend_variables("prod-aws", project, service) == {login.CREDENTIALS: str(project / "home")}

@@ -45,7 +45,7 @@ def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
 
 
 def problems(kubectl: Kubectl) -> list[str]:
-    found = upgrade_checks.of_cluster(kubectl, NEWEST.kubernetes, 1, drains=True)
+    found = upgrade_checks.check_cluster(kubectl, NEWEST.kubernetes, 1, drains=True)
     return [one.text for one in found if one.kind is Kind.PROBLEM]
 
 

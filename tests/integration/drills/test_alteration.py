@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.drills import usual
+from kube_ha.drills import kubeadm_reference
 from kube_ha.drills.alteration import Alteration, Balancer, Override, overrides
 from kube_ha.node.balancers import haproxy
 from kube_ha.node.boot.machine import Machine, Role
@@ -52,5 +52,5 @@ def test_a_balancer_that_checks_a_port_still_checks(tmp_path: Path) -> None:
 @pytest.mark.parametrize("peer", BALANCERS, ids=lambda peer: peer.name)
 def test_programs_accept_what_is_usual(peer: object, tmp_path: Path) -> None:
     machine = document(Role.BALANCER, peer)  # type: ignore[arg-type]
-    accepted(usual.haproxy(machine), tmp_path, "haproxy", "-c", "-q", "-f")
-    accepted(usual.keepalived(machine), tmp_path, "keepalived", "-t", "-f")
+    accepted(kubeadm_reference.haproxy(machine), tmp_path, "haproxy", "-c", "-q", "-f")
+    accepted(kubeadm_reference.keepalived(machine), tmp_path, "keepalived", "-t", "-f")

@@ -13,10 +13,10 @@ from kube_ha.drills.api import Api
 from kube_ha.drills.cluster import UnhealthyError
 from kube_ha.drills.drill import Drill
 from kube_ha.drills.fault import Fault, Machine
-from kube_ha.drills.judge import Verdict, judge, worst
+from kube_ha.drills.judge import Verdict, judge, worst_verdict
 from kube_ha.drills.probe import HEALTH, NAMESPACE
 from kube_ha.drills.summary import summarize
-from kube_ha.drills.thresholds import floor
+from kube_ha.drills.thresholds import slo_limits
 from tests.support.api_server import ApiServer
 from tests.support.drills.fake_api import FakeApi
 from tests.support.drills.fake_cluster import HELD_SECONDS, hold_cut
@@ -60,7 +60,7 @@ def drill(drill: Drill, api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterat
     for pod in pods:
         api.objects[f"{application.PODS}/{pod['metadata']['name']}:{application.PORT}/proxy{HEALTH}"] = {}
     dns = {"containers": [{"image": "dns"}]}
-    api.objects[application.DNS] = {"spec": {"template": {"spec": dns}}}
+    api.objects[application.COREDNS_DEPLOYMENT] = {"spec": {"template": {"spec": dns}}}
     server = ThreadingHTTPServer(("127.0.0.1", 0), Web)
     api.node_port = server.server_port
     monkeypatch.setattr(drill.injector, "cut", lambda *_: setattr(Web, "cut", True))
@@ -83,15 +83,15 @@ def test_what_an_applications_clients_feel_is_what_a_fault_of_workers_is_judged_
     drilled = drill.run(FAULT, tmp_path)
     run = drilled.run
     assert left(api) == []
-    (cut, _) = summarize(FAULT, [run], floor("development")).rows
+    (cut, _) = summarize(FAULT, [run], slo_limits("development")).rows
     begin, end = run.marks
     assert HELD_SECONDS < cut.last_failure.high < end.at - begin.at
     assert cut.longest_gap.high > HELD_SECONDS
     assert [kind for kind, _ in cut.failed] == ["new", "kept"]
-    assert all(window.failed < window.requests for window in run.after(1, "application", "new", "kept"))
+    assert all(window.failed < window.requests for window in run.windows_after(1, "application", "new", "kept"))
     api_requests = run.windows("endpoint", "new", "create")[0]
     assert api_requests.failed < api_requests.requests, "the API was not cut"
-    assert worst(judge(FAULT, [run], None)) is Verdict.MISSED, "targets hold without a floor"
+    assert worst_verdict(judge(FAULT, [run], None)) is Verdict.MISSED, "targets hold without a floor"
 
 
 def test_an_application_that_does_not_start_is_said_and_removed(
@@ -106,9 +106,9 @@ def test_an_application_that_does_not_start_is_said_and_removed(
 
 
 def test_a_worker_that_is_not_ready_keeps_the_cluster_from_being_whole(drill: Drill, api: FakeApi) -> None:
-    assert application.missing(drill.cluster) == []
+    assert application.health_problems(drill.cluster) == []
     api.objects["/api/v1/nodes"]["items"].pop()
-    assert application.missing(drill.cluster) == ["node worker-2 is not Ready"]
+    assert application.health_problems(drill.cluster) == ["node worker-2 is not Ready"]
 
 
 def test_a_real_api_takes_the_application_and_lets_it_go(api_server: ApiServer) -> None:

@@ -11,12 +11,12 @@ from typing import Any
 import boto3
 import pytest
 
-from kube_ha.drills import fault, place
+from kube_ha.drills import fault, location
 from kube_ha.drills.aws import AwsInjector
 from kube_ha.drills.errors import DrillError
 from kube_ha.drills.fault import Machine
 from kube_ha.drills.injector import InjectionError
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.drills.fake_api import FakeApi
 
 REGION = "eu-west-1"
@@ -202,7 +202,7 @@ def test_the_faults_that_are_possible_are_those_that_ec2_can_do(injector: AwsInj
     possible = {
         one.name
         for one in declared
-        if not any(injector.unable(step) for step in one.steps if isinstance(step, fault.Inject))
+        if not any(injector.unsupported_reason(step) for step in one.steps if isinstance(step, fault.Inject))
     }
     assert {"master-kill", "leader-kill", "master-power-off", "roll", "drain", "zone-silent"} <= possible
     assert possible.isdisjoint({"zone-cut", "master-silent", "leader-isolated", "etcd-paused", "disk-full"})
@@ -237,21 +237,21 @@ def listed(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("harm", [None, THEIRS])
 def test_without_the_flag_that_names_the_cluster_nothing_is_touched(listed: Path, harm: str | None) -> None:
     with pytest.raises(DrillError, match=f"--harm {OURS}"):
-        place.place("local", listed, harm)
-    assert place.place("local", listed, OURS) == place.Place(OURS, listed)
+        location.resolve_location("local", listed, harm)
+    assert location.resolve_location("local", listed, OURS) == location.ClusterLocation(OURS, listed)
 
 
 def test_what_is_no_inventory_is_refused_with_what_one_says(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text("cloud: aws\nregion: eu-west-1\n")
     with pytest.raises(DrillError, match=r"(?s)x\.yaml.*cluster"):
-        place.read_inventory(tmp_path / "x.yaml")
+        location.read_inventory(tmp_path / "x.yaml")
 
 
 DRILL = """
 import sys, time
 from pathlib import Path
 from kube_ha.drills.guard import guarded
-from kube_ha.drills.place import Place
+from kube_ha.drills.location import Place
 kubeconfig, listed = map(Path, sys.argv[1:])
 place = Place("prod-aws", listed)
 with guarded(place, kubeconfig):
@@ -279,12 +279,12 @@ def test_the_harm_of_a_drill_that_is_killed_is_undone(account: Account, api: Fak
         assert account.states(OURS) == ["stopped", "running"]
         assert account.acls() != before
         drill.send_signal(signal.SIGKILL)
-    comes_true(lambda: not account.marked(), 30, 0.1)
+    wait_until(lambda: not account.marked(), 30, 0.1)
     assert account.states(OURS) == ["running", "running"]
     assert account.acls() == before
 
 
 def test_the_injector_of_an_inventory_is_of_its_cluster(account: Account, api: FakeApi, listed: Path) -> None:
     api.objects["/api/v1/nodes"] = {"items": []}
-    found = place.Place(OURS, listed).injector(api.kubeconfig).machines()
+    found = location.ClusterLocation(OURS, listed).injector(api.kubeconfig).machines()
     assert {machine.address for machine in found} == set(account.addresses[OURS])

@@ -9,7 +9,7 @@ from threading import Thread
 import pytest
 
 from kube_ha.drills import cluster, kubeconfig
-from kube_ha.drills.cluster import Cluster, leads
+from kube_ha.drills.cluster import Cluster, is_leader
 from kube_ha.drills.fault import Machine
 
 
@@ -75,7 +75,7 @@ def test_only_who_led_last_is_asked_whether_it_leads(etcd: Etcd, monkeypatch: py
 
 @pytest.mark.parametrize("etcd", [True], indirect=True)
 def test_a_member_is_asked_for_little_over_a_link_that_may_be_slow(etcd: Etcd) -> None:
-    page = cluster.get("127.0.0.1", etcd.server_port, "/metrics")
+    page = cluster.http_get("127.0.0.1", etcd.server_port, "/metrics")
     assert page is not None
-    assert leads(page.content)
+    assert is_leader(page.content)
     assert etcd.sent["127.0.0.1"][0] < len(page.content) / 10

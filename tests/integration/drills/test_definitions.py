@@ -5,9 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.drills import definitions, kubeconfig
+from kube_ha.drills import crds, kubeconfig
 from kube_ha.drills.api import Api, ApiError
-from kube_ha.drills.definitions import COLLECTION, define, forget
+from kube_ha.drills.crds import COLLECTION, create_crds, delete_crds
 from tests.support.drills.fake_api import FakeApi
 
 OTHERS = f"{COLLECTION}/widgets.example.com"
@@ -15,7 +15,7 @@ OTHERS = f"{COLLECTION}/widgets.example.com"
 
 @pytest.fixture
 def client(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Api:
-    monkeypatch.setattr(definitions, "RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(crds, "RETRY_SECONDS", 0.01)
     api.objects[OTHERS] = {"metadata": {"name": "widgets.example.com"}}
     return Api(kubeconfig.load(api.kubeconfig))
 
@@ -25,10 +25,10 @@ def made(api: FakeApi) -> set[str]:
 
 
 def test_definitions_are_made_once_and_deleted_without_those_of_others(api: FakeApi, client: Api) -> None:
-    define(client, 50)
-    define(client, 50)
+    create_crds(client, 50)
+    create_crds(client, 50)
     assert len(made(api)) == 50
-    forget(client)
+    delete_crds(client)
     assert made(api) == set()
     assert OTHERS in api.objects
 
@@ -36,16 +36,16 @@ def test_definitions_are_made_once_and_deleted_without_those_of_others(api: Fake
 def test_an_api_that_refuses_is_not_asked_again(api: FakeApi, client: Api) -> None:
     api.answers[COLLECTION] = [403]
     with pytest.raises(ApiError, match="403"):
-        define(client, 50)
+        create_crds(client, 50)
 
 
 def test_a_slow_deletion_is_waited_for_and_a_stuck_one_is_not(monkeypatch):
-    monkeypatch.setattr(definitions, "time", Mock(monotonic=count(step=400).__next__))
+    monkeypatch.setattr(crds, "time", Mock(monotonic=count(step=400).__next__))
 
     def listing(names):
         pages = ({"items": [{"metadata": {"name": name}}]} for name in names)
         return Mock(call=lambda method, *_, **__: method == "GET" and next(pages, {"items": []}))
 
-    forget(listing("abcde"))
+    delete_crds(listing("abcde"))
     with pytest.raises(ApiError, match="are not gone"):
-        forget(listing("aaaaa"))
+        delete_crds(listing("aaaaa"))

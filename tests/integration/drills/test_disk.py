@@ -52,7 +52,7 @@ def test_what_was_synced_is_there_after_a_power_failure_and_what_was_not_is_gone
 def test_a_pod_that_ends_meanwhile_does_not_keep_other_disks_slow(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(disk, "HIERARCHY", tmp_path)
+    monkeypatch.setattr(disk, "BLKIO_HIERARCHY", tmp_path)
     for group in ("", "a", "b", "c"):
         (tmp_path / group).mkdir(exist_ok=True)
         (tmp_path / group / disk.THROTTLE).write_text("7:1 20\n")
@@ -81,8 +81,8 @@ while sys.stdin.readline():
 
 def test_a_throttled_disk_is_slow_until_it_is_healed(volume: Path) -> None:
     name, device = f"test-{os.getpid()}", f"7:{os.minor(volume.stat().st_dev)} "
-    joins = cgroups.make(name, 256)
-    cgroups.yielding(name, only_idle=False)
+    joins = cgroups.create(name, 256)
+    cgroups.set_idle_priority(name, only_idle=False)
     command = ["sh", "-c", cgroups.JOIN, "sh", *joins, "--", sys.executable, "-c", SYNCS, volume / "log"]
     limits = [join.with_name(file) for join in joins for file in (disk.THROTTLE, "io.max")]
     try:

@@ -7,7 +7,7 @@ import pytest
 from kube_ha.drills import drain as module
 from kube_ha.drills import kubeconfig
 from kube_ha.drills.api import Api
-from kube_ha.drills.drain import CORDONED, drain, moves, uncordon
+from kube_ha.drills.drain import CORDONED, drain, is_evictable, uncordon
 from kube_ha.drills.injector import InjectionError
 from tests.support.drills.fake_api import FakeApi
 
@@ -30,9 +30,9 @@ def client(api: FakeApi) -> Api:
 
 
 def test_static_pods_and_those_of_daemon_sets_stay() -> None:
-    assert moves(pod("coredns"))
-    assert not moves(pod("kube-proxy", "DaemonSet"))
-    assert not moves({"metadata": {"annotations": {"kubernetes.io/config.mirror": "x"}}})
+    assert is_evictable(pod("coredns"))
+    assert not is_evictable(pod("kube-proxy", "DaemonSet"))
+    assert not is_evictable({"metadata": {"annotations": {"kubernetes.io/config.mirror": "x"}}})
 
 
 def test_a_drained_node_is_unschedulable_until_it_is_undone(api: FakeApi, client: Api) -> None:

@@ -9,14 +9,14 @@ import pytest
 
 from kube_ha.drills import drill as drill_module
 from kube_ha.drills import record, store
-from kube_ha.drills.__main__ import _conclude
+from kube_ha.drills.__main__ import _write_reports
 from kube_ha.drills.api import ApiError
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
-from kube_ha.drills.drill import Drill, Drilled
+from kube_ha.drills.drill import Drill, DrillResult
 from kube_ha.drills.fault import Fault
 from kube_ha.drills.judge import Verdict, judge
 from kube_ha.drills.probe import NAMESPACE
-from kube_ha.drills.thresholds import floor
+from kube_ha.drills.thresholds import slo_limits
 from tests.support.drills.fake_api import FakeApi
 from tests.support.drills.fake_cluster import HELD_SECONDS, MASTER, hold_cut
 
@@ -28,12 +28,12 @@ STEPS = [
 FAULT = Fault.model_validate({"name": "leader-cut", "title": "A cut", "needs": {"masters": 1}, "steps": STEPS})
 
 
-def findings(drilled: Sequence[Drilled]) -> set[Verdict]:
-    return {finding.verdict for finding in judge(FAULT, [one.run for one in drilled], floor("production"))}
+def findings(drilled: Sequence[DrillResult]) -> set[Verdict]:
+    return {finding.verdict for finding in judge(FAULT, [one.run for one in drilled], slo_limits("production"))}
 
 
 def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, capsys, monkeypatch):
-    folder = store.folder(tmp_path / "out", "leader-cut")
+    folder = store.next_run_directory(tmp_path / "out", "leader-cut")
     hold_cut(drill, folder, "endpoint/new/create", monkeypatch)
     drilled = drill.run(FAULT, folder)
     cut, heal = drilled.run.windows("endpoint", "new", "create")
@@ -52,8 +52,8 @@ def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, 
     store.save(replace(drilled, scenario="production"))
     assert store.load(tmp_path / "out") == {"leader-cut": [replace(drilled, scenario="production")]}
     # The SLO counts the seconds of the cut, which a busy host makes longer.
-    monkeypatch.setattr("kube_ha.drills.judge._floor", lambda run, floor: ())
-    assert _conclude(tmp_path / "out") == 0
+    monkeypatch.setattr("kube_ha.drills.judge._check_slos", lambda run, floor: ())
+    assert _write_reports(tmp_path / "out") == 0
     told = capsys.readouterr().out
     assert "missed a target" in told
     assert "leader-cut: alert EtcdHasNoLeader after" in told
@@ -65,9 +65,9 @@ def test_a_cut_fails_requests_while_it_lasts_and_loses_nothing(drill, tmp_path, 
     assert "https://" not in page
 
     store.save(replace(drilled, run=replace(drilled.run, baseline_seconds=0.0)))
-    assert _conclude(tmp_path / "out") == 2, "an inconclusive run has its own exit status"
+    assert _write_reports(tmp_path / "out") == 2, "an inconclusive run has its own exit status"
     store.save(replace(drilled, run=replace(drilled.run, baseline_seconds=0.0, missing=("master-1",))))
-    assert _conclude(tmp_path / "out") == 1, "an inconclusive run does not hide a failure"
+    assert _write_reports(tmp_path / "out") == 1, "an inconclusive run does not hide a failure"
 
 
 def test_a_fault_that_does_not_say_how_it_ends_is_undone_and_leaves_no_object_behind(
@@ -85,11 +85,11 @@ def test_what_leaves_once_more_after_it_had_come_back_is_waited_for_and_counts(
 ) -> None:
     monkeypatch.setattr(drill_module, "POLL_SECONDS", 0.1)
     said: list[str] = []
-    object.__setattr__(drill, "tell", said.append)
+    object.__setattr__(drill, "log", said.append)
     gone = iter([["pod x is not ready"], ["pod x is not ready"], []])
-    whole = drill.cluster.missing
+    whole = drill.cluster.redundancy_problems
     over = "reading back what was acknowledged"
-    monkeypatch.setattr(drill.cluster, "missing", lambda: next(gone, []) if over in said else whole())
+    monkeypatch.setattr(drill.cluster, "redundancy_problems", lambda: next(gone, []) if over in said else whole())
     drilled = drill.run(FAULT, tmp_path)
     assert "redundancy was lost: pod x is not ready" in said
     assert drilled.run.missing == ()
@@ -177,10 +177,10 @@ def test_a_cloud_that_answers_before_its_machine_stops_does_not_end_the_drill(
     for name in ("POLL_SECONDS", "NOTICE_SECONDS", "TAIL_SECONDS"):
         monkeypatch.setattr(drill_module, name, 0.0)
     looks = iter([[], [], ["master-1 is away"], ["master-1 is away"], []])
-    monkeypatch.setattr(drill.cluster, "missing", lambda: next(looks))
+    monkeypatch.setattr(drill.cluster, "redundancy_problems", lambda: next(looks))
     monkeypatch.setattr(drill.injector, "inside", False)
     stop = Fault.model_validate({**FAULT.model_dump(), "steps": [{"do": "power-off", "target": "master"}]})
-    drill._settle(Mock(marks=[Mock(at=0.0)]), stop)
+    drill._wait_for_recovery(Mock(marks=[Mock(at=0.0)]), stop)
     assert next(looks, None) is None
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.drills.fake_api import FakeApi
 
 DRILL = """
@@ -16,7 +16,7 @@ import sys, time
 from pathlib import Path
 from kube_ha.drills.guard import guarded
 from kube_ha.drills.injector import InjectionError
-from kube_ha.drills.place import Place
+from kube_ha.drills.location import Place
 with guarded(Place("nowhere"), Path(sys.argv[1])):
     print("guarded", flush=True)
     time.sleep(float(sys.argv[2]))
@@ -51,7 +51,7 @@ def test_a_killed_drill_is_undone(cordoned: FakeApi, tmp_path: Path) -> None:
     assert drill.stdout.readline() == "guarded\n"
     drill.send_signal(signal.SIGKILL)
     drill.wait()
-    assert comes_true(lambda: healed(cordoned), 60, 0.05)
+    assert wait_until(lambda: healed(cordoned), 60, 0.05)
 
 
 def test_a_drill_that_ends_by_itself_is_left_alone(cordoned: FakeApi, tmp_path: Path) -> None:

@@ -12,8 +12,8 @@ from h2.connection import H2Connection
 from h2.events import RequestReceived, StreamEnded
 
 from kube_ha.drills import http2, kubeconfig
-from kube_ha.drills.http2 import GoneError, SharedPool, Stream
-from kube_ha.drills.transport import Wire, request
+from kube_ha.drills.http2 import SharedPool, Stream, StreamClosedError
+from kube_ha.drills.transport import HttpConnection, request
 from tests.support.drills.fake_api import FakeApi
 
 GET = request("GET", "/thing", "host", {"Authorization": "Bearer x"})
@@ -69,7 +69,7 @@ async def serving(server: Server, api: FakeApi, protocol: str = "h2") -> AsyncIt
 
 
 async def ask(pool: SharedPool) -> str:
-    answer = await (await pool.take()).exchange(GET)
+    answer = await (await pool.acquire()).exchange(GET)
     assert answer.status == 200
     return answer.body.decode()
 
@@ -105,7 +105,7 @@ def gone(change: Callable[[Server], None], api: FakeApi) -> None:
         async with serving(server, api) as pool:
             assert await ask(pool) == "/thing"
             change(server)
-            with pytest.raises(GoneError):
+            with pytest.raises(StreamClosedError):
                 await asyncio.wait_for(ask(pool), 5)
 
     asyncio.run(client())
@@ -126,7 +126,7 @@ def test_a_request_that_is_given_up_leaves_the_connection_to_the_others(api: Fak
 
     async def client() -> None:
         async with serving(server, api) as pool:
-            stream = await pool.take()
+            stream = await pool.acquire()
             assert isinstance(stream, Stream)
             stream.session.begin(GET)
             stream.abort()
@@ -139,6 +139,6 @@ def test_a_request_that_is_given_up_leaves_the_connection_to_the_others(api: Fak
 def test_where_http_2_is_not_offered_it_is_http_1(api: FakeApi) -> None:
     async def client() -> None:
         async with serving(Server(), api, protocol="http/1.1") as pool:
-            assert isinstance(await pool.take(), Wire)
+            assert isinstance(await pool.acquire(), HttpConnection)
 
     asyncio.run(client())

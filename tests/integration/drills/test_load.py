@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.drills import generator, load
-from kube_ha.drills.child import child
+from kube_ha.drills.child import run_child
 from tests.support.agent.processes import eventually
 from tests.support.drills.fake_api import FakeApi
 from tests.support.drills.load import DECLARATION, DOCUMENT
@@ -47,7 +47,7 @@ def test_the_generator_process_sends_the_load_and_records_the_answers(api: FakeA
     def acknowledged():
         return output.read_text().count(", 1, 1]") if output.exists() else 0
 
-    with child("kube_ha.drills.generator", json.dumps(plan) + "\n"):
+    with run_child("kube_ha.drills.generator", json.dumps(plan) + "\n"):
         eventually(lambda: acknowledged() > 20, "20 requests are acknowledged")
     assert acknowledged() <= len(api.requests)
     assert {method for method, _ in api.requests} == {"POST", "DELETE"}

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from kube_ha.drills import probe, record
-from kube_ha.drills.child import child
+from kube_ha.drills.child import run_child
 from kube_ha.drills.record import Connection, Operation, Outcome
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.drills.fake_api import FakeApi
 
 COLLECTION = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
@@ -21,7 +21,7 @@ COLLECTION = f"/api/v1/namespaces/{probe.NAMESPACE}/configmaps"
 @pytest.fixture
 def plan(api: FakeApi, tmp_path: Path) -> probe.Plan:
     for number in range(probe.REGISTERS):
-        api.objects[f"{COLLECTION}/{probe.register(number)}"] = {"metadata": {"name": probe.register(number)}}
+        api.objects[f"{COLLECTION}/{probe.register_name(number)}"] = {"metadata": {"name": probe.register_name(number)}}
     address = ("127.0.0.1", api.port)
     streams = probe.streams(address, {"master-1": address}, pace=2.5)
     # A busy host can delay the fake API by more than the default timeout. Only the test of timeouts uses that default.
@@ -34,7 +34,7 @@ def with_timeout(plan, seconds):
 
 def probed(plan: probe.Plan, api: FakeApi, mode: str, count: int = 30) -> list[record.Record]:
     """Records of what was to be sent while the API was in a mode, at least `count`; before that it served."""
-    with child("kube_ha.drills.probe", probe.encode(plan)):
+    with run_child("kube_ha.drills.probe", probe.encode(plan)):
         await_records(plan, 8, 0.0)
         api.outage(mode)
         changed = time.monotonic()
@@ -44,7 +44,7 @@ def probed(plan: probe.Plan, api: FakeApi, mode: str, count: int = 30) -> list[r
 
 def await_records(plan: probe.Plan, count: int, since: float) -> None:
     path = Path(plan.records)
-    comes_true(lambda: path.exists() and sum(one.intended > since for one in record.read(path)) >= count, 60, 0.05)
+    wait_until(lambda: path.exists() and sum(one.intended > since for one in record.read(path)) >= count, 60, 0.05)
 
 
 def outcomes(records: list[record.Record], connection: Connection) -> Counter[Outcome]:
@@ -99,7 +99,7 @@ def test_a_write_without_a_good_answer_is_unknown(plan: probe.Plan, api: FakeApi
 
 
 def test_kept_connections_come_back_after_an_outage(plan: probe.Plan, api: FakeApi) -> None:
-    with child("kube_ha.drills.probe", probe.encode(plan)):
+    with run_child("kube_ha.drills.probe", probe.encode(plan)):
         await_records(plan, 16, 0.0)
         api.outage("refuse")
         await_records(plan, 10, time.monotonic())
@@ -112,9 +112,9 @@ def test_kept_connections_come_back_after_an_outage(plan: probe.Plan, api: FakeA
 
 
 def test_the_probe_says_what_cpu_it_took_and_how_late_it_was(plan: probe.Plan) -> None:
-    with child("kube_ha.drills.probe", probe.encode(plan)) as running:
+    with run_child("kube_ha.drills.probe", probe.encode(plan)) as running:
         await_records(plan, 10, 0.0)
-    said = json.loads(running.said)
+    said = json.loads(running.stdout)
     assert 0 < said["cpu"] < 1
     assert said["late_seconds"] > 0
 

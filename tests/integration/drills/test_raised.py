@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
-from kube_ha.drills import raised
+from kube_ha.drills import fired_alerts
 
 
 def alert(name: str, state: str = "firing", stack: str = "local") -> dict[str, object]:
@@ -31,7 +31,7 @@ def monitor(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
             pass
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        monkeypatch.setattr(raised, "MONITOR_PORT", server.server_port)
+        monkeypatch.setattr(fired_alerts, "MONITOR_PORT", server.server_port)
         thread = threading.Thread(target=server.serve_forever, daemon=True)
         thread.start()
         yield
@@ -40,18 +40,18 @@ def monitor(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 
 def test_alerts_that_fire_for_the_drilled_stack_are_seen(monitor: None) -> None:
-    assert raised.firing("local") == {"EtcdHasNoLeader"}
-    assert raised.firing("local-critical") == set()
+    assert fired_alerts.firing("local") == {"EtcdHasNoLeader"}
+    assert fired_alerts.firing("local-critical") == set()
 
 
 def test_seconds_count_from_the_fault_and_what_fired_before_is_not_its() -> None:
     seen = [(90.0, "SnapshotIsOld"), (145.2, "EtcdHasNoLeader")]
-    assert raised.after(100.0, seen) == {"EtcdHasNoLeader": pytest.approx(45.2)}
+    assert fired_alerts.alert_delays(100.0, seen) == {"EtcdHasNoLeader": pytest.approx(45.2)}
 
 
 def test_runs_of_a_fault_are_told_on_one_line_for_each_alert() -> None:
     runs = [{"BadRequests": 71.0, "EtcdHasNoLeader": 45.2}, {"EtcdHasNoLeader": 50.6}, {}]
-    assert list(raised.told(runs)) == [
+    assert list(fired_alerts.format_alerts(runs)) == [
         "EtcdHasNoLeader after 45, 51 s, in 2 of 3 runs",
         "BadRequests after 71 s, in 1 of 3 runs",
     ]

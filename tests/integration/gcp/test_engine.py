@@ -10,19 +10,19 @@ from typing import Any
 import pytest
 
 from kube_ha.cli import provider_guards
-from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE, Ledger
-from kube_ha.offline.rehearsal import environment
-from kube_ha.offline.rehearsal.engine import Engine
-from kube_ha.offline.rehearsal.gke import CLUSTER, PROJECT
+from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger
+from tests.emulation.runs import environment
+from tests.emulation.runs.engine import Engine
+from tests.emulation.runs.gke import CLUSTER, PROJECT
 from tests.support.rehearsal import previewing
 
 
 @pytest.mark.timeout(300)
 def test_a_typo_in_one_enum_of_the_program_is_refused_in_its_preview(tmp_path: Path) -> None:
     project = previewing.project(tmp_path, "dev-gke")
-    levers = project.program / "kube_ha/components/gcp/managed/levers.py"
+    levers = project.program / "kube_ha/components/gcp/managed/availability_settings.py"
     levers.write_text(levers.read_text().replace('release_channel="REGULAR"', 'release_channel="REGULER"'))
-    given = environment.whole(project.home, project.state, {"GOOGLE_PROJECT": PROJECT})
+    given = environment.full_environment(project.home, project.state, {"GOOGLE_PROJECT": PROJECT})
     shown = previewing.preview(project, given)
     said = " ".join((shown.stdout + shown.stderr).split())
     assert shown.returncode != 0
@@ -67,6 +67,6 @@ def test_a_cluster_goes_once_its_providers_guard_is_lifted(tmp_path: Path) -> No
     engine.read("stack", "import", typed=json.dumps(state))
     refused = engine.operate("destroy", "--skip-preview")
     assert "deletionProtection is true" in refused.output, refused.output
-    provider_guards.lift(engine, engine.resources())
+    provider_guards.disable(engine, engine.resources())
     assert engine.operate("destroy", "--skip-preview").ok
     assert not list(Ledger(folder).entries())

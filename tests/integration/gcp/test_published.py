@@ -14,13 +14,13 @@ from kube_ha.components.gcp import needs
 from kube_ha.components.gcp.needs import Machine
 from kube_ha.components.gcp.permissions import ROLES
 from kube_ha.control_plane.managed import CLIENT_RANGES
-from kube_ha.control_plane.tagging import MOST
-from kube_ha.offline.plugins.gcp.package import KINDS
+from kube_ha.control_plane.tagging import MAX_TAGS
 from kube_ha.settings.stack import Settings
+from tests.emulation.providers.gcp.package import KINDS
 from tests.support.gcp.stacks import NAMES, ask, named
 from tests.support.program.stacks import settings_of, varied, workers
 
-TAGS = {f"cost-centre_{number}".ljust(63, "x"): "7" * 63 for number in range(MOST)}
+TAGS = {f"cost-centre_{number}".ljust(63, "x"): "7" * 63 for number in range(MAX_TAGS)}
 STACKS: Mapping[str, tuple[str, Settings]] = {
     **{name: (name, settings_of(name)) for name in NAMES},
     "public, for the most clients, with the most tags": varied(
@@ -85,7 +85,7 @@ def test_a_deployer_with_the_roles_that_are_asked_for_may_make_every_resource() 
 @pytest.mark.parametrize("grown", [False, True])
 @pytest.mark.parametrize("stack", STACKS)
 def test_a_stack_takes_what_it_says_that_it_needs(stack: str, grown: bool) -> None:
-    told = needs.needs(STACKS[stack][1], grown=grown)
+    told = needs.requirements(STACKS[stack][1], at_max_size=grown)
     machines: Counter[Machine] = Counter()
     disk = 0
     for pool in (inputs for kind, _, inputs in asked(stack) if kind.endswith(":NodePool")):
@@ -98,7 +98,9 @@ def test_a_stack_takes_what_it_says_that_it_needs(stack: str, grown: bool) -> No
 
 
 def test_the_prices_are_those_of_googles_catalogue() -> None:
-    bill = needs.month(needs.needs(settings_of("small-gke")), "europe-west1")
-    assert {item.what: round(item.dollars or 0) for item in bill.items}["e2-standard-4: 3"] == 323
-    strange = needs.month(needs.needs(settings_of("small-gke", nodes={"type": "a9-tiny-1"})), "europe-west1")
-    assert [item.what for item in strange.items if item.dollars is None] == ["a9-tiny-1: 3"]
+    bill = needs.monthly_cost(needs.requirements(settings_of("small-gke")), "europe-west1")
+    assert {item.description: round(item.dollars or 0) for item in bill.items}["e2-standard-4: 3"] == 323
+    strange = needs.monthly_cost(
+        needs.requirements(settings_of("small-gke", nodes={"type": "a9-tiny-1"})), "europe-west1"
+    )
+    assert [item.description for item in strange.items if item.dollars is None] == ["a9-tiny-1: 3"]

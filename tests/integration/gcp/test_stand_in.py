@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.plugins.gcp import discovery
-from kube_ha.offline.plugins.gcp.discovery import Method
-from kube_ha.offline.plugins.gcp.package import KINDS, refers_to
-from kube_ha.offline.plugins.gcp.request import Form, To, by_name
-from kube_ha.offline.plugins.published import Problem
-from kube_ha.offline.plugins.stand_in import UNKNOWN, auto_name
+from kube_ha.offline.plugins.mock_provider import UNKNOWN, auto_name
+from tests.emulation.providers.gcp import discovery
+from tests.emulation.providers.gcp.discovery import Method
+from tests.emulation.providers.gcp.package import KINDS, refers_to
+from tests.emulation.providers.gcp.request import RequestMapping, To, by_name
+from tests.emulation.providers.published import Problem
 from tests.support.gcp.stacks import asked, named
 
 CLUSTER = "gcp:container/cluster:Cluster"
@@ -174,7 +174,7 @@ def test_what_is_not_known_yet_is_not_judged() -> None:
 
 
 def test_a_mapping_moves_renames_converts_and_remembers_where_a_value_came_from() -> None:
-    form = Form(
+    form = RequestMapping(
         method=Method("container.v1", "projects.locations.clusters.create"),
         within="cluster",
         mapping={
@@ -215,4 +215,4 @@ def test_two_names_are_not_the_same_and_end_as_the_providers_do() -> None:
 
 def test_a_method_that_a_document_lacks_is_an_error_of_ours() -> None:
     with pytest.raises(KeyError):
-        discovery.described(Method("container.v1", "projects.locations.clusters.enlarge"))
+        discovery.method_definition(Method("container.v1", "projects.locations.clusters.enlarge"))

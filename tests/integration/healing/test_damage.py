@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.etcd import defragmentation, repair
-from kube_ha.node.agent.etcd.cluster import answers
+from kube_ha.node.agent.etcd.cluster import responds_ok
 from kube_ha.node.agent.etcd.etcdctl import AlarmKind
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
@@ -140,7 +140,7 @@ def test_a_full_disk_stops_one_member_until_there_is_space(tmp_path: Path) -> No
     ],
 )
 def test_etcds_own_words_for_damage_are_understood(line: str) -> None:
-    assert repair.damage(f"start\n{line}\ngoroutine 1 [running]:") == line
+    assert repair.find_corruption_error(f"start\n{line}\ngoroutine 1 [running]:") == line
 
 
 @pytest.mark.parametrize(
@@ -153,7 +153,7 @@ def test_etcds_own_words_for_damage_are_understood(line: str) -> None:
     ],
 )
 def test_what_a_rebuild_would_not_repair_is_no_damage(line: str) -> None:
-    assert repair.damage(line) is None
+    assert repair.find_corruption_error(line) is None
 
 
 def test_health_without_alarms_is_what_quorums_are_counted_by(three: Machines) -> None:
@@ -161,6 +161,6 @@ def test_health_without_alarms_is_what_quorums_are_counted_by(three: Machines) -
     with three.client() as client:
         client.raise_alarm(0, AlarmKind.CORRUPT)
     address = three.members[1].address
-    eventually(lambda: not answers(metrics_url(address, "/health"), 2), "the alarm is seen")
+    eventually(lambda: not responds_ok(metrics_url(address, "/health"), 2), "the alarm is seen")
     assert three.serving("member-2")
     three.etcdctl("member-1", "alarm", "disarm")

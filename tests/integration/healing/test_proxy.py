@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.etcd.cluster import EtcdCluster, answers
+from kube_ha.node.agent.etcd.cluster import EtcdCluster, responds_ok
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
 from kube_ha.node.agent.etcd.member import cluster
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import metrics_url
-from kube_ha.node.health import PASSTHROUGH
+from kube_ha.node.health import ETCD_PROXY
 from tests.support.agent.front import start_passthrough
 from tests.support.agent.processes import eventually
 from tests.support.healing.machines import Machines
@@ -50,7 +50,7 @@ def test_a_learner_gets_no_client_until_it_is_promoted(
         patch.setattr(EtcdCluster, "promote", hold)
         three.lose_disk(OWN)
         eventually(lambda: held.is_set() and three.serving(OWN), "the learner has caught up")
-        time.sleep(2 * PASSTHROUGH.rise * PASSTHROUGH.downinter / 1000)
+        time.sleep(2 * ETCD_PROXY.rise * ETCD_PROXY.downinter / 1000)
         assert three.status(OWN).learner
         assert not etcdctl.status(endpoint).learner
     three.heal()
@@ -61,7 +61,7 @@ def test_a_member_without_a_leader_passes_the_check(three: Machines) -> None:
     """Else an election would take all members out."""
     three.die("member-1", "member-2")
     eventually(lambda: not three.serving(OWN), "the quorum is lost")
-    passes = answers(metrics_url(three.machines[OWN].machine.address, passthrough.CHECK), timeout=2)
+    passes = responds_ok(metrics_url(three.machines[OWN].machine.address, local_proxy.CHECK), timeout=2)
     three.boot("member-1", "member-2")
     three.heal()
     assert passes

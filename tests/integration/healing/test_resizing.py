@@ -19,7 +19,7 @@ pytestmark = pytest.mark.timeout(300)
 def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(member, "RESIZE_SECONDS", 0.5)
     monkeypatch.setattr(rolling, "CHECK_SECONDS", 0)
-    monkeypatch.setattr(rolling, "END_SECONDS", 0)
+    monkeypatch.setattr(rolling, "TERMINATION_TIMEOUT_SECONDS", 0)
 
 
 @pytest.fixture
@@ -58,9 +58,9 @@ def leave(machines: Machines, name: str, left: list[str]) -> None:
     def tick() -> str | None:
         said = step.tick(context)
         try:
-            roll.tick(whole=False)
+            roll.tick(healthy=False)
         except SystemExit:
-            agent.dead = True
+            agent.closed = True
         return said
 
     agent.tick = tick

@@ -19,8 +19,8 @@ def built_root() -> Path | None:
 @pytest.mark.parametrize(
     ("folder", "name"),
     [
-        *(("system", unit) for unit in boot.UNITS_LEFT_OUT),
-        *(("system-generators", generator) for generator in boot.GENERATORS_LEFT_OUT),
+        *(("system", unit) for unit in boot.MASKED_UNITS),
+        *(("system-generators", generator) for generator in boot.MASKED_GENERATORS),
     ],
 )
 def test_what_is_left_out_is_something_that_debian_has(folder: str, name: str) -> None:

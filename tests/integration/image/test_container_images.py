@@ -13,12 +13,12 @@ REFERENCES = ["registry.example/kube-proxy:v1", "registry.example/coredns/coredn
 
 
 def test_an_image_is_called_what_kubeadm_calls_it() -> None:
-    assert container_images.called("coredns", REFERENCES) == "registry.example/coredns/coredns:v2"
+    assert container_images.find_reference("coredns", REFERENCES) == "registry.example/coredns/coredns:v2"
 
 
 def test_an_image_that_kubeadm_does_not_know_ends_the_build() -> None:
     with pytest.raises(ImageError, match="pause: kubeadm config images list names no such image"):
-        container_images.called("pause", REFERENCES)
+        container_images.find_reference("pause", REFERENCES)
 
 
 def test_a_worker_has_kube_proxy_and_coredns_of_every_release() -> None:
@@ -42,7 +42,7 @@ def toolchain_lacks(*names: str) -> bool:
     reason="the toolchain is not installed: run `make tools`",
 )
 def test_kubeadm_asks_for_no_image_that_is_not_made(tmp_path: Path) -> None:
-    asked = container_images.asked_by_kubeadm()
+    asked = container_images.kubeadm_images()
     ours = container_images.ADD_ONS
     components = container_images.components(tmp_path, [*asked, *ours], (), "amd64")
     made = {component.image.reference for component in components}

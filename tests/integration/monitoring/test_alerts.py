@@ -157,13 +157,13 @@ def test_nobody_is_woken_in_quiet_hours(promtool: str, tmp_path: Path) -> None:
 
 
 def of_google() -> Iterable[tuple[str, str]]:
-    for alarm in alarms.of_cluster("europe-west1", 3, (), TOPOLOGY.scenario):
+    for alarm in alarms.cluster_alarms("europe-west1", 3, (), TOPOLOGY.scenario):
         if alarm.name.startswith("errors"):
             yield alarm.name, alarm.query.replace(alarms.CLUSTER, "prod")
 
 
 def of_azure() -> Iterable[tuple[str, str]]:
-    for rule in prometheus.burning(objectives.OBJECTIVES[TOPOLOGY.scenario]):
+    for rule in prometheus.burn_rate_rules(objectives.OBJECTIVES[TOPOLOGY.scenario]):
         yield rule.name, rule.expression
 
 
@@ -204,15 +204,19 @@ def test_failures_on_aks_alert_by_what_it_keeps_by_default(promtool: str, tmp_pa
 
 
 def test_every_panel_for_aks_has_data_by_what_it_keeps_by_default(promtool: str, tmp_path: Path) -> None:
-    queries = [query for panel in dashboards.of_cloud(objectives.AKS_JOB).panels for query in panel.queries.values()]
+    queries = [
+        query for panel in dashboards.managed_dashboard(objectives.AKS_JOB).panels for query in panel.queries.values()
+    ]
     one = [{"labels": "{}", "value": 1}]
     judge(promtool, tmp_path, AKS, [{"expr": f"count({q})", "eval_time": "10m", "exp_samples": one} for q in queries])
 
 
 def test_nobody_is_woken_for_what_a_cloud_never_promised() -> None:
-    found = {cloud: objectives.of_managed(cloud, Scenario.CRITICAL) for cloud in (Cloud.AWS, Cloud.AZURE, Cloud.GCP)}
+    found = {
+        cloud: objectives.managed_objective(cloud, Scenario.CRITICAL) for cloud in (Cloud.AWS, Cloud.AZURE, Cloud.GCP)
+    }
     assert found == {Cloud.AWS: 0.9999, Cloud.AZURE: 0.9995, Cloud.GCP: 0.9995}
-    assert objectives.of_managed(Cloud.AZURE, Scenario.DEVELOPMENT) == 0.995
+    assert objectives.managed_objective(Cloud.AZURE, Scenario.DEVELOPMENT) == 0.995
 
 
 def test_rules_are_accepted_as_they_are_written(promtool: str, tmp_path: Path) -> None:
@@ -225,6 +229,6 @@ def test_rules_are_accepted_as_they_are_written(promtool: str, tmp_path: Path) -
 
 @pytest.mark.parametrize("alert", alerts.alerts(TOPOLOGY), ids=lambda alert: f"{alert.name}{alert.window}")
 def test_an_alert_names_its_place_on_the_on_call_page(alert: alerts.Alert) -> None:
-    page = (Path(__file__).parents[3] / alerts.PAGE).read_text()
+    page = (Path(__file__).parents[3] / alerts.RUNBOOK_PAGE).read_text()
     headings = [line.lstrip("# ").lower().replace(" ", "-") for line in page.splitlines() if line.startswith("#")]
-    assert alert.place in headings
+    assert alert.runbook_anchor in headings

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.plugins.gcp.package import KINDS
+from tests.emulation.providers.gcp.package import KINDS
 from tests.integration.gcp import test_published as gcp
 from tests.support.aws.published.asked import ask
 from tests.support.official.provider import INSTALLER, Official

@@ -40,7 +40,7 @@ def test_good_programs_pass_in_preview_and_in_up(tmp_path: Path, provider: tuple
 def test_a_broken_program_does_not_go_up(engine: Engine) -> None:
     program = GOOD["local"]()
     for broken in TABLE:
-        if broken.rule in REPRESENTATIVE and broken.good == "local":
+        if broken.rule in REPRESENTATIVE and broken.passed == "local":
             program = broken.change(program)
     ran = engine.preview(program)
     assert (ran.rules(), ran.rules("advisory")) == (set(REPRESENTATIVE), set()), ran.output

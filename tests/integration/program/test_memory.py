@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from kube_ha.settings import memory
+from kube_ha.settings import saved_settings
 from tests.support.toolchain.language_host import REPOSITORY, Project, engine
 
 pytestmark = engine
@@ -63,5 +63,5 @@ def test_a_state_that_is_being_written_is_read_again(monkeypatch: pytest.MonkeyP
             raise found
         return found
 
-    monkeypatch.setattr(memory, "invoke", invoke)
-    assert memory.read("organization/kube-ha/local") == {"urn": {}}
+    monkeypatch.setattr(saved_settings, "invoke", invoke)
+    assert saved_settings.read_state("organization/kube-ha/local") == {"urn": {}}

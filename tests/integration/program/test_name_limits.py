@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kube_ha.settings.stack_name import LONGEST, check
+from kube_ha.settings.stack_name import MAX_LENGTH, check
 from tests.support.planes import IN_A_CLOUD, register
 from tests.support.program.name_limits import GIVEN, TAKEN
 from tests.support.program.stacks import settings_of
@@ -18,7 +18,7 @@ LONG = "stack-of-the-whole-house"
 
 @pytest.mark.parametrize("stack", IN_A_CLOUD)
 def test_the_longest_name_that_is_accepted_is_one_that_the_cloud_takes(stack: str) -> None:
-    assert len(LONG) == LONGEST
+    assert len(LONG) == MAX_LENGTH
     check(LONG, settings_of(stack).cloud)
     of_interest = 0
     for made in register(LONG, settings_of(stack)):

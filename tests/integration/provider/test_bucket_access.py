@@ -47,12 +47,12 @@ def test_a_balancer_takes_its_turn_in_a_roll(
     bucket.put(KEYS.presence("gone"), iter([b'{"machine": "gone", "member": true}']))
     instance = Instance("i-1", "balancers", NAME, "z", "127.0.0.1", "old", "new")
     monkeypatch.setattr(cloud, "instance", lambda: instance)
-    monkeypatch.setattr(rolling, "votes", lambda _: True)
-    monkeypatch.setattr(rolling, "END_SECONDS", 0)
+    monkeypatch.setattr(rolling, "is_healthy_voter", lambda _: True)
+    monkeypatch.setattr(rolling, "TERMINATION_TIMEOUT_SECONDS", 0)
     context = context_of(MASTER.model_copy(update={"name": NAME, "role": Role.BALANCER}), tmp_path, lambda _: cloud)
     context.instance = instance
     with pytest.raises(SystemExit, match="of being asked to"):
-        rolling.Rolling(context, lambda: None).tick(whole=True)
+        rolling.Rolling(context, lambda: None).tick(healthy=True)
     assert {entry.key for entry in bucket.list()} == {size.KEY, KEYS.lock, KEYS.presence(NAME)}
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from kube_ha.local.provider.bucket_client import BucketClient
 from kube_ha.local.provider.client import Client, CloudRefusalError
-from kube_ha.local.provider.wrapping import Wrapping, WrappingError
+from kube_ha.local.provider.wrapping import KeyWrapper, WrappingError
 from tests.support.provider.fixtures import STACK
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="makes a network namespace: needs root")
@@ -60,11 +60,11 @@ def test_a_stack_has_only_its_own_buckets(bucket: BucketClient, client: Client) 
 
 
 def test_what_is_wrapped_is_readable_only_by_its_key(tmp_path: Path) -> None:
-    wrapping = Wrapping(tmp_path / "key")
+    wrapping = KeyWrapper(tmp_path / "key")
     wrapped = wrapping.wrap(b"secret")
     assert b"secret" not in wrapped
-    assert Wrapping(tmp_path / "key").unwrap(wrapped) == b"secret"
+    assert KeyWrapper(tmp_path / "key").unwrap(wrapped) == b"secret"
     assert (tmp_path / "key").stat().st_mode & 0o777 == 0o600
-    for other, content in ((Wrapping(tmp_path / "other"), wrapped), (wrapping, wrapped[:-1]), (wrapping, b"")):
+    for other, content in ((KeyWrapper(tmp_path / "other"), wrapped), (wrapping, wrapped[:-1]), (wrapping, b"")):
         with pytest.raises(WrappingError, match="not wrapped by"):
             other.unwrap(content)

@@ -11,7 +11,7 @@ from kube_ha.local.provider import cgroups
 def test_a_machine_has_every_controller_of_the_host_and_its_memory_limit():
     name = f"test-{os.getpid()}"
     try:
-        groups = [file.parent for file in cgroups.make(name, 64)]
+        groups = [file.parent for file in cgroups.create(name, 64)]
         # A host with cgroup v1 usually has a v2 hierarchy too, with the controllers that v1 does not use.
         for group in (group for group in groups if (group / "cgroup.controllers").exists()):
             assert (group / "cgroup.controllers").read_text() == (group / "../../cgroup.controllers").read_text()

@@ -57,5 +57,7 @@ def test_the_values_from_before_the_first_machine_return_after_the_last(settings
 def test_what_a_killed_nspawn_of_systemd_256_leaves_is_removed(left, tmp_path, monkeypatch):
     monkeypatch.setattr(machines, "NSPAWN_RUN", tmp_path)
     (tmp_path / left).mkdir(parents=True)
-    machines.forget(SimpleNamespace(label="kha-a.master-1", disk=SimpleNamespace(root=tmp_path / "absent")))
+    machines.remove_runtime_files(
+        SimpleNamespace(label="kha-a.master-1", disk=SimpleNamespace(root=tmp_path / "absent"))
+    )
     assert not list(tmp_path.rglob("kha-a.master-1"))

@@ -31,20 +31,20 @@ def address(engine: socket.socket) -> str:
 
 def test_an_engine_listens_until_it_is_gone(engine: socket.socket) -> None:
     where = address(engine)
-    assert lifetime.listens(where)
+    assert lifetime.is_listening(where)
     engine.close()
-    assert not lifetime.listens(where)
+    assert not lifetime.is_listening(where)
 
 
 def test_an_engine_that_is_too_busy_to_accept_is_there(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lifetime, "ANSWER_SECONDS", 0.05)
+    monkeypatch.setattr(lifetime, "CONNECT_TIMEOUT", 0.05)
     with socket.create_server(("127.0.0.1", 0), backlog=0) as busy, socket.create_connection(busy.getsockname()):
-        assert lifetime.listens(address(busy))
+        assert lifetime.is_listening(address(busy))
 
 
 def test_an_interrupt_ends_it_before_the_engine_is_gone(engine: socket.socket) -> None:
-    lifetime.follow(address(engine), lambda _: True)
-    assert lifetime.listens(address(engine))
+    lifetime.wait_for_engine_exit(address(engine), lambda _: True)
+    assert lifetime.is_listening(address(engine))
 
 
 def test_a_plugin_that_never_saw_its_host_serves_its_engine_and_ends_with_it(engine: socket.socket) -> None:
@@ -53,7 +53,7 @@ def test_a_plugin_that_never_saw_its_host_serves_its_engine_and_ends_with_it(eng
         assert host.stdout
         assert int(host.stdout.readline()), "the port that it serves on"
         host.wait(PORT_SECONDS)
-        time.sleep(2 * lifetime.LOOK_SECONDS)
+        time.sleep(2 * lifetime.POLL_SECONDS)
         assert not select.select([host.stdout], [], [], 0)[0], "it ended, and its engine is there"
         engine.close()
         assert select.select([host.stdout], [], [], ENDS_SECONDS)[0], "it outlives its engine"

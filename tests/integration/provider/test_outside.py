@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.local.provider.outside import COMMAND
+from kube_ha.local.provider.egress import COMMAND
 from tests.support.provider import outside_scene as scene
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from kube_ha.local.provider import cgroups
 from kube_ha.local.provider.processes import arguments
-from kube_ha.offline.rehearsal.region import sandbox
+from tests.emulation.runs.region import sandbox
 
 REPOSITORY = Path(__file__).parents[3]
 
@@ -22,7 +22,7 @@ WITHIN = "mount -t tmpfs tmpfs /mnt; ip link add here type dummy; touch $TMPDIR/
 
 
 def test_whoever_ends_a_sandbox_ends_all_that_is_in_it(tmp_path: Path) -> None:
-    code = f"from kube_ha.offline.rehearsal.region import sandbox; sandbox.run('sh', '-c', {WITHIN!r})"
+    code = f"from tests.emulation.runs.region import sandbox; sandbox.run('sh', '-c', {WITHIN!r})"
     outer = subprocess.Popen([sys.executable, "-c", code], cwd=REPOSITORY)
     deadline = time.monotonic() + 60
     while not sleeping() and time.monotonic() < deadline:
@@ -34,7 +34,7 @@ def test_whoever_ends_a_sandbox_ends_all_that_is_in_it(tmp_path: Path) -> None:
     while sleeping() and time.monotonic() < deadline:
         time.sleep(0.1)
     assert not sleeping()
-    sandbox.sweep()
+    sandbox.remove_stale_runs()
     assert not cgroups.names(f"{sandbox.PREFIX}{outer.pid}-")
 
 
@@ -43,7 +43,7 @@ def test_the_cloud_of_a_sandbox_weighs_as_much_as_its_machines(tmp_path: Path) -
     code = f"""
 from pathlib import Path
 from kube_ha.local.provider import cgroups
-from kube_ha.offline.rehearsal.region import sandbox
+from tests.emulation.runs.region import sandbox
 sandbox.joined(sandbox.label() + "-machine", 64)
 sandbox.weigh_cloud(10)
 names = (sandbox.label() + "-cloud", sandbox.label() + "-machine")

@@ -6,7 +6,7 @@ import pytest
 
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane.topology import TopologyError
-from kube_ha.offline.rehearsal.project import Project
+from tests.emulation.runs.project import Project
 
 
 def test_a_stack_that_nothing_stands_in_for_is_refused_with_those_that_can_be_rehearsed(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from kube_ha.node.balancers import haproxy, keepalived, nginx
 from kube_ha.node.boot.machine import Machine, Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from tests.support.rendering.balancing import options
 from tests.support.rendering.fixtures import BALANCERS, MASTERS, STACKS, Judge, Tool, document, scripted
 
@@ -21,7 +21,7 @@ def test_haproxy_accepts_the_front(peer: Peer, accepted: Judge, tool: Tool, tmp_
 
 @pytest.mark.parametrize("scenario", STACKS)
 def test_haproxy_accepts_the_passthrough(scenario: str, accepted: Judge, tool: Tool, tmp_path: Path) -> None:
-    configuration = scripted(passthrough.render(STACKS[scenario]), tmp_path, passthrough.BACKEND)
+    configuration = scripted(local_proxy.render(STACKS[scenario]), tmp_path, local_proxy.BACKEND)
     accepted(configuration, tool("haproxy"), "-c", "-f", "{}")
 
 

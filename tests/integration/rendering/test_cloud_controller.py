@@ -18,5 +18,5 @@ def test_the_kubelet_knows_what_it_says_of_its_machine(tool: Tool, accepted: Jud
     flags = [f"--{name}={value}" for name, value in kubelet.cloud_flags(MASTER.provider_id).items()]
     assert len(flags) == 2
     accepted("", tool("kubelet"), *flags, "--version=raw")
-    given = kubeadm.initialisation(MASTER, None)["nodeRegistration"]["kubeletExtraArgs"]
+    given = kubeadm.init_configuration(MASTER, None)["nodeRegistration"]["kubeletExtraArgs"]
     assert {"name": "provider-id", "value": "aws:///eu-west-1a/i-0abc"} in given

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.kubernetes import local_storage
-from kube_ha.node.kubernetes.storage_class import defaults
+from kube_ha.node.kubernetes.storage_class import default_class_names
 from kube_ha.toolchain import add_ons
 from tests.support.rendering.fixtures import Judge, Tool
 
@@ -17,7 +17,7 @@ def test_its_version_is_the_one_that_is_built() -> None:
 
 def test_claims_that_name_no_class_get_a_volume_where_their_pod_runs() -> None:
     made = local_storage.storage_class()
-    assert defaults([made]) == {"local-path"}
+    assert default_class_names([made]) == {"local-path"}
     assert made["volumeBindingMode"] == "WaitForFirstConsumer"
 
 

@@ -61,6 +61,6 @@ def hand_over(tool: Tool, folder: Path) -> str:
 
 
 def test_a_balancer_that_listens_is_given_the_address_and_does_not_wait_for_silence(tool: Tool, tmp_path: Path) -> None:
-    assert keepalived.listening(hand_over(tool, tmp_path))
+    assert keepalived.vrrp_sockets(hand_over(tool, tmp_path))
     # Priority 0 is how VRRP gives the address away (RFC 5798, section 6.4.2).
     assert "received priority 0 advertisement" in (tmp_path / "second.log").read_text()

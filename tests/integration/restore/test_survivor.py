@@ -20,7 +20,7 @@ def test_a_restore_takes_what_the_member_that_is_left_has(
     machines: Restorable, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Without a word of what to take: the member has saved it. Its etcd was restarted, and answers no client."""
-    monkeypatch.setattr(snapshots, "ALONE_SECONDS", 1.0)
+    monkeypatch.setattr(snapshots, "NO_QUORUM_SECONDS", 1.0)
     machines.snapshot()
     machines.put("k", "since the snapshot")
     before = machines.record().cluster_id

@@ -7,19 +7,19 @@ import pytest
 from kube_ha.node.agent.backup import change_writer
 from kube_ha.node.agent.backup import changes as step
 from kube_ha.node.agent.backup.changes import Changes
-from kube_ha.node.agent.backup.changes_proof import disproof
+from kube_ha.node.agent.backup.changes_verification import verify_change_log
 from kube_ha.node.agent.backup.replay import ReplayError, hash_of, replay
-from kube_ha.node.agent.backup.take_snapshot import lock_of, store
+from kube_ha.node.agent.backup.take_snapshot import snapshot_lock, store
 from kube_ha.node.agent.etcd.watch import Watch, connected
 from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.changes import (
     Change,
-    Packing,
     Segment,
+    SegmentWriter,
     change,
     following,
-    life_seconds,
-    reached,
+    last_reachable_revision,
+    retention_seconds,
 )
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.protobuf import field
@@ -31,7 +31,7 @@ __all__ = ["kept", "quick"]
 
 def test_what_is_replayed_is_what_etcd_had(kept: Kept) -> None:
     kept.etcdctl("put", "/registry/a", "before")
-    snapshot = kept.world.snapshot()
+    snapshot = kept.public_source.snapshot()
     with kept.written_by("member-1"):
         lease = kept.etcdctl("lease", "grant", "900").split()[1]
         for number in range(30):
@@ -48,49 +48,52 @@ def test_what_is_replayed_is_what_etcd_had(kept: Kept) -> None:
 
 def test_one_member_uploads_and_the_next_one_what_that_could_not(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 2.0)
-    monkeypatch.setattr(change_writer, "TURN", 0.9)
-    snapshot = kept.world.snapshot()
+    monkeypatch.setattr(change_writer, "STAGGER_FRACTION", 0.9)
+    snapshot = kept.public_source.snapshot()
 
     def uploaders() -> list[str]:
         kept.etcdctl("put", "/registry/a", "x")
         time.sleep(4.5)
-        said = {one.name: kept.gauge(one.address, change_writer.UPLOADED, 0) for one in kept.world.members}
+        said = {
+            one.name: kept.gauge(one.address, change_writer.UPLOADED_REVISION_GAUGE, 0)
+            for one in kept.public_source.members
+        }
         return [name for name, revision in said.items() if revision == kept.revision()]
 
     with kept.written_by("member-1"), kept.written_by("member-2"), kept.written_by("member-3"):
         assert uploaders() == ["member-1"]
-        kept.world.store_of("member-1").down = True
+        kept.public_source.store_of("member-1").down = True
         assert uploaders() == ["member-2"]
-        kept.world.store_of("member-1").down = False
+        kept.public_source.store_of("member-1").down = False
     end = kept.revision()
     assert hash_of(TOOLS, kept.replayed(snapshot, end), end)[0] == kept.live_hash(end)
 
 
 def test_a_member_that_leaves_uploads_what_it_has(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", 600.0)
-    snapshot = kept.world.snapshot()
+    snapshot = kept.public_source.snapshot()
     with kept.written_by("member-1"):
         kept.etcdctl("put", "/registry/a", "x")
         time.sleep(2)
         assert kept.segments() == []
-    assert reached(kept.segments(), snapshot.revision) == kept.revision()
+    assert last_reachable_revision(kept.segments(), snapshot.revision) == kept.revision()
 
 
 def test_a_snapshot_between_two_writers_leaves_no_second_out(kept: Kept) -> None:
-    first = kept.world.snapshot()
+    first = kept.public_source.snapshot()
     with kept.written_by("member-1"):
         kept.etcdctl("put", "/registry/a", "kept")
         kept.await_kept(first, kept.revision())
     kept.etcdctl("put", "/registry/a", "in the snapshot alone")
-    kept.world.snapshot()
+    kept.public_source.snapshot()
     with kept.written_by("member-2"):
         kept.await_kept(first, kept.revision())
 
 
 def test_two_writers_at_once_count_once(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
-    snapshot = kept.world.snapshot()
+    snapshot = kept.public_source.snapshot()
     # Each begins at the snapshot, like two that looked for segments before either had stored one.
-    monkeypatch.setattr(step, "reached", lambda _, covered: covered)
+    monkeypatch.setattr(step, "last_reachable_revision", lambda _, covered: covered)
     monkeypatch.setattr(change_writer, "gauge", lambda *_: None)
 
     def overlap() -> bool:
@@ -110,29 +113,29 @@ def test_two_writers_at_once_count_once(kept: Kept, monkeypatch: pytest.MonkeyPa
 
 
 def test_a_gap_is_named_and_closed_by_a_new_snapshot(kept: Kept) -> None:
-    snapshot = kept.world.snapshot()
+    snapshot = kept.public_source.snapshot()
     for number in range(5):
         kept.etcdctl("put", "/registry/a", str(number))
     kept.etcdctl("compact", str(kept.revision()))
-    context, other = kept.world.context("member-1"), lock_of(kept.world.context("member-2"))
+    context, other = kept.public_source.context("member-1"), snapshot_lock(kept.public_source.context("member-2"))
     with (
         other.hold("test", 60),
         pytest.raises(StepError, match=f"from revision {snapshot.revision + 1} to {snapshot.revision + 4} "),
     ):
         Changes().round(context)
-    assert "is in no snapshot and was not kept" in context.concerns["changes"]
+    assert "is in no snapshot and was not kept" in context.warnings["changes"]
     with kept.written_by("member-1"):
         eventually(lambda: len(store(context).catalogue().snapshots) == 2, "another snapshot")
         kept.etcdctl("put", "/registry/a", "after")
         newest = store(context).catalogue().newest
         assert newest is not None
         kept.await_kept(newest, end := kept.revision())
-        eventually(lambda: "changes" not in context.concerns, "the gap is no concern any more")
+        eventually(lambda: "changes" not in context.warnings, "the gap is no concern any more")
     assert hash_of(TOOLS, kept.replayed(newest, end), end)[0] == kept.live_hash(end)
 
 
 def test_a_missing_revision_is_found(kept: Kept) -> None:
-    snapshot = kept.world.snapshot()
+    snapshot = kept.public_source.snapshot()
     base = kept.fetched(snapshot)
     late = Change(snapshot.revision + 2, b"/registry/a", b"x")
     with pytest.raises(ReplayError, match=f"revision {snapshot.revision + 1} is missing"):
@@ -140,8 +143,8 @@ def test_a_missing_revision_is_found(kept: Kept) -> None:
 
 
 def test_segments_go_with_the_closest_snapshots_unless_they_are_locked(kept: Kept) -> None:
-    context = kept.world.context("member-1")
-    now, life = int(time.time()), int(life_seconds(context.machine.snapshots))
+    context = kept.public_source.context("member-1")
+    now, life = int(time.time()), int(retention_seconds(context.machine.snapshots))
     old, locked, young = Segment(now - life - 60, 1, 2), Segment(now - life - 50, 3, 4), Segment(now - life + 60, 5, 6)
     for one in (old, locked, young):
         context.cloud.put(KEYS.segment(one), b"", retain_until=now + 60 if one is locked else None)
@@ -151,7 +154,7 @@ def test_segments_go_with_the_closest_snapshots_unless_they_are_locked(kept: Kep
 
 def test_the_daily_proof_tells_good_changes_from_others(kept: Kept) -> None:
     kept.etcdctl("put", "/registry/a", "0")
-    first, context = kept.world.snapshot(), kept.world.context("member-1")
+    first, context = kept.public_source.snapshot(), kept.public_source.context("member-1")
     with kept.written_by("member-1"):
         for number in range(6):
             kept.etcdctl("put", "/registry/a", str(number))
@@ -161,24 +164,24 @@ def test_the_daily_proof_tells_good_changes_from_others(kept: Kept) -> None:
         kept.etcdctl("compact", str(kept.revision() - 2))
         kept.etcdctl("put", "/registry/b", "y")
         kept.await_kept(first, middle := kept.revision())
-        second = kept.world.snapshot()
+        second = kept.public_source.snapshot()
         kept.etcdctl("put", "/registry/b", "z")
         kept.await_kept(second, end := kept.revision())
         # It has forgotten as much as the one before.
-        third = kept.world.snapshot()
+        third = kept.public_source.snapshot()
     assert (second.revision, third.revision) == (middle, end)
-    assert [disproof(context, one.name) for one in (first, second, third)] == [None, "", ""]
+    assert [verify_change_log(context, one.name) for one in (first, second, third)] == [None, "", ""]
     (*_, segment) = following(kept.segments(), first.revision)
-    packing = Packing()
+    packing = SegmentWriter()
     for revision in range(segment.first, segment.last + 1):
         packing.add(field(2, field(1, b"/registry/a") + field(3, revision) + field(5, b"else")), revision, segment.time)
-    kept.world.bucket.delete(KEYS.segment(segment), force=True)
+    kept.public_source.bucket.delete(KEYS.segment(segment), force=True)
     context.cloud.put(KEYS.segment(segment), packing.finish()[1])
-    assert "give something else than" in str(disproof(context, third.name))
+    assert "give something else than" in str(verify_change_log(context, third.name))
 
 
 def test_a_reader_that_is_slower_than_the_writes_needs_no_more_memory(kept: Kept) -> None:
-    context, size, many = kept.world.context("member-1"), 1024**2, 30
+    context, size, many = kept.public_source.context("member-1"), 1024**2, 30
     files = Files(context.paths.etcd_configuration)
     with connected(context.machine.address, files) as read, connected(context.machine.address, files) as written:
         watch = Watch(read, kept.revision() + 1)

@@ -9,7 +9,7 @@ from kube_ha.node.agent.backup import deleted, discovery
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.snapshots import Request
-from kube_ha.node.kubernetes import revival
+from kube_ha.node.kubernetes import object_recovery
 from tests.support.api_server import ApiServer
 from tests.support.snapshots import shop
 
@@ -23,7 +23,7 @@ def definition(group: str) -> dict[str, Any]:
 def kubectl(api: ApiServer) -> Iterator[Kubectl]:
     defined = [definition(group) for group in ("a.example", "b.example", "example.com")]
     api.kubectl.apply(defined)
-    discovery.await_served(api.kubectl, defined)
+    discovery.wait_until_served(api.kubectl, defined)
     api.kubectl.apply([shop.cart("default")])
     yield api.kubectl
     api.kubectl.delete(defined)
@@ -43,42 +43,42 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def test_no_call_fetches_all_definitions(kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(discovery, "DEFINITIONS_TOGETHER", 2)
+    monkeypatch.setattr(discovery, "CRDS_PER_PAGE", 2)
     old, needed = deleted.read(kubectl, Request(id="r", namespace="default", object="carts.example.com/first"))
     assert [one["spec"]["versions"][0]["schema"] for one in needed] == [shop.ANYTHING]
-    assert revival.plan(old + needed, deleted.counterparts(kubectl, old + needed), []).objects == []
+    assert object_recovery.plan(old + needed, deleted.live_objects(kubectl, old + needed), []).objects == []
     assert max(answer.count('"storedVersions"') for answer in answers) == 2
 
 
 def test_a_deletion_is_watched_with_one_call_a_round(
     kubectl: Kubectl, answers: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(deleted, "ENDING_SECONDS", 0)
+    monkeypatch.setattr(deleted, "DELETION_TIMEOUT_SECONDS", 0)
     metadata = {"namespace": "default", "name": "held", "finalizers": ["example.com/hold"]}
     kubectl.apply([held := {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}])
     kubectl.delete([held])
     answers.clear()
     with pytest.raises(NotYetError, match="still being deleted"):
-        deleted.await_end(kubectl, held)
+        deleted.wait_for_deletion(kubectl, held)
     assert len(answers) == 1
 
 
 def test_an_object_whose_definition_is_gone_has_ended(kubectl: Kubectl) -> None:
     kubectl("delete", "crd/carts.a.example")
     for group in ("a.example", "never.example"):
-        assert deleted.counterpart(kubectl, {**shop.cart("default"), "apiVersion": f"{group}/v1"}) is None
+        assert deleted.live_object(kubectl, {**shop.cart("default"), "apiVersion": f"{group}/v1"}) is None
 
 
 def test_a_released_volume_forgets_its_claim_with_one_list_of_volumes(kubectl: Kubectl, answers: list[str]) -> None:
     name, size, modes = {"namespace": "default", "name": "kept"}, {"storage": "1Gi"}, {"accessModes": ["ReadWriteOnce"]}
     offered = {**modes, "capacity": size, "hostPath": {"path": "/kept"}, "claimRef": {**name, "uid": "old"}}
     asked = {**modes, "resources": {"requests": size}, "volumeName": "kept"}
-    volume = {"apiVersion": "v1", "kind": revival.VOLUME, "metadata": {"name": "kept"}, "spec": offered}
-    claim = {"apiVersion": "v1", "kind": revival.CLAIM, "metadata": name, "spec": asked}
+    volume = {"apiVersion": "v1", "kind": object_recovery.VOLUME, "metadata": {"name": "kept"}, "spec": offered}
+    claim = {"apiVersion": "v1", "kind": object_recovery.CLAIM, "metadata": name, "spec": asked}
     kubectl.apply([volume])
     kubectl("patch", "pv/kept", "--subresource=status", '--patch={"status": {"phase": "Released"}}')
-    live = list(deleted.counterparts(kubectl, [claim, volume]))
-    found = revival.plan([claim, volume], live, [one for one in live if one["kind"] == revival.VOLUME])
+    live = list(deleted.live_objects(kubectl, [claim, volume]))
+    found = object_recovery.plan([claim, volume], live, [one for one in live if one["kind"] == object_recovery.VOLUME])
     assert list(deleted.write(kubectl, found)) == []
     assert sum('"/kept"' in answer for answer in answers) == 1
     assert kubectl("get", "pv/kept", "--output=jsonpath={.spec.claimRef.uid}") == ""

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.cli.etcd_file import summary
+from kube_ha.cli.etcd_file import summarize
 from kube_ha.node.agent.backup import restore_drill, throwaway, undelete
-from kube_ha.node.agent.backup.throwaway import Kit
+from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs
 from kube_ha.node.agent.base.kubectl import KubectlError
 from kube_ha.node.etcd.snapshots import Request
 from kube_ha.node.kubernetes import encryption, secretbox
@@ -27,7 +27,7 @@ def test_a_good_snapshot_is_proven_with_its_secrets_and_nothing_is_left_of_the_d
     assert proof.proven, proof.message
     assert "changed since" in proof.message
     assert "kube_ha_restore_drill_proven 1" in live.context.metrics.render()
-    assert "proof" not in live.context.concerns
+    assert "proof" not in live.context.warnings
 
     assert list((live.context.paths.state / "snapshots").iterdir()) == []
     everything = subprocess.run(["ps", "-eo", "args"], capture_output=True, text=True, check=True).stdout
@@ -52,8 +52,8 @@ def test_a_snapshot_of_another_cluster_is_found(live: Live) -> None:
 def test_a_lost_encryption_key_is_found(live: Live, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     other = tmp_path / "encryption.json"
     other.write_text(json.dumps(encryption.render({"key1": base64.b64encode(os.urandom(32)).decode()})))
-    kit = Kit(**{**live.kit.__dict__, "encryption": other})
-    monkeypatch.setattr(restore_drill, "kit", lambda context: kit)
+    kit = ControlPlaneInputs(**{**live.kit.__dict__, "encryption": other})
+    monkeypatch.setattr(restore_drill, "control_plane_inputs", lambda context: kit)
     proof = live.proof(live.filled)
     assert not proof.proven
     assert "secrets" in proof.message
@@ -62,19 +62,19 @@ def test_a_lost_encryption_key_is_found(live: Live, monkeypatch: pytest.MonkeyPa
 def test_the_key_that_opens_a_snapshots_secrets_is_known_without_an_api_server(live: Live, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
-    secret = summary(snapshot).secret
+    secret = summarize(snapshot).secret
     assert secret is not None
     prefix, box = b"k8s:enc:secretbox:v1:key1:", secret.removeprefix(b"k8s:enc:secretbox:v1:key1:")
     assert secret.startswith(prefix)
     (kept,) = json.loads(live.kit.encryption.read_text())["resources"][0]["providers"][0]["secretbox"]["keys"]
-    assert secretbox.opens(base64.b64decode(kept["secret"]), box)
-    assert not secretbox.opens(bytes(32), box)
+    assert secretbox.verify_key(base64.b64decode(kept["secret"]), box)
+    assert not secretbox.verify_key(bytes(32), box)
 
 
 def test_the_api_server_of_a_drill_writes_for_nobody(live: Live, tmp_path: Path) -> None:
     snapshot = tmp_path / "snapshot.db"
     snapshot.write_bytes(live.context.cloud.get(KEYS.database(live.filled))[0])
-    with throwaway.opened(live.kit, snapshot, tmp_path) as restored:
+    with throwaway.open_snapshot(live.kit, snapshot, tmp_path) as restored:
         assert restored.get("configmap", "settings") is not None
         with pytest.raises(KubectlError, match="cannot create resource"):
             restored("create", "configmap", "mine")
@@ -85,11 +85,11 @@ def test_a_bad_newest_snapshot_is_a_concern_of_the_machine(live: Live) -> None:
     content = cloud.get(KEYS.database(live.filled))[0]
     cloud.put(KEYS.database(live.filled), flipped(content))
     live.proof(live.filled)
-    assert "is not good" in live.context.concerns["proof"]
+    assert "is not good" in live.context.warnings["proof"]
     assert "kube_ha_restore_drill_proven 0" in live.context.metrics.render()
     cloud.put(KEYS.database(live.filled), content)
     live.proof(live.filled)
-    assert "proof" not in live.context.concerns
+    assert "proof" not in live.context.warnings
 
 
 def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> None:
@@ -97,15 +97,15 @@ def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> 
         live.kubectl("delete", what)
     live.kubectl("create", "configmap", "settings", "--from-literal=k=mine")
     context, ask = live.context, Request(id="r", namespace="default", snapshot=live.filled)
-    planned = undelete.answered(context, ask)
+    planned = undelete.handle_request(context, ask)
     assert planned.error is None
     assert planned.report[0] == "brings back 1 Secret"
     assert live.kubectl.get("secret", "login") is None, "nothing is made before it was confirmed"
-    done = undelete.answered(context, ask.model_copy(update={"carry_out": True}))
+    done = undelete.handle_request(context, ask.model_copy(update={"carry_out": True}))
     assert done.report == ("brought back 1 Secret",)
     assert live.kubectl("get", "secret", "login", "--output=jsonpath={.data.password}") == "dg=="
     assert live.kubectl("get", "configmap", "settings", "--output=jsonpath={.data.k}") == "mine"
-    assert undelete.answered(context, ask).report == ("brings back nothing",)
+    assert undelete.handle_request(context, ask).report == ("brings back nothing",)
 
 
 @pytest.mark.parametrize(
@@ -118,5 +118,5 @@ def test_a_deleted_namespace_comes_back_and_nothing_else_changes(live: Live) -> 
     ],
 )
 def test_what_cannot_come_back_is_told_whoever_asked(live: Live, asked: dict[str, str], words: str) -> None:
-    answer = undelete.answered(live.context, Request(id="r", snapshot=live.filled, **asked))
+    answer = undelete.handle_request(live.context, Request(id="r", snapshot=live.filled, **asked))
     assert words in str(answer.error)

@@ -9,10 +9,10 @@ import pytest
 from kube_ha.node.agent.backup import take_snapshot
 from kube_ha.node.agent.backup.snapshot_file import DamagedError, inspect
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
-from kube_ha.node.agent.backup.take_snapshot import before_change
+from kube_ha.node.agent.backup.take_snapshot import snapshot_before_change
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.etcd.defragmentation import size_at
+from kube_ha.node.agent.etcd.defragmentation import database_size
 from kube_ha.node.agent.step import StepError
 from kube_ha.node.etcd.lock import ClusterLock
 from kube_ha.node.etcd.snapshots import Reason, Request, RequestKind, Response, SnapshotKeys
@@ -30,7 +30,7 @@ def snapshots(world: SnapshotWorld) -> list[str]:
 
 
 def leader(world: SnapshotWorld) -> str:
-    return next(member.name for member in world.members if size_at(member.address).leader)
+    return next(member.name for member in world.members if database_size(member.address).leader)
 
 
 @pytest.fixture
@@ -134,11 +134,11 @@ def test_a_full_store_is_answered_to_who_asked_and_leaves_no_snapshot(world: Sna
     answer = Response.model_validate_json(world.store_of(name).get(KEYS.response(RequestKind.SNAPSHOT))[0])
     assert answer.error is not None
     assert "the store is full" in answer.error
-    assert "the store is full" in world.context(name).concerns["snapshots"]
+    assert "the store is full" in world.context(name).warnings["snapshots"]
     assert len(snapshots(world)) == 1
     world.store_of(name).full = False
     background.once()
-    assert "snapshots" not in world.context(name).concerns
+    assert "snapshots" not in world.context(name).warnings
 
 
 def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, name: str) -> None:
@@ -151,7 +151,7 @@ def test_a_holder_that_died_is_taken_over(world: SnapshotWorld, name: str) -> No
 
 
 def test_a_member_in_an_election_takes_none(world: SnapshotWorld, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.serves", lambda address: False)
+    monkeypatch.setattr("kube_ha.node.agent.backup.snapshots.is_serving", lambda address: False)
     world.round("member-1")
     assert snapshots(world) == []
 
@@ -159,10 +159,10 @@ def test_a_member_in_an_election_takes_none(world: SnapshotWorld, monkeypatch: p
 def test_a_snapshot_comes_before_a_change_unless_there_is_a_fresh_one(world: SnapshotWorld) -> None:
     context = world.context("member-1")
     addresses = ["127.0.0.254", *(member.address for member in world.members)]
-    before_change(context, addresses)
+    snapshot_before_change(context, addresses)
     (taken,) = snapshots(world)
     assert SnapshotStore(context.cloud, "u1").metadata(taken).reason is Reason.CHANGE
-    before_change(context, addresses)
+    snapshot_before_change(context, addresses)
     assert snapshots(world) == [taken]
 
 
@@ -171,7 +171,7 @@ def test_a_change_does_not_wait_for_a_store_that_is_away(world: SnapshotWorld, m
     store.down = True
     with monkeypatch.context() as patch:
         patch.setattr("time.sleep", lambda seconds: pytest.fail(f"waited for {seconds} s"))
-        before_change(world.context("member-1"), [world.members[0].address])
+        snapshot_before_change(world.context("member-1"), [world.members[0].address])
     store.down = False
     assert snapshots(world) == []
 
@@ -197,12 +197,12 @@ def test_a_clock_that_jumped_neither_dates_nor_deletes(
     monkeypatch.setattr(SnapshotStore, "clock", lambda self, written: now())
     world.round(name)
     assert snapshots(world) == before
-    assert "clock is +31536000 s off" in world.context(name).concerns["clock"]
+    assert "clock is +31536000 s off" in world.context(name).warnings["clock"]
     monkeypatch.undo()
     world.snapshots.clear()
     age(world.bucket, before[0], "u1", PLAN.interval_seconds)
     world.round(name)
-    assert "clock" not in world.context(name).concerns
+    assert "clock" not in world.context(name).warnings
 
 
 @pytest.fixture

@@ -8,11 +8,15 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.rehearsal import environment
+from tests.emulation.runs import environment
 from tests.support.agent.processes import eventually
 
 ROOT = Path(__file__).resolve().parents[3]
-PLUGINS = (*(f"offline/plugins {name}" for name in environment.STAND_INS), "local/provider")
+PLUGINS = (
+    *(f"tests/emulation/providers {name}" for name in environment.MOCK_PROVIDERS),
+    "kube_ha/offline/plugins tls",
+    "kube_ha/local/provider",
+)
 SLOW = """import pathlib, time
 pathlib.Path({started!r}).touch()
 time.sleep(60)
@@ -28,7 +32,7 @@ def test_a_plugin_that_is_interrupted_while_it_starts_says_nothing(
     folder, *name = plugin.split()
     (tmp_path / "grpc.py").write_text(SLOW.format(started=str(started)))
     with subprocess.Popen(
-        [sys.executable, str(ROOT / "kube_ha" / folder), *name, "127.0.0.1:1"],
+        [sys.executable, str(ROOT / folder), *name, "127.0.0.1:1"],
         env={**os.environ, "PYTHONPATH": str(tmp_path)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
     ) as process:  # fmt: skip
         try:

@@ -8,7 +8,7 @@ __all__ = ["got"]
 
 def test_cached_substitutes_serve_only_while_they_are_allowed_and_needed(got, site, capsys) -> None:
     def cache_substitutes() -> None:
-        cloud_artifacts.describe("aws", "amd64", found, [site.url])
+        cloud_artifacts.write_manifest("aws", "amd64", found, [site.url])
 
     found = cloud_artifacts.provide("aws", "amd64")
     cache_substitutes()

@@ -3,8 +3,8 @@
 import pytest
 
 from kube_ha.toolchain import debian_lock, debian_packages
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.way_error import WayError
 from tests.support.toolchain import servers
 from tests.support.toolchain.debian_packages import entry, package
 
@@ -13,13 +13,13 @@ def test_newer_packages_than_the_locked_ones_are_a_substitute(site, monkeypatch)
     old, new = entry(b"gone"), entry(package("t"), "pool/main/t/t_2_all.deb")
     new.fields[debian_lock.PURPOSE] = "machines"
     site.start().files["/debian/pool/main/t/t_2_all.deb"] = package("t")
-    monkeypatch.setattr(debian_packages, "own_mirrors", lambda: [site.url + "/{archive}"])
+    monkeypatch.setattr(debian_packages, "host_mirrors", lambda: [site.url + "/{archive}"])
     monkeypatch.setattr(debian_packages.shutil, "which", lambda name: name)
     monkeypatch.setattr(debian_lock, "locked", lambda *_: [old])
-    monkeypatch.setattr(debian_lock, "resolved", lambda _: [new])
+    monkeypatch.setattr(debian_lock, "resolve_latest", lambda _: [new])
     with servers.Site() as unreachable:
         monkeypatch.setattr(debian_packages, "OFFICIAL", (unreachable.url,))
         made = debian_packages.build("amd64", substitutes=Substitutes(allowed=True))
         assert b"t_2_all.deb" in made.source.read_bytes()
-        with pytest.raises(WayError, match="cannot download the locked versions"):
+        with pytest.raises(InstallMethodError, match="cannot download the locked versions"):
             debian_packages.build("amd64", substitutes=Substitutes(allowed=False))

@@ -11,10 +11,10 @@ from kube_ha.toolchain import cache
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image import image_store
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.registry import Registry
 from kube_ha.toolchain.tool import ImageFile, ImageFiles, Match, Tool
-from kube_ha.toolchain.way_error import WayError
 from tests.support.toolchain.servers import docker_registry, layer
 
 pytestmark = pytest.mark.skipif(
@@ -42,7 +42,7 @@ def registry(tmp_path):
 
 def tool(registry, path="/bin/thing"):
     way = ImageFiles(url=registry.url, files={"thing": ImageFile(image=IMAGE, digest=registry.index, path=path)})
-    return Tool(name="thing", version="1", binaries={"thing": "thing"}, match=Match.NEVER, ways=(way,))
+    return Tool(name="thing", version="1", binaries={"thing": "thing"}, match=Match.NEVER, install_methods=(way,))
 
 
 @pytest.mark.parametrize("architecture", ["amd64", "arm64"])
@@ -53,7 +53,7 @@ def test_a_program_comes_from_the_topmost_layer_of_its_architecture(registry, ar
 
 
 def test_a_program_that_the_image_lacks_is_named(registry):
-    with pytest.raises(WayError, match=f"{IMAGE} has no file /other"):
+    with pytest.raises(InstallMethodError, match=f"{IMAGE} has no file /other"):
         Installer().install(tool(registry, "/other"))
 
 
@@ -61,16 +61,18 @@ def test_a_layer_that_was_changed_in_the_registry_stops_the_installation(registr
     for blob in registry.storage.glob("**/blobs/sha256/*/*/data"):
         if blob.read_bytes().startswith(b"\x1f\x8b"):
             blob.write_bytes(blob.read_bytes()[:-1] + b"!")
-    with pytest.raises(WayError, match="refused: its sha256 is"):
+    with pytest.raises(InstallMethodError, match="refused: its sha256 is"):
         Installer().install(tool(registry))
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="runs containerd")
 def test_containerd_imports_and_unpacks_the_pulled_archive(registry, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(USERS_CACHE))
-    Registry(registry.url, Fetcher()).pull(IMAGE, f"sha256:{registry.index}", here().architecture, tmp_path / "a.tar")
-    image_store.fill(tmp_path / "store", [tmp_path / "a.tar"], {})
-    assert here().architecture in {file.read_text() for file in (tmp_path / "store").glob("**/usr/bin/thing")}
-    with image_store.running(tmp_path / "store") as address:
+    Registry(registry.url, Fetcher()).pull(
+        IMAGE, f"sha256:{registry.index}", host_platform().architecture, tmp_path / "a.tar"
+    )
+    image_store.import_images(tmp_path / "store", [tmp_path / "a.tar"], {})
+    assert host_platform().architecture in {file.read_text() for file in (tmp_path / "store").glob("**/usr/bin/thing")}
+    with image_store.run_containerd(tmp_path / "store") as address:
         listing = [cache.binary("ctr"), "--address", address, "--namespace=k8s.io", "images", "list", "--quiet"]
         assert IMAGE in subprocess.run(listing, capture_output=True, text=True, check=True).stdout.split()

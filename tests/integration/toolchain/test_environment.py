@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.toolchain import environment, way_error
+from kube_ha.toolchain import environment, install_method
 
 
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), max_size=40))
@@ -31,6 +31,6 @@ def test_the_environment_is_printed_for_eval() -> None:
 def test_uv_trusts_the_systems_cas_unless_its_user_says_otherwise(monkeypatch: pytest.MonkeyPatch) -> None:
     command = [sys.executable, "-m", "uv", "pip", "list", "--show-settings"]
     monkeypatch.delenv("UV_SYSTEM_CERTS", raising=False)
-    assert "system_certs: true" in way_error.run(command)
+    assert "system_certs: true" in install_method.run(command)
     monkeypatch.setenv("UV_SYSTEM_CERTS", "false")
-    assert "system_certs: false" in way_error.run(command)
+    assert "system_certs: false" in install_method.run(command)

@@ -3,10 +3,10 @@
 import pytest
 
 from kube_ha.toolchain import checksums, versions
-from kube_ha.toolchain.download import expanded
+from kube_ha.toolchain.download import expand_url
 from kube_ha.toolchain.image.catalogue import sha256
 
-URL = expanded(versions.ENVOY_RELEASE.url, versions.tool("envoy"))
+URL = expand_url(versions.ENVOY_RELEASE.url, versions.tool("envoy"))
 
 
 def test_the_wheel_that_tests_run_holds_the_releases_binary() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from kube_ha.toolchain import fetcher
 from kube_ha.toolchain.fetcher import Fetcher, RefusedError, UnreachableError
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 from tests.support.toolchain.servers import BREAKS_OFF, HANGS_UP, Site
 
 CONTENT = b"the content of a release"
@@ -26,7 +26,7 @@ def test_a_failure_behind_a_redirect_is_retried(site, tmp_path, failure):
 @pytest.mark.parametrize("failure", FAILURES)
 def test_a_lasting_failure_is_reported_and_the_host_does_not_count_as_unreachable(site, tmp_path, failure):
     site.files["/file"], site.failures = CONTENT, [failure] * 4
-    with pytest.raises(WayError, match=r"download of http.*/file failed 4 times") as error:
+    with pytest.raises(InstallMethodError, match=r"download of http.*/file failed 4 times") as error:
         Fetcher().save(f"{site.start().url}/file", tmp_path / "file")
     assert not isinstance(error.value, UnreachableError)
 
@@ -51,7 +51,7 @@ def test_a_host_that_has_answered_does_not_become_unreachable():
     with Site() as site:
         site.files["/file"] = CONTENT
         client.read(f"{site.start().url}/file")
-    with pytest.raises(WayError, match="failed 4 times") as error:
+    with pytest.raises(InstallMethodError, match="failed 4 times") as error:
         client.read(f"{site.url}/file")
     assert not isinstance(error.value, UnreachableError)
 
@@ -100,11 +100,11 @@ def test_a_host_that_the_proxy_blocks_is_unreachable(proxy):
 
 def test_a_missing_proxy_login_is_reported(proxy):
     proxy.failures = [407] * 9
-    with pytest.raises(WayError, match=r"failed 4 times: .*407"):
+    with pytest.raises(InstallMethodError, match=r"failed 4 times: .*407"):
         Fetcher().read(URL)
 
 
 def test_an_untrusted_certificate_is_reported_with_its_fix(proxy, monkeypatch):
     monkeypatch.delenv("SSL_CERT_FILE")
-    with pytest.raises(WayError, match="set SSL_CERT_FILE"):
+    with pytest.raises(InstallMethodError, match="set SSL_CERT_FILE"):
         Fetcher().read(URL)

@@ -10,8 +10,8 @@ import yaml
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import language_pb2_grpc
 
-from kube_ha.offline.plugins.language_host.installation import installation
-from kube_ha.offline.plugins.language_host.interpreter import InterpreterError, choose
+from kube_ha.offline.plugins.language_host.installation import install_commands
+from kube_ha.offline.plugins.language_host.interpreter import InterpreterError, select_interpreter
 from tests.support.toolchain.language_host import REPOSITORY, configured, host, project
 
 __all__ = ["configured", "host", "project"]
@@ -38,28 +38,30 @@ def test_a_relative_virtual_environment_is_relative_to_the_projects_folder(tmp_p
     python = tmp_path / ".venv/bin/python"
     python.parent.mkdir(parents=True)
     python.touch()
-    chosen = choose({"virtualenv": ".venv"}, str(tmp_path), {"PATH": "/usr/bin", "PYTHONHOME": "/elsewhere"})
+    chosen = select_interpreter(
+        {"virtualenv": ".venv"}, str(tmp_path), {"PATH": "/usr/bin", "PYTHONHOME": "/elsewhere"}
+    )
     assert chosen.python == str(python)
     assert chosen.env == {"PATH": f"{python.parent}:/usr/bin", "VIRTUAL_ENV": str(tmp_path / ".venv")}
 
 
 def test_a_virtual_environment_that_is_none_is_refused(tmp_path: Path) -> None:
     with pytest.raises(InterpreterError, match=r"virtualenv is '\.venv', but .* has no bin/python"):
-        choose({"virtualenv": ".venv"}, str(tmp_path), {})
+        select_interpreter({"virtualenv": ".venv"}, str(tmp_path), {})
 
 
 def test_without_one_paths_python_runs_the_program(tmp_path: Path) -> None:
     (tmp_path / "python3").touch(mode=0o755)
-    assert choose({}, "/", {"PATH": str(tmp_path)}).python == str(tmp_path / "python3")
+    assert select_interpreter({}, "/", {"PATH": str(tmp_path)}).python == str(tmp_path / "python3")
     with pytest.raises(InterpreterError, match="no python3 or python on PATH"):
-        choose({}, "/", {"PATH": str(tmp_path / "empty")})
+        select_interpreter({}, "/", {"PATH": str(tmp_path / "empty")})
 
 
 def test_installing_makes_the_programs_environment_and_then_what_it_requires(tmp_path: Path) -> None:
     venv = [["/python3", "-m", "venv", str(tmp_path / ".venv")]]
-    assert installation({"virtualenv": ".venv"}, str(tmp_path), str(tmp_path), "/python3") == venv
+    assert install_commands({"virtualenv": ".venv"}, str(tmp_path), str(tmp_path), "/python3") == venv
     (tmp_path / "requirements.txt").touch()
-    *first, second = installation({"virtualenv": ".venv"}, str(tmp_path), str(tmp_path), "/python3")
+    *first, second = install_commands({"virtualenv": ".venv"}, str(tmp_path), str(tmp_path), "/python3")
     assert first == venv
     assert second[0] == str(tmp_path / ".venv/bin/python")
     assert second[-2:] == ["-r", "requirements.txt"]

@@ -6,8 +6,8 @@ import pytest
 
 from kube_ha.toolchain import plugins
 from kube_ha.toolchain.fetcher import Fetcher
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.substitutes import Substitutes
-from kube_ha.toolchain.way_error import WayError
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def provide(site, tmp_path, monkeypatch):
     monkeypatch.setattr(plugins, "PLUGIN_HOST", f"{site.url}/")
 
     def run():
-        mocks = plugins.wants_mocks(tmp_path, Fetcher(), Substitutes(allowed=True))
+        mocks = plugins.should_use_mocks(tmp_path, Fetcher(), Substitutes(allowed=True))
         (source,) = {plugin.source for plugin in plugins.ensure(tmp_path, mocks=mocks)}
         return source
 
@@ -42,9 +42,9 @@ def test_offline_the_mock_providers_run_with_this_python(provide, tmp_path):
 def test_a_failed_download_is_reported_and_installs_no_mock_provider(provide, site, tmp_path):
     site.start()
     (tmp_path / "broken").touch()
-    with pytest.raises(WayError, match="official download failed: 503"):
+    with pytest.raises(InstallMethodError, match="official download failed: 503"):
         provide()
-    assert not plugins.standing_in(tmp_path)
+    assert not plugins.has_mocks(tmp_path)
 
 
 def test_the_next_run_with_internet_uses_the_official_plugins(provide, site, tmp_path):
@@ -75,8 +75,8 @@ def test_a_mock_provider_that_an_update_has_moved_is_put_right(provide, tmp_path
 
 
 def test_a_mock_provider_of_an_older_version_goes_and_the_engines_notes_stay(tmp_path):
-    plugins.stand_in(tmp_path, "tls", "5.1.0")
+    plugins.install_mock(tmp_path, "tls", "5.1.0")
     (plugins.home(tmp_path) / "plugins/resource-tls-v5.2.0.lastused").touch()
-    plugins.stand_in(tmp_path, "tls", "5.2.0")
+    plugins.install_mock(tmp_path, "tls", "5.2.0")
     names = sorted(path.name for path in (plugins.home(tmp_path) / "plugins").iterdir())
     assert names == ["resource-tls-v5.2.0", "resource-tls-v5.2.0.lastused"]

@@ -13,8 +13,8 @@ import pytest
 
 from kube_ha.node.agent.machine import images
 from kube_ha.toolchain.fetcher import Fetcher
-from kube_ha.toolchain.registry import DOCKER, Registry
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.registry import DOCKER_MANIFEST, Registry
 
 REFERENCE = "registry.example/group/thing:v1.2.3"
 PATH = "/v2/group/thing"
@@ -71,10 +71,10 @@ class Hub(ThreadingHTTPServer):
         """How many more requests are too many."""
         entries = []
         for architecture in ("arm64", "amd64"):
-            config = self.put(encoded({"architecture": architecture, "os": "linux"}), f"{DOCKER}.config")
+            config = self.put(encoded({"architecture": architecture, "os": "linux"}), f"{DOCKER_MANIFEST}.config")
             layers = [self.put(f"{architecture} {number}".encode() * 1000, "layer") for number in (1, 2)]
             manifest = {"schemaVersion": 2, "config": config, "layers": [*layers, layers[0]]}
-            entry = self.put(encoded(manifest), f"{DOCKER}.v2+json")
+            entry = self.put(encoded(manifest), f"{DOCKER_MANIFEST}.v2+json")
             entries.append({**entry, "platform": {"os": "linux", "architecture": architecture}})
         self.index = self.put(encoded({"manifests": entries}), "index")["digest"]
 
@@ -101,7 +101,7 @@ def test_the_archive_has_the_image_of_the_machines_architecture_under_its_name(h
     with tarfile.open(tmp_path / "thing.tar") as tar:
         content = {name: opened.read() for name in tar.getnames() if (opened := tar.extractfile(name))}
     (entry,) = json.loads(content["index.json"])["manifests"]
-    assert entry["mediaType"] == f"{DOCKER}.v2+json"
+    assert entry["mediaType"] == f"{DOCKER_MANIFEST}.v2+json"
     blobs = {name: blob for name, blob in content.items() if name.startswith("blobs/")}
     assert len(blobs) == 4, "a manifest, its configuration and two layers, one of which it names twice"
     assert all(digest(blob) == name.removeprefix("blobs/").replace("/", ":") for name, blob in blobs.items())
@@ -126,7 +126,7 @@ def test_a_rate_limit_is_waited_for_but_not_for_ever(hub: Hub, tmp_path: Path) -
     hub.throttled = 3
     hub.pull(tmp_path / "thing.tar")
     hub.throttled = 4
-    with pytest.raises(WayError, match="answered 429"):
+    with pytest.raises(InstallMethodError, match="answered 429"):
         hub.pull(tmp_path / "thing.tar")
 
 
@@ -143,10 +143,10 @@ def test_whatever_was_changed_on_the_way_is_refused(hub: Hub, tmp_path: Path, si
     with tarfile.open(tmp_path / "right.tar") as tar:
         names = [f"sha256:{name.rpartition('/')[2]}" for name in tar.getnames() if name.startswith("blobs/")]
     hub.blobs[names[size - 1]] += b" "
-    with pytest.raises(WayError, match=r"refused: its sha256 is [0-9a-f]{64}"):
+    with pytest.raises(InstallMethodError, match=r"refused: its sha256 is [0-9a-f]{64}"):
         hub.pull(tmp_path / "wrong.tar")
 
 
 def test_an_architecture_that_the_image_lacks_is_named(hub: Hub, tmp_path: Path) -> None:
-    with pytest.raises(WayError, match=r"group/thing has no image for linux/s390x"):
+    with pytest.raises(InstallMethodError, match=r"group/thing has no image for linux/s390x"):
         hub.pull(tmp_path / "thing.tar", "s390x")

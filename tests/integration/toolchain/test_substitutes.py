@@ -7,8 +7,8 @@ import pytest
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain import cache, checksums, provisioning
 from kube_ha.toolchain.install import Installer
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.tool import Download, GoModules, Match, Tool
-from kube_ha.toolchain.way_error import WayError
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def tools(site, monkeypatch):
         site.files[f"/{name}"] = b"official"
         monkeypatch.setitem(checksums.PINNED, f"{site.url}/{name}", hashlib.sha256(b"official").hexdigest())
         ways = (Download(url=f"{site.url}/{name}"), GoModules(module="m", packages={name: name}))
-        return Tool(name=name, version="1", binaries={name: name}, match=Match.NEVER, ways=ways)
+        return Tool(name=name, version="1", binaries={name: name}, match=Match.NEVER, install_methods=ways)
 
     return [tool("first"), tool("second")]
 
@@ -45,7 +45,7 @@ def warnings(capsys):
 
 def test_with_internet_nothing_is_built_even_if_the_host_fails_a_few_times(site, tools, builds, capsys):
     site.start().failures = [503, 502]
-    provisioning.provide(tools, quiet=True)
+    provisioning.install_tools(tools, quiet=True)
     assert (cache.binary("first").read_text(), builds, warnings(capsys)) == ("official", [], [])
 
 
@@ -55,8 +55,8 @@ def test_with_internet_nothing_is_built_even_if_the_host_fails_a_few_times(site,
 )
 def test_a_failed_download_stops_the_run(site, tools, builds, *, content, failures, message):
     site.start().files["/first"], site.failures = content, failures
-    with pytest.raises(WayError, match=f"first 1: official download failed: .*{message}"):
-        provisioning.provide(tools, quiet=True)
+    with pytest.raises(InstallMethodError, match=f"first 1: official download failed: .*{message}"):
+        provisioning.install_tools(tools, quiet=True)
     assert builds == []
     assert "/second" not in site.requests
     assert not cache.folder(tools[0]).exists()
@@ -64,28 +64,28 @@ def test_a_failed_download_stops_the_run(site, tools, builds, *, content, failur
 
 def test_every_offline_run_says_so_in_one_line_and_the_next_online_run_downloads(site, tools, builds, capsys):
     for _ in range(2):
-        provisioning.provide(tools, quiet=True)
+        provisioning.install_tools(tools, quiet=True)
         (line,) = warnings(capsys)
         assert "cannot reach 127.0.0.1: using substitutes" in line
     assert builds == ["first", "second"]
     site.start()
-    provisioning.provide(tools, quiet=True)
+    provisioning.install_tools(tools, quiet=True)
     assert [cache.binary(tool.name).read_text() for tool in tools] == ["official", "official"]
     assert warnings(capsys) == []
 
 
 def test_a_cloud_stack_takes_no_substitute_not_even_from_the_cache(tools, builds):
     refusal = r"cannot download first 1: 127\.0\.0\.1 is unreachable.*kube-ha:allowSubstitutes: true"
-    with pytest.raises(WayError, match=refusal):
-        provisioning.provide(tools, quiet=True, substitutes=False)
+    with pytest.raises(InstallMethodError, match=refusal):
+        provisioning.install_tools(tools, quiet=True, substitutes=False)
     assert builds == []
-    provisioning.provide(tools, quiet=True)
-    with pytest.raises(WayError, match=refusal):
-        provisioning.provide(tools, quiet=True, substitutes=False)
+    provisioning.install_tools(tools, quiet=True)
+    with pytest.raises(InstallMethodError, match=refusal):
+        provisioning.install_tools(tools, quiet=True, substitutes=False)
 
 
 def test_a_build_shows_the_remaining_steps_and_how_to_free_its_caches(tools, builds, capsys, cache_root):
-    provisioning.provide(tools, quiet=True, then=["machine image"])
+    provisioning.install_tools(tools, quiet=True, then=["machine image"])
     shown = capsys.readouterr().err
     assert "first 1: build from Go modules (step 1 of 3; then second, machine image)" in shown
     assert f"rm -rf {cache_root}/go\n" in shown
@@ -93,6 +93,6 @@ def test_a_build_shows_the_remaining_steps_and_how_to_free_its_caches(tools, bui
 
 def test_a_build_that_would_fill_the_disk_does_not_start(tools, builds, monkeypatch):
     monkeypatch.setattr(provisioning, "BUILD_GIB", 1 << 30)
-    with pytest.raises(WayError, match="set XDG_CACHE_HOME"):
-        provisioning.provide(tools, quiet=True)
+    with pytest.raises(InstallMethodError, match="set XDG_CACHE_HOME"):
+        provisioning.install_tools(tools, quiet=True)
     assert builds == []

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from kube_ha.drills import raised
+from kube_ha.drills import fired_alerts
 from tests.support.machines import lasting_faults
 from tests.support.machines.monitoring import ask, monitored
 from tests.support.machines.stack import Stack, eventually
@@ -20,14 +20,14 @@ def test_alerts_of_what_lasts_fire_in_their_faults(monitored: Stack) -> None:
     begun, seconds = {}, {}
 
     def all_fired() -> bool:
-        for name in (raised.firing(monitored.name) & begun.keys()) - seconds.keys():
+        for name in (fired_alerts.firing(monitored.name) & begun.keys()) - seconds.keys():
             seconds[name] = time.monotonic() - begun[name]
             print(f"{name} after {seconds[name]:.0f} s", flush=True)
         return seconds.keys() == begun.keys()
 
     with ExitStack() as faults:
         for names, fault in lasting_faults.FAULTS.items():
-            assert not raised.firing(monitored.name) & set(names)
+            assert not fired_alerts.firing(monitored.name) & set(names)
             faults.enter_context(fault(monitored))
             begun |= dict.fromkeys(names, time.monotonic())
             all_fired()

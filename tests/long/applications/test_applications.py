@@ -47,7 +47,7 @@ def test_an_application_answers_through_its_service_also_after_its_worker_died_o
     seconds["its data"] = starts_after(stack, 1)
     seconds["kubectl top"] = measured_after(stack)
 
-    Client().order(stack.name, WORKER, "kill")
+    Client().send_order(stack.name, WORKER, "kill")
     eventually(lambda: not answers(stack), lambda: "the worker runs on", 30)
     seconds["killed"] = answers_after(stack)
     starts_after(stack, 2)
@@ -58,7 +58,7 @@ def test_an_application_answers_through_its_service_also_after_its_worker_died_o
     answers_after(stack)
 
     before = pod(stack)
-    clone.declare(stack.clone, stack.declared, labels="{disk: fast}")
+    clone.declare(stack.clone, stack.declaration, labels="{disk: fast}")
     seconds["up that replaces it"] = stack.up().seconds
     seconds["replaced"] = answers_after(stack)
     assert stack.machines()[WORKER].incarnation == 3
@@ -100,10 +100,10 @@ def test_a_namespace_that_was_deleted_runs_again_with_its_address_and_its_data(s
 
 
 def test_an_application_serves_on_when_a_worker_is_drained_or_dies(stack: Stack, tmp_path: Path) -> None:
-    clone.declare(stack.clone, replace(stack.declared, workers=2), labels="{disk: fast}")
+    clone.declare(stack.clone, replace(stack.declaration, workers=2), labels="{disk: fast}")
     stack.up()
     for name in ("worker-drain", "worker-kill"):
-        new, kept = drill(stack, declared(name), tmp_path).after(0, "application", "new", "kept")
+        new, kept = drill(stack, declared(name), tmp_path).windows_after(0, "application", "new", "kept")
         print(f"{name}: {new.failed} of {new.requests} new and {kept.failed} of {kept.requests} other requests failed")
         assert new.failed < new.requests
 

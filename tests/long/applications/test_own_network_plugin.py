@@ -94,7 +94,7 @@ def test_nodes_wait_for_a_plugin_and_with_it_their_pods_reach_each_other(stack: 
         stack.kubectl("run", name, "--image=overridden", f"--overrides={json.dumps(pods.python(name, ANSWERS))}")
     eventually(lambda: reaches(stack, MASTER, WORKER) and reaches(stack, WORKER, MASTER), state, SECONDS)
 
-    stack.wait_whole()
+    stack.wait_for_redundancy()
     for name in NODES:
         assert stack.injector.run(name, "ls", FOLDERS["configuration"]).split() == ["05-small.conflist"]
         assert stack.machines()[name].incarnation == 1
@@ -114,7 +114,7 @@ def plugin() -> list[dict[str, Any]]:
         container["volumeMounts"].append({"name": name, "mountPath": f"/{name}"})
         pod["volumes"].append({"name": name, "hostPath": {"path": path, "type": "DirectoryOrCreate"}})
     rules = [{"apiGroups": [""], "resources": ["nodes"], "verbs": ["list"]}]
-    return [*workloads.allowed(NAME, rules), workloads.workload("DaemonSet", NAME, pod)]
+    return [*workloads.account_with_cluster_role(NAME, rules), workloads.workload("DaemonSet", NAME, pod)]
 
 
 def get(stack: Stack, kind: str, name: str) -> Any:

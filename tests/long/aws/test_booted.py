@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.local.provider import cgroups, netns
-from kube_ha.offline.rehearsal.region import sandbox
+from tests.emulation.runs.region import sandbox
 
 REPOSITORY = Path(__file__).parents[3]
 
@@ -35,7 +35,7 @@ def test_a_stack_on_aws_lives_its_whole_life_with_machines_that_boot(tmp_path: P
     command = [
         sys.executable,
         "-m",
-        "kube_ha.offline.rehearsal",
+        "tests.emulation.runs",
         "run",
         "--stack=dev-aws",
         "--boot",

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.plugins.aws.kinds import KINDS
-from kube_ha.offline.rehearsal.emulation import emulator
 from kube_ha.settings.stack import Settings
+from tests.emulation.providers.aws.kinds import KINDS
+from tests.emulation.runs.emulation import emulator
 from tests.support.aws.published.asked import ARNS, EC2, Asked, Listening, ask
 from tests.support.official.provider import INSTALLER, Official
 from tests.support.official.terraform import block, type_of
@@ -48,7 +48,7 @@ class References:
         for one in asked:
             kind = type_of(one.token, types)
             address = f"{kind}.{label(one)}"
-            identity, arn = cloud.identify(one.type, one.inputs.get(KINDS[one.token].named or "", one.name))
+            identity, arn = cloud.identify(one.type, one.inputs.get(KINDS[one.token].name_property or "", one.name))
             self.names[kind, identity] = f"${{{address}.id}}"
             if one.type in ARNS:
                 self.unique[arn] = f"${{{address}.arn}}"

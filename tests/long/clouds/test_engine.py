@@ -11,7 +11,7 @@ from tests.support.rehearsal.artifacts import made
 __all__ = ["made"]
 
 REPOSITORY = Path(__file__).parents[3]
-REHEARSAL = (sys.executable, "-m", "kube_ha.offline.rehearsal")
+REHEARSAL = (sys.executable, "-m", "tests.emulation.runs")
 STACKS = ("dev-aws", "small-aws", "prod-aws")
 
 

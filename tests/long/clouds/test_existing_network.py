@@ -6,9 +6,9 @@ from typing import Any, Final
 
 import pytest
 
-from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE, Ledger
-from kube_ha.offline.rehearsal import environment
-from kube_ha.offline.rehearsal.gke import PROJECT
+from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger
+from tests.emulation.runs import environment
+from tests.emulation.runs.gke import PROJECT
 from tests.support.rehearsal import previewing
 
 NETWORKS: Final = "/subscriptions/00000000-0000-4000-8000-00000000000a/resourceGroups/hub/providers/Microsoft.Network"
@@ -71,7 +71,7 @@ def test_the_engine_looks_at_the_network_and_plans_the_cluster_in_it(stack: str,
     for identity, (kind, state) in THERE[stack].items():
         ledger.add(identity, kind, state)
     cloud = {"GOOGLE_PROJECT": PROJECT, FOLDER_VARIABLE: str(ledger.folder)}
-    shown = previewing.preview(project, environment.whole(project.home, project.state, cloud), "--json")
+    shown = previewing.preview(project, environment.full_environment(project.home, project.state, cloud), "--json")
     assert shown.returncode == 0, shown.stdout[-3000:] + shown.stderr[-3000:]
     planned = {step["newState"]["type"]: step["newState"] for step in json.loads(shown.stdout)["steps"]}
     assert not planned.keys() & {kind for kind, _ in THERE[stack].values()}

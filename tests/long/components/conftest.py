@@ -1,7 +1,7 @@
 import pytest
 
-from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE
-from kube_ha.offline.rehearsal.emulation import emulator
+from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE
+from tests.emulation.runs.emulation import emulator
 
 
 @pytest.fixture

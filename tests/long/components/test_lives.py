@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE, Aws
+from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE, Aws
 from tests.support.program.examples import OwnProgram
 
 

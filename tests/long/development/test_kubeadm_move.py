@@ -42,6 +42,6 @@ def test_a_cluster_of_kubeadms_moves_in_with_objects_secrets_tokens_and_kubeconf
         assert "shop" in stack.run("kubectl", f"--kubeconfig={administrator}", server, "get", "namespaces").output
         # The dry run names it: its machine stayed where it was.
         stack.kubectl("delete", "node", kubeadm_cluster.NAME)
-        stack.wait_whole()
+        stack.wait_for_redundancy()
     finally:
         stack.down()

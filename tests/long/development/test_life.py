@@ -28,7 +28,7 @@ def stack(clone: Path) -> Iterator[Stack]:
 def has(stack: Stack, kind: str) -> bool:
     """Whether something of a kind exists, or is being made."""
     client = Client()
-    return client.has_anything and any(
+    return client.has_state and any(
         found["kind"] == kind and found["owner"]["stack"] == stack.name for found in client.resources()
     )
 
@@ -36,7 +36,7 @@ def has(stack: Stack, kind: str) -> bool:
 def test_down_leaves_nothing_behind_and_says_what_data_it_deletes_and_up_works_again(stack: Stack) -> None:
     for _ in range(2):
         stack.up()
-        stack.wait_whole()
+        stack.wait_for_redundancy()
         said = stack.down().output
         assert "permanently its data" in said
         assert "Volume master-1 (protected)" in said
@@ -54,7 +54,7 @@ def test_an_interrupted_up_is_taken_up_again(stack: Stack, moment: str) -> None:
     assert "Traceback" not in said
     again = stack.up()
     assert "previous deployment" not in again.output
-    stack.wait_whole()
+    stack.wait_for_redundancy()
 
 
 def test_what_is_killed_while_it_goes_up_is_taken_up_again(stack: Stack) -> None:
@@ -63,4 +63,4 @@ def test_what_is_killed_while_it_goes_up_is_taken_up_again(stack: Stack) -> None
     os.killpg(begun.pid, signal.SIGKILL)
     begun.communicate(timeout=60)
     assert "previous deployment" not in stack.up().output
-    stack.wait_whole()
+    stack.wait_for_redundancy()

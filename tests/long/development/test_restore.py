@@ -21,7 +21,7 @@ def stack(clone: Path) -> Iterator[Stack]:
     """A stack that is up and holds what only the encryption key opens; none afterwards."""
     made = Stack(clones.DEVELOPMENT, clone)
     made.up()
-    made.wait_whole()
+    made.wait_for_redundancy()
     made.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
     made.make("snapshot")
     yield made
@@ -50,7 +50,7 @@ def test_a_machine_lost_with_its_disk_comes_back_with_everything(stack: Stack) -
     up = stack.make("up", fails=True)
     print(f"make up, to no avail: {up.seconds:.0f} s\n{stack.make('restore', 'YES=1').output}")
     assert secret(stack) == kept
-    stack.wait_whole()
+    stack.wait_for_redundancy()
 
 
 def test_a_stack_that_is_gone_goes_on_in_another_one(stack: Stack, successor: Stack, tmp_path: Path) -> None:
@@ -68,7 +68,7 @@ def test_a_stack_that_is_gone_goes_on_in_another_one(stack: Stack, successor: St
     assert json.loads(reviewed)["status"].get("authenticated"), "a token of the old stack is good in the new one"
     address = successor.machines()["master-1"].address
     eventually(lambda: address in proxied(successor), lambda: proxied(successor), ADDONS_SECONDS)
-    successor.wait_whole()
+    successor.wait_for_redundancy()
 
 
 def review(token: str) -> str:

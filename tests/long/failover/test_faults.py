@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from kube_ha.drills.fault import Aim, Cut, Fault, Heal
-from kube_ha.node.agent.etcd.cluster import answers
+from kube_ha.drills.fault import Cut, Fault, Heal, TargetSelector
+from kube_ha.node.agent.etcd.cluster import responds_ok
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.health import API_PORT, shutdown_delay_seconds
 from tests.support.machines.drilling import declared, drill, failover
@@ -29,7 +29,7 @@ def test_a_master_that_is_shut_down_serves_on_while_unready_and_etcd_outlives_it
     stack.injector.power_off(name)
     while listens(address, API_PORT):
         # Both may end between two looks; an etcd that has ended refuses at once.
-        lives = answers(metrics_url(address, "/livez"), 5) or not listens(address, API_PORT)
+        lives = responds_ok(metrics_url(address, "/livez"), 5) or not listens(address, API_PORT)
         assert lives, "etcd ended under an API server that serves"
         time.sleep(0.1)
     assert shutdown_delay_seconds("local") <= time.monotonic() - begun
@@ -46,5 +46,5 @@ def listens(address: str, port: int) -> bool:
 
 def test_service_resumes_without_the_zone_of_the_balancer_and_the_leader(stack, tmp_path):
     stack.lead_beside_balancer()
-    steps = (Cut(do="cut", target=Aim.ZONE_OF_BALANCER, how="link"), Heal(do="heal"))
+    steps = (Cut(do="cut", target=TargetSelector.ZONE_OF_BALANCER, how="link"), Heal(do="heal"))
     drill(stack, Fault(name="zone-link", title="The zone of the balancer and the leader is cut", steps=steps), tmp_path)

@@ -34,7 +34,7 @@ def stack(clone: Path) -> Iterator[Stack]:
     settings = clone / "stacks" / f"Pulumi.{made.name}.yaml"
     before = settings.read_text()
     made.up()
-    made.wait_whole()
+    made.wait_for_redundancy()
     yield made
     made.down()
     settings.write_text(before)
@@ -76,7 +76,7 @@ def test_three_steps_replace_both_keys_and_a_snapshot_of_before_still_opens(stac
             ran = stack.make("rotate-keys", "YES=1", "NOW=1")
             print(f"{ran.output}\nstep {number}: {ran.seconds:.0f} s, {len(writer.acknowledged)} written")
             writer.take(as_account(stack, tmp_path, number))
-            stack.wait_whole()
+            stack.wait_for_redundancy()
             found.append(keys_in_etcd(stack))
             assert word(stack) == "b3Blbg=="
     print(f"{len(writer.failed)} failed, longest gap {writer.longest_gap:.1f} s: {sorted(set(writer.failed))}")
@@ -90,4 +90,4 @@ def test_three_steps_replace_both_keys_and_a_snapshot_of_before_still_opens(stac
     print(stack.make("restore", f"SNAPSHOT={snapshot}", "YES=1").output)
     assert word(stack) == "b3Blbg=="
     assert keys_in_etcd(stack) >= {"key1"}
-    stack.wait_whole()
+    stack.wait_for_redundancy()

@@ -20,7 +20,7 @@ def stack(clone: Path) -> Iterator[Stack]:
     settings = clone / "stacks" / f"Pulumi.{made.name}.yaml"
     before = settings.read_text()
     made.up()
-    made.wait_whole()
+    made.wait_for_redundancy()
     yield made
     made.down()
     settings.write_text(before)
@@ -39,7 +39,7 @@ def test_three_steps_replace_every_authority_and_lose_nothing(stack: Stack, tmp_
         given.append(tmp_path / f"kubeconfig-{step}")
         given[-1].write_text(stack.kubeconfig.read_text())
         print(stack.make("rotate-authorities", "YES=1").output)
-        stack.wait_whole()
+        stack.wait_for_redundancy()
         assert stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}") == "b3Blbg=="
     assert "unknown authority" in answers(stack, given[0], fails=True), "it trusts the first generation alone"
     assert "Unauthorized" in answers(stack, given[1], fails=True), "it is signed by the first generation"

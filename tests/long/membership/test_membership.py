@@ -33,7 +33,7 @@ def kept(stack: Stack) -> Iterator[None]:
     stack.kubectl("create", "configmap", "kept")
     try:
         yield
-        stack.wait_whole()
+        stack.wait_for_redundancy()
         for machine in (found.name for found in stack.cluster.view().members):
             eventually(partial(holds, stack, machine), partial("{} does not have it".format, machine), SERVING_SECONDS)
     finally:
@@ -96,7 +96,7 @@ def test_row_9_an_empty_disk_without_a_quorum_never_forms_a_second_cluster(stack
     machine = followers(stack)[0]
     view = stack.cluster.view()
     with kept(stack):
-        for zone in {found.zone for found in view.members} - {view.named(machine).zone}:
+        for zone in {found.zone for found in view.members} - {view.machine_named(machine).zone}:
             stack.injector.cut(zone, "link")
         replaced(stack, machine, stack.injector.wipe)
         await_row(stack, machine, 9)

@@ -42,7 +42,7 @@ def balancing(stack: Stack, kind: str) -> Iterator[None]:
 
 def ways(stack: Stack) -> str:
     """This machine's routes into the stack's network."""
-    shown = ("ip", "route", "show", stack.declared.cidr, "dev", host_interface(stack.name))
+    shown = ("ip", "route", "show", stack.declaration.cidr, "dev", host_interface(stack.name))
     return subprocess.run(shown, capture_output=True, text=True, check=False).stdout
 
 
@@ -50,7 +50,7 @@ def ways(stack: Stack) -> str:
 def stack(clone: Path) -> Iterator[Stack]:
     """Up, with nobody in front of it."""
     made = Stack(clones.PRODUCTION, clone)
-    endpoint = IPv4Network(made.declared.cidr)[HOST_ON_LOCAL]
+    endpoint = IPv4Network(made.declaration.cidr)[HOST_ON_LOCAL]
     with (clone / f"stacks/Pulumi.{made.name}.yaml").open("a") as file:
         file.write(f"  kube-ha:loadBalancer: {{endpoint: {endpoint}}}\n")
     up = made.start("make", "up", f"STACK={made.name}")
@@ -69,11 +69,11 @@ def stack(clone: Path) -> Iterator[Stack]:
 @pytest.mark.parametrize("kind", STARTS)
 def test_a_killed_node_is_left_out(stack: Stack, kind: str) -> None:
     with balancing(stack, kind):
-        stack.wait_whole()
+        stack.wait_for_redundancy()
         with writing(stack) as writer:
             stack.injector.cut("master-2", "silent")
             stack.make("kill", "MACHINE=master-2")
             writer.await_service()
             stack.injector.heal()
-            stack.wait_whole()
+            stack.wait_for_redundancy()
             print(stack.make("check").output)

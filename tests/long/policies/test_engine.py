@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from kube_ha.policy.catalogue import RULES
-from kube_ha.policy.declared import UNDECLARED
+from kube_ha.policy.declared import DEFAULT_SCENARIO
 from kube_ha.policy.rule import Level
 from tests.support.policy.broken import TABLE, Broken
 from tests.support.policy.engine import Engine
@@ -22,7 +22,7 @@ pytestmark = [
 def test_every_rule_fails_its_broken_program_and_no_other_does(engine: Engine, broken: Broken) -> None:
     ran = engine.preview(broken.program)
     # What critical alone insists on is advised to a program that declares no scenario.
-    if RULES[broken.rule].levels[UNDECLARED] is Level.ADVISORY:
+    if RULES[broken.rule].levels[DEFAULT_SCENARIO] is Level.ADVISORY:
         assert (ran.rules(), ran.status) == (set(), 0), ran.output
         assert f"{broken.rule}: " in ran.output
     else:

@@ -4,15 +4,15 @@ import json
 
 import pytest
 
-from kube_ha.offline.rehearsal import environment
-from kube_ha.offline.rehearsal.project import Project, rehearsable
+from tests.emulation.runs import environment
+from tests.emulation.runs.project import Project, cloud_stack_names
 from tests.support.machines.clone import Declared
 from tests.support.machines.stack import Stack
 from tests.support.program.stacks import NAMES
 from tests.support.rehearsal.previewing import preview
 
 
-@pytest.mark.parametrize("stack", rehearsable())
+@pytest.mark.parametrize("stack", cloud_stack_names())
 def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
     project = Project(tmp_path / "project", stack)
     variables = {**environment.variables(project.home, project.state), "GOOGLE_PROJECT": "example-project"}
@@ -21,7 +21,7 @@ def test_a_cloud_stack_passes_on_mock_providers(stack, tmp_path):
     assert any(step["urn"].endswith(f":ControlPlane::{stack}") for step in json.loads(result.stdout)["steps"])
 
 
-@pytest.mark.parametrize("stack", sorted(set(NAMES) - set(rehearsable())))
+@pytest.mark.parametrize("stack", sorted(set(NAMES) - set(cloud_stack_names())))
 def test_a_local_stack_passes(stack, clone):
     output = Stack(Declared(stack, scenario="", cidr=""), clone).make("preview").output
     assert "Policy Packs run:" in output

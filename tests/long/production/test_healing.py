@@ -5,14 +5,14 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.remedies import PATIENCE_SECONDS, Part
+from kube_ha.node.remedies import GRACE_SECONDS, Part
 from tests.support.machines.stack import Stack, eventually
 
 pytestmark = pytest.mark.timeout(900)
 
 TOLD_SECONDS = 120
 """The agent looks every half minute, and writes when an API server answers."""
-MENDED_SECONDS = PATIENCE_SECONDS[Part.KUBELET] + 2 * TOLD_SECONDS
+MENDED_SECONDS = GRACE_SECONDS[Part.KUBELET] + 2 * TOLD_SECONDS
 
 
 def problem(stack: Stack, node: str) -> Any:

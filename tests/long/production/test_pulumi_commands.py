@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kube_ha.cli import deletion
+from kube_ha.cli import stack_state
 from tests.support.machines.stack import Stack
 
 pytestmark = pytest.mark.timeout(900)
@@ -25,7 +25,7 @@ def test_refresh_and_preview_see_nothing_to_do(stack: Stack) -> None:
 def test_destroy_refuses_first_and_names_what_is_protected(stack: Stack) -> None:
     before = {name: view.incarnation for name, view in stack.machines().items()}
     exported = json.loads(stack.pulumi("stack", "export").output)["deployment"]["resources"]
-    protected = [deletion.described(resource) for resource in exported if resource.get("protect")]
+    protected = [stack_state.describe_resource(resource) for resource in exported if resource.get("protect")]
     said = stack.pulumi("destroy", "--yes", "--skip-preview", fails=True).output
     assert "protected" in said
     assert any(name.split()[1] in said for name in protected), (protected, said)

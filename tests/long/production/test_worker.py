@@ -47,7 +47,7 @@ def test_a_worker_that_dies_joins_again_under_its_name(stack: Stack) -> None:
     """Its first tries are refused: the cluster takes the Node of the machine before for Ready."""
     with worker.joined(stack, worker.printed(stack)) as name:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
-        Client().order(stack.name, name, "kill")
+        Client().send_order(stack.name, name, "kill")
         eventually(lambda: stack.machines()[name].incarnation == 2, lambda: stack.machines()[name], READY_SECONDS)
         joined = ("test", "-e", CERTIFICATE)
         eventually(lambda: stack.injector.run(name, *joined) == "", lambda: stack.console(name)[-4000:], READY_SECONDS)

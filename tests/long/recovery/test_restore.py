@@ -21,7 +21,7 @@ def test_a_machine_that_was_cut_off_comes_late_and_rewinds_nothing(stack: Stack)
     assert f"{late}: " not in said
     stack.kubectl("create", "configmap", "since")
     stack.injector.heal()
-    stack.wait_whole()
+    stack.wait_for_redundancy()
     key = "/registry/configmaps/default/since"
     assert key in stack.etcdctl(late, "get", key, "--keys-only", "--consistency=s")
     stack.kubectl("delete", "configmap", "since")

@@ -39,7 +39,7 @@ def proven(stack: Stack) -> set[str]:
     """What masters' metrics say about the last drill that each knows of."""
     gauge = "kube_ha_restore_drill_proven "
     found: set[str] = set()
-    for machine in stack.cluster.of("master"):
+    for machine in stack.cluster.with_role("master"):
         with urllib.request.urlopen(f"http://{machine.address}:{AGENT_PORT}/metrics", timeout=5) as answer:
             lines = answer.read().decode().splitlines()
         found.update(line.removeprefix(gauge) for line in lines if line.startswith(gauge))

@@ -67,7 +67,7 @@ def test_all_disks_lost_under_load_cost_only_the_last_writes(stack: Stack, run: 
         time.sleep(2)
     assert writer.failed, "the cluster went on"
     restored = stack.make("restore", "YES=1")
-    stack.wait_whole()
+    stack.wait_for_redundancy()
     there = collected(stack)
     lost = [when for name, when in zip(writer.acknowledged, writer.answered, strict=True) if name not in there]
     seconds = writer.answered[-1] - min(lost, default=writer.answered[-1])

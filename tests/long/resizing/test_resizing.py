@@ -13,7 +13,7 @@ def test_a_stack_gets_five_control_plane_nodes_and_then_three_again(stack):
         for masters in (5, 3):
             stack.pulumi("config", "set", "kube-ha:masters", str(masters))
             print(f"{masters} nodes after {stack.make('up', timeout=1200).seconds:.0f} s")
-            stack.wait_whole()
+            stack.wait_for_redundancy()
             writer.await_service()
             members = stack.member_ids(stack.leader())
             assert members.keys() == {f"master-{number}" for number in range(1, masters + 1)}

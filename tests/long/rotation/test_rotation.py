@@ -11,7 +11,7 @@ def test_every_ca_is_replaced_under_a_client_that_writes(stack):
     with writing(stack) as writer:
         for _ in range(3):
             print(stack.make("rotate-authorities", "YES=1", timeout=1200).output)
-            stack.wait_whole()
+            stack.wait_for_redundancy()
             # The kubeconfig from before this step still works.
             writer.await_service()
             writer.take(stack.kubeconfig)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.toolchain import environment
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.toolchain.language_host import (
     PACK,
     PROGRAM,
@@ -152,4 +152,4 @@ class TestEngine:
             wait_for(project.folder / "started")
             process.kill()
         pids = [int(pid) for pid in (project.folder / "pids").read_text().split()]
-        assert comes_true(lambda: not any(Path(f"/proc/{pid}").exists() for pid in pids), 60, 0.1), pids
+        assert wait_until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in pids), 60, 0.1), pids

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from kube_ha.local.provider.rolling import is_old
+from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.releases import NEWEST
 from tests.support.machines.drilling import RUNS
 from tests.support.machines.stack import Stack
@@ -47,7 +47,7 @@ def test_a_plain_pulumi_up_is_checked_and_tests_a_snapshot_first(stack: Stack) -
     stack.pulumi("config", "set", "kube-ha:kubernetesVersion", other.kubernetes)
     refused = stack.pulumi("up", "--yes", "--skip-preview", fails=True).output
     assert f"PodDisruptionBudget default/{CLIENT} lets no pod go" in refused
-    assert not any(is_old(one) for one in stack.machines().values())
+    assert not any(is_outdated(one) for one in stack.machines().values())
     stack.run("env", "KUBE_HA_UPGRADE_CHECKS=no", "pulumi", "preview", "--stack", stack.name, timeout=300)
     stack.kubectl("delete", "poddisruptionbudget", CLIENT)
     with under_load(stack, f"plain pulumi up to {other.kubernetes}"):

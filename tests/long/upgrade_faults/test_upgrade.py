@@ -11,7 +11,7 @@ from typing import Final
 import pytest
 
 from kube_ha.drills.injector import InjectionError
-from kube_ha.local.provider.rolling import is_old
+from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.local.provider.view import MachineView
 from kube_ha.releases import ETCD, NEWEST
 from tests.support.machines.stack import Stack, eventually
@@ -45,7 +45,7 @@ def test_a_target_that_does_not_start_holds_the_roll_and_the_way_back_ends_it(st
         try:
             spoil(found(stack, "master", lambda one: one.phase == "leaving"))
             time.sleep(45)
-            waiting = [name for name, one in stack.machines().items() if one.role == "master" and is_old(one)]
+            waiting = [name for name, one in stack.machines().items() if one.role == "master" and is_outdated(one)]
             assert [stack.machines()[name].ready for name in waiting] == [True, True]
             stack.injector.kill(waiting[0])
             spoil(waiting[0])

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.backup.take_snapshot import PURPOSE, lock_of, lock_seconds, take
+from kube_ha.node.agent.backup.take_snapshot import PURPOSE, lock_seconds, snapshot_lock, take
 from kube_ha.node.agent.base.log import Log
 from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.agent.etcd.member import Etcd, cluster
@@ -22,7 +22,7 @@ from kube_ha.node.boot.machine import Kubernetes, Machine, Peer, Role, Snapshots
 from kube_ha.node.etcd.etcd import UNIT, client_url
 from kube_ha.node.etcd.record import Keys, Record
 from kube_ha.node.etcd.snapshots import Reason, Snapshot
-from kube_ha.node.kubernetes.certificates import KeyPair, authority
+from kube_ha.node.kubernetes.certificates import KeyPair, parse_ca
 from kube_ha.toolchain import cache
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.memory_cloud import SOMEWHERE, MemoryCloud
@@ -145,7 +145,7 @@ class World:
     def snapshot(self) -> Snapshot:
         """Take one as a member does."""
         context = self.machines["member-1"]
-        with (held := lock_of(context)).hold(PURPOSE, lock_seconds(context.machine.address)):
+        with (held := snapshot_lock(context)).hold(PURPOSE, lock_seconds(context.machine.address)):
             return take(context, held, context.machine.address, Reason.REQUEST)
 
     def record(self) -> Record:
@@ -183,4 +183,4 @@ def open_things() -> Iterator[ExitStack]:
 
 @pytest.fixture(scope="session")
 def issuer() -> KeyPair:
-    return authority(authority_secret("ca"), "ca")
+    return parse_ca(authority_secret("ca"), "ca")

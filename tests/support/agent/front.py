@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.backup.throwaway import free_ports
-from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.agent.machine.proxy import query_haproxy
 from kube_ha.node.balancers import haproxy
 from kube_ha.node.boot.machine import Machine, Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from tests.support.agent.script_clock import ScriptClock
 from tests.support.rendering.fixtures import BALANCERS, document, scripted
 
@@ -34,9 +34,9 @@ def start(configuration: str, folder: Path, stack: ExitStack, clock: ScriptClock
 def start_passthrough(machine: Machine, folder: Path, stack: ExitStack, clock: ScriptClock | None = None) -> int:
     """The port of this machine's; its administrator's socket is `admin.sock` in the folder."""
     (port,) = free_ports(1)
-    text = passthrough.render(machine).replace(passthrough.SOCKET, str(folder / "admin.sock"))
+    text = local_proxy.render(machine).replace(local_proxy.SOCKET, str(folder / "admin.sock"))
     text = text.replace("127.0.0.1:2379", f"127.0.0.1:{port}")
-    start(scripted(text, folder, passthrough.BACKEND), folder, stack, clock)
+    start(scripted(text, folder, local_proxy.BACKEND), folder, stack, clock)
     return port
 
 
@@ -70,8 +70,8 @@ class Front:
 
     def tell(self, command: str) -> None:
         """Give HAProxy a command as its administrator."""
-        ask(command, str(self._socket))
+        query_haproxy(command, str(self._socket))
 
     def up(self) -> list[str]:
         """Names of the masters that are in service."""
-        return haproxy.up_servers(ask("show stat", str(self._socket))) if self._socket.exists() else []
+        return haproxy.up_servers(query_haproxy("show stat", str(self._socket))) if self._socket.exists() else []

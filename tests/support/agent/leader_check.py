@@ -6,23 +6,19 @@ from types import SimpleNamespace
 import pytest
 
 from kube_ha.node.agent.etcd import leader_check
-from kube_ha.node.agent.etcd.leader_check import (
-    Answer,
-    Question,
-    Watch,
-)
+from kube_ha.node.agent.etcd.leader_check import LeaderStatus, MemberCheck, Watch
 
-LED, NO_LEADER, NONE = Answer.LED, Answer.NO_LEADER, Answer.NONE
+LED, NO_LEADER, NONE = LeaderStatus.LED, LeaderStatus.NO_LEADER, LeaderStatus.NONE
 
 
-class Asked(Question):
+class Asked(MemberCheck):
     """A member that says what it is told to."""
 
-    def __init__(self, *answers: Answer) -> None:
+    def __init__(self, *answers: LeaderStatus) -> None:
         self.answers = list(answers)
         self.asked = 0
 
-    def ask(self) -> Answer:
+    def ask(self) -> LeaderStatus:
         self.asked += 1
         return self.answers.pop(0) if len(self.answers) > 1 else self.answers[0]
 

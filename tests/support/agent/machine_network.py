@@ -97,7 +97,7 @@ def main() -> None:
     Identity().tick(context)
     said["after a tick"] = network()
 
-    networkd.leave_static_addresses(Path("/"), Log(console=None))
+    networkd.keep_static_addresses(Path("/"), Log(console=None))
     for command in ("reload", "reconfigure ens5"):
         run(f"networkctl {command}")
         settled()

@@ -16,12 +16,12 @@ class MemoryCloud:
         self, instance: Instance = SOMEWHERE, objects: dict[str, tuple[bytes, str]] | None = None,
         secrets: dict[str, bytes] | None = None,
     ) -> None:  # fmt: skip
-        self.here = instance
+        self.from_environment = instance
         self.objects = {} if objects is None else objects
         self.secrets = {} if secrets is None else secrets
         self.down = False
         self.reports: list[tuple[bool, str, str]] = []
-        self.concerns: Collection[str] = ()
+        self.warnings: Collection[str] = ()
         """As reported last."""
         self.replacements: list[str] = []
         self.device = ""
@@ -37,7 +37,7 @@ class MemoryCloud:
 
     def instance(self) -> Instance:
         self._answer()
-        return self.here
+        return self.from_environment
 
     def take_address(self, address: str) -> None:
         self._answer()
@@ -104,11 +104,11 @@ class MemoryCloud:
     ) -> None:
         self._answer()
         self.reports.append((ready, phase, message))
-        self.concerns = concerns
+        self.warnings = concerns
 
     def route(self, cidr: str, via: str | None = None) -> None:
         self._answer()
-        self.network[cidr] = via or self.here.address
+        self.network[cidr] = via or self.from_environment.address
 
     def routes(self) -> dict[str, str]:
         self._answer()

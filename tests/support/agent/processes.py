@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.node.agent.base.systemd import OUTPUT_LINES, ServiceError
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 
 HANG_SECONDS = 120
 
@@ -101,7 +101,7 @@ def _on_loopback(configuration: Path) -> Path:
 
 def eventually(condition: Callable[[], object], what: str) -> None:
     """Wait until `condition()` is true. The time limit only ends a test that hangs."""
-    assert comes_true(condition, HANG_SECONDS, 0.1), f"not within {HANG_SECONDS} s: {what}"
+    assert wait_until(condition, HANG_SECONDS, 0.1), f"not within {HANG_SECONDS} s: {what}"
 
 
 def in_namespaces(*command: str | Path, timeout: float = 60) -> list[str]:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kube_ha.offline.plugins.aws.connection import Aws
+from tests.emulation.providers.aws.connection import Aws
 from tests.support.rendering.fixtures import accepted, tool
 
 __all__ = ["accepted", "tool"]
@@ -11,6 +11,6 @@ __all__ = ["accepted", "tool"]
 @pytest.fixture(scope="session")
 def aws() -> Aws:
     """An AWS for whoever makes things of names of their own."""
-    from kube_ha.offline.plugins.aws import emulator  # reads all of moto: for those alone who ask it
+    from tests.emulation.providers.aws import emulator  # reads all of moto: for those alone who ask it
 
     return Aws(emulator.start(), "eu-west-1")

@@ -51,7 +51,7 @@ IMAGES = [
     artifact(f"image-{name}", f"{catalogue.IMAGES}/{name}.tar", catalogue.MASTER)
     for name in (
         *(*container_images.CONTROL_PLANE, "kube-proxy", "coredns", "pause"),
-        *map(plain_images.name_of, (*container_images.ADD_ONS, *cloud_images.NEVER_BUILT)),
+        *map(plain_images.short_name, (*container_images.ADD_ONS, *cloud_images.NEVER_BUILT)),
     )
 ]
 MADE = (*BINARIES, *PLUGINS, *IMAGES, PACKAGES, CONTROLLER)

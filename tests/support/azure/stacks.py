@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 
-from kube_ha.offline.plugins.azure_native.lookups import client, kubeconfigs
-from kube_ha.offline.plugins.azure_native.package import package
-from kube_ha.offline.plugins.published import Kind
 from kube_ha.settings.stack import Settings
+from tests.emulation.providers.azure_native.lookups import client, kubeconfigs
+from tests.emulation.providers.azure_native.package import package
+from tests.emulation.providers.published import Kind
 from tests.support.program.recorder import Outputs, Registration, build
 from tests.support.program.stacks import program, settings_of
 

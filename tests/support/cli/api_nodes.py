@@ -13,7 +13,7 @@ from typing import Any, Self
 
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.boot.machine import Peer
-from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, issue
+from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue, parse_ca
 from tests.support.agent.authorities import authority_secret
 
 
@@ -103,7 +103,7 @@ class Nodes:
 def answering(folder: Path, count: int = 3) -> Iterator[Nodes]:
     """They end with the context."""
     (port,) = free_ports(1)
-    found = Nodes(folder, authority(authority_secret("kubernetes"), "kubernetes-ca"), port)
+    found = Nodes(folder, parse_ca(authority_secret("kubernetes"), "kubernetes-ca"), port)
     with ExitStack() as stack:
         for number in range(1, count + 1):
             name, address = f"master-{number}", f"127.0.77.{number}"

@@ -8,7 +8,7 @@ import google.auth
 import pytest
 from google.auth.exceptions import DefaultCredentialsError
 
-from kube_ha.offline.plugins.aws.connection import LOOPBACK
+from tests.emulation.providers.aws.connection import LOOPBACK
 
 NOWHERE = f"{LOOPBACK}9"
 

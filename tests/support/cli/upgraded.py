@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import pytest
 
-from kube_ha.cli import configuration, upgrade, upgrade_roll, upgrade_state
+from kube_ha.cli import configuration, upgrade, upgrade_rollout, upgrade_state
 from kube_ha.node.agent.kubernetes.nodes import CONTROL_PLANE
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 from kube_ha.releases import RELEASES
@@ -36,7 +36,7 @@ class Stack:
         region = {"region": "eu-west-1"} if cloud == "aws" else {}
         self.config = {"cloud": cloud, "scenario": "production", "workers": json.dumps([{"name": "general"}]), **region}
         self.before: dict[str, Any] = {"kubernetesVersion": version}
-        self.declared = version
+        self.declaration = version
         self.nodes = {name: node(name, version) for name in (*MASTERS, WORKER)}
         self.stuck = ""
         self.env: dict[str, str] = {}
@@ -45,7 +45,7 @@ class Stack:
 
     def resources(self) -> list[dict[str, Any]]:
         plane = {
-            "kubernetesVersion": self.declared,
+            "kubernetesVersion": self.declaration,
             "controlPlane": self.config.get("controlPlane", "self-managed"),
             "masters": [{"name": name} for name in MASTERS],
         }
@@ -61,10 +61,10 @@ class Stack:
 
     def up(self) -> int:
         settings = load({f"kube-ha:{key}": value for key, value in self.config.items()})
-        assert versions.out_of_reach(settings.kubernetes_version, self.before, managed=False) is None
-        given = versions.given(settings, self.before)
-        self.declared = given.control_plane
-        self.before = {**self.before, **versions.remembered(given, self.before)}
+        assert versions.version_change_error(settings.kubernetes_version, self.before, managed=False) is None
+        given = versions.versions_to_deploy(settings, self.before)
+        self.declaration = given.control_plane
+        self.before = {**self.before, **versions.versions_to_save(given, self.before)}
         return 0
 
     def get(self, what: str, *_: str) -> dict[str, Any]:
@@ -72,7 +72,7 @@ class Stack:
         found = list(self.nodes.values())
         running = {one["metadata"]["name"]: one["status"]["nodeInfo"]["kubeletVersion"] for one in found}
         self.seen.append(({running[name] for name in MASTERS}, {running[WORKER]}))
-        told = {**dict.fromkeys(MASTERS, self.declared), WORKER: self.before.get("workersVersion", self.declared)}
+        told = {**dict.fromkeys(MASTERS, self.declaration), WORKER: self.before.get("workersVersion", self.declaration)}
         late = [name for name, version in running.items() if version != f"v{told[name]}"]
         if late and late[0] != self.stuck:
             self.nodes[late[0]] = node(late[0], told[late[0]])
@@ -82,12 +82,12 @@ class Stack:
 @pytest.fixture
 def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     """The stack is its own API and its own `up`; only sleeping moves the clock."""
-    for module in (upgrade, upgrade_roll, upgrade_state):
+    for module in (upgrade, upgrade_rollout, upgrade_state):
         monkeypatch.setattr(module, "administrator", nullcontext)
-    monkeypatch.setattr(upgrade, "judge", lambda *_: None)
-    monkeypatch.setattr(upgrade, "save", lambda engine: engine.seen.clear())
-    monkeypatch.setattr(upgrade_roll, "up", lambda engine: engine.up())
-    monkeypatch.setattr(configuration, "of", lambda engine, _: engine.config)
+    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: None)
+    monkeypatch.setattr(upgrade, "take_verified_snapshot", lambda engine: engine.seen.clear())
+    monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up())
+    monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.config)
     clock = SimpleNamespace(now=0.0)
 
     def sleep(seconds: float) -> None:
@@ -109,5 +109,5 @@ class Managed(Stack):
         return json.dumps({"gitVersion": "v1.35.3-eks-3025e55"})
 
     def up(self) -> int:
-        self.declared = self.config["kubernetesVersion"]
+        self.declaration = self.config["kubernetesVersion"]
         return 0

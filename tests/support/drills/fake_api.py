@@ -13,8 +13,8 @@ from typing import Any
 
 import yaml
 
-from kube_ha.drills import definitions
-from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.drills import crds
+from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from tests.support.agent.authorities import authority_secret
 
 
@@ -117,14 +117,14 @@ class FakeApi:
             for key in [key for key in self.objects if key.startswith(path) and _labelled(self.objects[key], wanted)]:
                 del self.objects[key]
             return 200, {}
-        if path == definitions.COLLECTION:
+        if path == crds.COLLECTION:
             return 200, {
                 "items": [one for key, one in self.objects.items() if key.startswith(path) and _labelled(one, wanted)]
             }
         return (200, self.objects[path]) if path in self.objects else (404, {})
 
     def _credentials(self) -> ssl.SSLContext:
-        ca = authority(authority_secret("ca"), "ca")
+        ca = parse_ca(authority_secret("ca"), "ca")
         (self.folder / "ca.crt").write_bytes(ca.certificate)
         for name in ("server", "client"):
             pair = issue(ca, Request(name, addresses=("127.0.0.1",), server=True, client=True))

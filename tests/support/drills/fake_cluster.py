@@ -41,7 +41,7 @@ class FakeCluster:
     def view(self) -> View:
         return View(self.machines, "master-1", None)
 
-    def counted(self) -> dict[str, Counts]:
+    def request_counters(self) -> dict[str, Counts]:
         return {}
 
     def missing(self) -> list[str]:
@@ -62,7 +62,7 @@ class FakeInjector:
     def program(self) -> str:
         return "p"
 
-    def unable(self, step: Inject) -> str | None:
+    def unsupported_reason(self, step: Inject) -> str | None:
         return None
 
     def cut(self, target: str, how: str) -> None:

@@ -32,7 +32,7 @@ def drill(api: FakeApi, monkeypatch: pytest.MonkeyPatch) -> Iterator[Drill]:
     monkeypatch.setattr(drill_module, "API_PORT", api.port)
     monkeypatch.setattr("kube_ha.drills.registers.API_PORT", api.port)
     # Instead of a `make monitor`, which may run here for somebody else.
-    firing = "kube_ha.drills.raised.firing"
+    firing = "kube_ha.drills.fired_alerts.firing"
     monkeypatch.setattr(
         firing, lambda stack: {"SnapshotIsOld"} | ({"EtcdHasNoLeader"} if api.mode != "serve" else set())
     )

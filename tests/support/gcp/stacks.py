@@ -8,9 +8,9 @@ from unittest import mock
 
 from pulumi.runtime.mocks import MockCallArgs, MockResourceArgs
 
-from kube_ha.offline.plugins.gcp.package import KINDS, get_project
-from kube_ha.offline.plugins.messages import whole
+from kube_ha.offline.plugins.messages import restore_integers
 from kube_ha.settings.stack import Settings
+from tests.emulation.providers.gcp.package import KINDS, get_project
 from tests.support.program.recorder import Outputs, Registration, build, of_type
 from tests.support.program.stacks import program, settings_of
 
@@ -28,7 +28,7 @@ class Gcp(Outputs):
         """Type, name and inputs of each resource."""
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
-        self.asked.append((args.typ, args.name, whole(dict(args.inputs))))
+        self.asked.append((args.typ, args.name, restore_integers(dict(args.inputs))))
         if args.typ.endswith(":RandomUuid7"):
             return LONG_AGO, {"result": LONG_AGO}
         kind = KINDS.get(args.typ)

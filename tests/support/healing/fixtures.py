@@ -29,7 +29,7 @@ def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
 def three(shared: Machines) -> Machines:
     """Three machines, whole."""
     for name in shared.names:
-        if shared.agents[name].dead:
+        if shared.agents[name].closed:
             shared.boot(name)
     shared.heal()
     return shared

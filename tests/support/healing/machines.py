@@ -11,14 +11,14 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
-from kube_ha.node.agent.etcd.cluster import SERVING, answers
+from kube_ha.node.agent.etcd.cluster import SERVING_PATH, responds_ok
 from kube_ha.node.agent.etcd.etcdctl import EndpointStatus, EtcdctlError
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.member import cluster
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.etcd.etcd import UNIT, client_url, metrics_url
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.agent.fixtures import World
 from tests.support.agent.processes import eventually
 from tests.support.healing.kv import Kv
@@ -36,7 +36,7 @@ class Agent:
     tick: Callable[[], object]
     run: Callable[[], object]
     said: str = ""
-    dead: bool = False
+    closed: bool = False
     done: bool = False
     thread: threading.Thread = field(init=False)
 
@@ -45,7 +45,7 @@ class Agent:
         self.thread.start()
 
     def loop(self) -> None:
-        while not self.dead:
+        while not self.closed:
             try:
                 if self.done:
                     self.said = str(self.tick() or "")
@@ -85,7 +85,7 @@ class Machines(World):
     def die(self, *names: str) -> None:
         """As a power failure: the agent ends where it is."""
         for name in names:
-            self.agents[name].dead = True
+            self.agents[name].closed = True
             self.machines[name].cloud.down = True  # type: ignore[attr-defined]
             self.kill(name)
         for name in names:
@@ -143,7 +143,7 @@ class Machines(World):
         return next(name for name in self.names if name != leader)
 
     def serving(self, name: str) -> bool:
-        return answers(metrics_url(self.machines[name].machine.address, SERVING), timeout=2)
+        return responds_ok(metrics_url(self.machines[name].machine.address, SERVING_PATH), timeout=2)
 
     def voters(self) -> set[str]:
         for name in self.names:
@@ -166,7 +166,7 @@ class Machines(World):
 
     def heal(self, seconds: float = SLOW) -> None:
         """Wait until all is well, with no hand on it."""
-        assert comes_true(self.whole, seconds, 0.1), f"not whole within {seconds:g} s: {self.words()}"
+        assert wait_until(self.whole, seconds, 0.1), f"not whole within {seconds:g} s: {self.words()}"
 
     def words(self) -> str:
         """What there is to say of each machine."""
@@ -178,7 +178,7 @@ class Machines(World):
 
     def end(self) -> None:
         for agent in self.agents.values():
-            agent.dead = True
+            agent.closed = True
         for agent in self.agents.values():
             agent.thread.join(30)
         super().end()

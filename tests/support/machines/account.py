@@ -49,7 +49,7 @@ def collected(clone: Path) -> str:
 def account(clone: Path) -> Iterator[str]:
     """Of every stack that has machines: what the cloud, their agents and their API server say."""
     client = Client()
-    views = client.machines() if client.has_anything else []
+    views = client.machines() if client.has_state else []
     if not views:
         yield "there are no machines"
     for network in sorted({view.network for view in views}):

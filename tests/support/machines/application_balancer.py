@@ -18,11 +18,11 @@ import pytest
 from kube_ha.components.aws.self_managed.load_balancer import health_check
 from kube_ha.load_balancers.front import IDLE_SECONDS
 from kube_ha.node.agent.backup.throwaway import free_ports
-from kube_ha.node.agent.machine.proxy import ask
+from kube_ha.node.agent.machine.proxy import query_haproxy
 from kube_ha.node.balancers import haproxy
 from kube_ha.node.boot.machine import Peer
 from kube_ha.node.health import LOAD_BALANCER
-from kube_ha.node.kubernetes.certificates import Request, authority, issue
+from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
 from tests.support import api_server
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.processes import eventually
@@ -48,14 +48,14 @@ class Front:
     def up(self) -> list[str]:
         """The nodes that get requests, by its checks."""
         try:
-            return haproxy.up_servers(ask("show stat", str(self.folder / "admin")))
+            return haproxy.up_servers(query_haproxy("show stat", str(self.folder / "admin")))
         except OSError:
             return []
 
 
 def render(front: Front, nodes: Sequence[Peer], port: int) -> str:
     """Its configuration."""
-    check = health_check(asks_agents=False)
+    check = health_check(probes_agents=False)
     return f"""\
 global
   stats socket {front.folder}/admin
@@ -85,7 +85,7 @@ def balancing(nodes: Sequence[Peer], port: int) -> Iterator[Front]:
     binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
     if binary is None:
         pytest.skip("haproxy is not installed")
-    team = authority(authority_secret("team"), "team")
+    team = parse_ca(authority_secret("team"), "team")
     pair = issue(team, Request("api", addresses=(HOST,), server=True))
     # A test's own folder may be too long for the path of a socket.
     with tempfile.TemporaryDirectory() as folder:

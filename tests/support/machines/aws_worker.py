@@ -6,7 +6,7 @@ Stand-ins for `aws` and `cloud-init query` answer from the machine's own disk.
 import json
 from typing import Any, Final
 
-from kube_ha.cli.worker import OBJECT, machine, uploaded_for_workers
+from kube_ha.cli.worker import OBJECT, default_host, worker_artifacts
 from kube_ha.node.boot.worker import JOIN, Worker, render
 from kube_ha.toolchain import artifacts
 from kube_ha.toolchain.image import catalogue
@@ -57,12 +57,12 @@ def user_data(stack: Stack) -> str:
                 cloud="aws",
                 secret=SECRET,
                 bucket=BUCKET,
-                files=uploaded_for_workers(uploads()),
+                files=worker_artifacts(uploads()),
                 authority_hash=discovery["caCertHashes"][0],
                 pod_cidr=str(settings_of("local").network.pod_cidr),
                 service_cidr=str(settings_of("local").network.service_cidr),
                 labels=dict(label.split("=") for label in labels.split(",")),
-                host=machine(local=True),
+                host=default_host(local=True),
             )
         ).removeprefix(HEAD)
     )

@@ -7,12 +7,12 @@ from typing import Final
 
 from kube_ha.drills import fault as faults
 from kube_ha.drills import store
-from kube_ha.drills.drill import Drill, Drilled
+from kube_ha.drills.drill import Drill, DrillResult
 from kube_ha.drills.fault import Fault, Heal
 from kube_ha.drills.judge import Run
 from kube_ha.drills.local import LocalInjector
+from kube_ha.drills.outage import MarkKind
 from kube_ha.drills.thresholds import TARGETS
-from kube_ha.drills.verdict import MarkKind
 from tests.support.machines.stack import Stack
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 
@@ -55,9 +55,9 @@ def drill(
     chance = random.Random()  # noqa: S311
     performer = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, chance, lambda _: None, pace)
     before = stack.member_ids(stack.leader())
-    drilled = performer.run(fault, store.folder(folder, fault.name))
+    drilled = performer.run(fault, store.next_run_directory(folder, fault.name))
     told(fault, drilled)
-    stack.wait_whole()
+    stack.wait_for_redundancy()
     assert stack.member_ids(stack.leader()) == before, "a member came back with another ID"
     run = drilled.run
     assert run.missing == ()
@@ -79,7 +79,7 @@ def declared(name: str) -> Fault:
     return faults.load()[name]
 
 
-def told(fault: Fault, drilled: Drilled) -> None:
+def told(fault: Fault, drilled: DrillResult) -> None:
     """Print what clients saw, against the target."""
     run, target = drilled.run, TARGETS[MarkKind.FAULT]
     print(

@@ -33,7 +33,7 @@ def label(stack: Stack) -> str:
 
 def addresses(stack: Stack) -> str:
     """What the stack's addresses start with."""
-    return stack.declared.cidr.partition(".0.0/")[0] + "."
+    return stack.declaration.cidr.partition(".0.0/")[0] + "."
 
 
 def processes(stack: Stack, root: Path) -> Iterator[str]:

@@ -19,7 +19,7 @@ def running(bring_up: BringUp) -> Iterator[Stack]:
 @pytest.fixture
 def stack(running: Stack) -> Iterator[Stack]:
     """The stack, whole before the test and after it."""
-    running.wait_whole()
+    running.wait_for_redundancy()
     yield running
     running.injector.heal()
-    running.wait_whole()
+    running.wait_for_redundancy()

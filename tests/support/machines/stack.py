@@ -15,7 +15,7 @@ from kube_ha.drills.fault import View
 from kube_ha.drills.local import LocalInjector
 from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.view import MachineView
-from kube_ha.node.agent.base.kubectl import listed
+from kube_ha.node.agent.base.kubectl import as_json_list
 from kube_ha.node.agent.step import Paths
 from kube_ha.node.etcd.etcd import Files, client_url
 from kube_ha.toolchain import environment
@@ -42,7 +42,7 @@ class Ran:
 class Stack:
     """One stack of the clone."""
 
-    declared: Declared
+    declaration: Declared
     clone: Path
     ups: list[Ran] = field(default_factory=list)
     """What bringing it up took, the first time and again."""
@@ -50,7 +50,7 @@ class Stack:
     @property
     def name(self) -> str:
         """The stack's name, and its network's."""
-        return self.declared.name
+        return self.declaration.name
 
     @property
     def kubeconfig(self) -> Path:
@@ -115,7 +115,7 @@ class Stack:
     def apply(self, *objects: Mapping[str, Any]) -> None:
         """`kubectl apply`."""
         file = self.clone / "objects.json"
-        file.write_text(listed(map(dict, objects)))
+        file.write_text(as_json_list(map(dict, objects)))
         self.kubectl("apply", f"--filename={file}")
 
     # -- the cluster ---------------------------------------------------------------------------------------------
@@ -137,9 +137,9 @@ class Stack:
     def missing(self) -> list[str]:
         """What keeps it from being whole: what drills ask for, and every machine's own word."""
         unwell = [f"{view.machine}: {view.phase} {view.message}" for view in self.machines().values() if not view.ready]
-        return [*unwell, *self.cluster.missing()]
+        return [*unwell, *self.cluster.redundancy_problems()]
 
-    def wait_whole(self, seconds: float = WHOLE_SECONDS) -> None:
+    def wait_for_redundancy(self, seconds: float = WHOLE_SECONDS) -> None:
         """Wait until nothing is missing."""
         eventually(lambda: not self.missing(), self.missing, seconds)
 
@@ -153,7 +153,7 @@ class Stack:
         def complete() -> bool:
             views.append(self.cluster.view())
             found = views[-1]
-            return bool(found.leader and (found.active_balancer or not found.of("balancer")))
+            return bool(found.leader and (found.active_balancer or not found.with_role("balancer")))
 
         eventually(complete, lambda: (views[-1:], self.missing()), VIEW_SECONDS)
         return views[-1]
@@ -166,7 +166,7 @@ class Stack:
         """Move etcd's leadership to the zone of the active load balancer, and return that zone."""
         view = self.view()
         assert view.active_balancer and view.leader
-        zone = view.named(view.active_balancer).zone
+        zone = view.machine_named(view.active_balancer).zone
         member = next(machine.name for machine in view.members if machine.zone == zone)
         if member != view.leader:
             self.etcdctl(view.leader, "move-leader", self.member_ids(view.leader)[member])

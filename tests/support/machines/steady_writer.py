@@ -36,7 +36,7 @@ class Writer:
         self._retries = retries
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._write)
-        self._begun = time.monotonic()
+        self._started_at = time.monotonic()
         self._ended: float | None = None
         self.acknowledged: list[str] = []
         self.answered: list[float] = []
@@ -47,7 +47,7 @@ class Writer:
         self.failed_at: list[float] = []
 
     def __enter__(self) -> "Writer":
-        self._begun = time.monotonic()
+        self._started_at = time.monotonic()
         self._thread.start()
         return self
 
@@ -63,7 +63,7 @@ class Writer:
     @property
     def longest_gap(self) -> float:
         """Seconds without an acknowledged write; from the beginning, and up to the end or to now."""
-        moments = (self._begun, *self.answered, self._ended or time.monotonic())
+        moments = (self._started_at, *self.answered, self._ended or time.monotonic())
         return max(after - before for before, after in pairwise(moments))
 
     def await_service(self) -> None:
@@ -74,7 +74,7 @@ class Writer:
             start = max([since, *self.failed_at[-1:]])
             return sum(at > start for at in self.answered[-IN_A_ROW:]) == IN_A_ROW
 
-        assert waiting.comes_true(serves, HANG_SECONDS, self._pause), f"service did not resume: {self.failed[-1:]}"
+        assert waiting.wait_until(serves, HANG_SECONDS, self._pause), f"service did not resume: {self.failed[-1:]}"
 
     def assert_none_lost(self, stored: set[str]) -> None:
         """Assert that every acknowledged write is among the names in `stored`."""
@@ -132,7 +132,7 @@ def collected(stack: Stack) -> set[str]:
     all_of_them = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"
     # Thousands take long enough to meet a load balancer that leaves a busy node out.
     delete = partial(api(stack.kubeconfig).call, "DELETE", all_of_them, timeout=60)
-    waiting.retried(delete, ApiError, lambda error: error.retriable, 180, 1)
+    waiting.retry_call(delete, ApiError, lambda error: error.retriable, 180, 1)
     return {name.removeprefix("configmap/") for name in listed}
 
 

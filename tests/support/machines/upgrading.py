@@ -12,7 +12,7 @@ from typing import Final
 
 import pytest
 
-from kube_ha.local.provider.rolling import is_old
+from kube_ha.local.provider.rolling import is_outdated
 from kube_ha.local.provider.view import MachineView
 from kube_ha.releases import NEWEST, RELEASES, Release
 from tests.support.machines import clone as clones
@@ -32,12 +32,12 @@ CLIENT: Final = "pod-client"
 def stack(clone: Path) -> Iterator[Stack]:
     """A production stack of the older version, with a client on its worker."""
     made = Stack(replace(clones.PRODUCTION, workers=1), clone)
-    clones.declare(clone, made.declared)
+    clones.declare(clone, made.declaration)
     try:
         made.pulumi("stack", "select", "--create")
         made.pulumi("config", "set", "kube-ha:kubernetesVersion", OLDER.kubernetes)
         made.make("up", timeout=UP_SECONDS)
-        made.wait_whole()
+        made.wait_for_redundancy()
         deploy_client(made)
         yield made
     finally:
@@ -72,7 +72,7 @@ def under_load(stack: Stack, what: str) -> Iterator[None]:
         calm, before, begun = len(writer.taken), in_pods(stack), time.monotonic()
         yield
         seconds = time.monotonic() - begun
-        stack.wait_whole()
+        stack.wait_for_redundancy()
     pod = in_pods(stack) - before
     p99 = [
         1000 * statistics.quantiles(some, n=100, method="inclusive")[-1]
@@ -121,8 +121,8 @@ def found(stack: Stack, role: str, holds: Callable[[MachineView], object]) -> st
 
 
 def boots(one: MachineView) -> bool:
-    return bool(one.init_pid and one.started) and not is_old(one) and not one.ready
+    return bool(one.init_pid and one.started) and not is_outdated(one) and not one.ready
 
 
 def control_plane_is_new(stack: Stack) -> bool:
-    return all(one.ready and not is_old(one) for one in stack.machines().values() if one.role == "master")
+    return all(one.ready and not is_outdated(one) for one in stack.machines().values() if one.role == "master")

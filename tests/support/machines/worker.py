@@ -43,5 +43,5 @@ def group(stack: Stack, user_data: str) -> dict[str, object]:
         "image": image,
         "userData": user_data,
         "memoryMb": MEMORY_MB,
-        "slots": [{"machine": NAME, "zone": ZONE, "address": str(IPv4Network(stack.declared.cidr)[256 + 41])}],
+        "slots": [{"machine": NAME, "zone": ZONE, "address": str(IPv4Network(stack.declaration.cidr)[256 + 41])}],
     }

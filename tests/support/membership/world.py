@@ -47,7 +47,7 @@ Log = tuple[Configuration | Write, ...]
 class Disk:
     """A volume (`joining.Disk`); its machine may crash at every touch."""
 
-    world: "World"
+    public_source: "World"
     owner: str
     logs: dict[Data, Log] = field(default_factory=dict)
     nonces: dict[Data, str] = field(default_factory=dict)
@@ -57,26 +57,26 @@ class Disk:
         return max(self.logs, key=lambda data: data.generation, default=None)
 
     def cluster_id(self, data: Data) -> int:
-        return self.world.cluster_ids[data.generation]
+        return self.public_source.cluster_ids[data.generation]
 
     def nonce(self, data: Data) -> str | None:
         return self.nonces.get(data)
 
     def prepare(self, data: Data) -> str:
-        self.world.touch(self.owner)
-        return self.nonces.setdefault(data, f"nonce-{next(self.world.counter)}")
+        self.public_source.touch(self.owner)
+        return self.nonces.setdefault(data, f"nonce-{next(self.public_source.counter)}")
 
     def spend(self, data: Data) -> None:
-        self.world.touch(self.owner)
+        self.public_source.touch(self.owner)
         self.nonces.pop(data, None)
 
     def set_aside(self, data: Data) -> None:
-        self.world.touch(self.owner)
+        self.public_source.touch(self.owner)
         self.nonces.pop(data, None)
         del self.logs[data]
 
     def adopt_restored(self, data: Data) -> None:
-        self.world.touch(self.owner)
+        self.public_source.touch(self.owner)
         self.logs[data] = self.restored.pop(data)
 
 
@@ -84,32 +84,32 @@ class Disk:
 class View:
     """The object store as one machine reaches it (`lock.Store`)."""
 
-    world: "World"
+    public_source: "World"
     owner: str
 
     def get(self, key: str) -> tuple[bytes, str]:
         self._reach()
-        if key not in self.world.objects:
+        if key not in self.public_source.objects:
             raise NotFoundError(key)
-        return self.world.objects[key]
+        return self.public_source.objects[key]
 
     def put(
         self, key: str, content: bytes, *, if_absent: bool = False, if_match: str | None = None,
         retain_until: float | None = None,
     ) -> str:  # fmt: skip
         self._reach()
-        present = self.world.objects.get(key)
+        present = self.public_source.objects.get(key)
         if (if_absent and present) or (if_match is not None and (not present or present[1] != if_match)):
             raise ConflictError(key)
-        etag = str(next(self.world.counter))
-        self.world.objects[key] = (content, etag)
-        if self.world.answer_is_lost(self.owner):
+        etag = str(next(self.public_source.counter))
+        self.public_source.objects[key] = (content, etag)
+        if self.public_source.answer_is_lost(self.owner):
             raise CloudError("written, but the answer was lost")
         return etag
 
     def _reach(self) -> None:
-        self.world.touch(self.owner)
-        if self.world.store_down or self.owner in self.world.cut:
+        self.public_source.touch(self.owner)
+        if self.public_source.store_down or self.owner in self.public_source.cut:
             raise CloudError("the store does not answer")
 
 
@@ -117,47 +117,47 @@ class View:
 class Etcd:
     """etcd on one machine (`joining.Cluster`)."""
 
-    world: "World"
+    public_source: "World"
     owner: str
     generation: int = 0
     """Of the quorum that answered last, which is asked for changes."""
 
     def quorum(self, static: Static) -> Quorum | None:
-        if self.world.group(self.owner, static.generation) == {self.owner}:
+        if self.public_source.group(self.owner, static.generation) == {self.owner}:
             return None
         return self.own_quorum(static)
 
     def own_quorum(self, static: Static) -> Quorum | None:
-        group = self.world.group(self.owner, static.generation)
-        leader = self.world.leader(static.generation, group)
-        here = self.world.cluster_ids.get(static.generation)
+        group = self.public_source.group(self.owner, static.generation)
+        leader = self.public_source.leader(static.generation, group)
+        here = self.public_source.cluster_ids.get(static.generation)
         if leader is None or here != static.cluster_id:
             return None
         self.generation = static.generation
-        running = {self.world.running[name].member_id for name in group}
-        names = {url: name for name, url in self.world.urls.items()}
-        learners = self.world.configuration(leader).learners
+        running = {self.public_source.running[name].member_id for name in group}
+        names = {url: name for name, url in self.public_source.urls.items()}
+        learners = self.public_source.configuration(leader).learners
         return Quorum(
             tuple(
                 Voter(member_id, url, member_id in learners, member_id in running, names[url])
-                for member_id, url in self.world.configuration(leader).urls
+                for member_id, url in self.public_source.configuration(leader).urls
             )
         )
 
     def start(self, data: Data, static: Static, initial_cluster: str, *, existing: bool) -> None:
-        self.world.touch(self.owner)
-        disk = self.world.disks[self.owner]
+        self.public_source.touch(self.owner)
+        disk = self.public_source.disks[self.owner]
         if data not in disk.logs:
             assert data in disk.nonces, "etcd must not start on a disk that was not prepared for it"
             if not existing:
-                self.world.begin(static)
+                self.public_source.begin(static)
             disk.logs[data] = () if existing else (initial(static),)
-        self.world.running[self.owner] = data
-        self.world.replicate()
+        self.public_source.running[self.owner] = data
+        self.public_source.replicate()
 
     def stop(self) -> None:
-        self.world.touch(self.owner)
-        self.world.running.pop(self.owner, None)
+        self.public_source.touch(self.owner)
+        self.public_source.running.pop(self.owner, None)
 
     def abandon(self) -> None:
         self.stop()
@@ -168,7 +168,9 @@ class Etcd:
     def remove(self, member_id: int) -> None:
         now, generation = self._configuration()
         voters = now.voters - {member_id}
-        alive = {self.world.running[name].member_id for name in self.world.group(self.owner, generation)}
+        alive = {
+            self.public_source.running[name].member_id for name in self.public_source.group(self.owner, generation)
+        }
         if len(voters & alive) <= len(voters) // 2:
             raise NotYetError("unhealthy cluster")
         urls = tuple(entry for entry in now.urls if entry[0] != member_id)
@@ -178,7 +180,7 @@ class Etcd:
         now, _ = self._configuration()
         if peer_url in dict(now.urls).values():
             raise EtcdctlError("Peer URLs already exists")
-        member_id = 1000 + next(self.world.counter)
+        member_id = 1000 + next(self.public_source.counter)
         self._propose(Configuration(now.voters, now.learners | {member_id}, (*now.urls, (member_id, peer_url))))
         return member_id, ""
 
@@ -192,21 +194,21 @@ class Etcd:
         """There are no alarms here."""
 
     def restore(self, order: RestoreOrder, data: Data, member: str) -> None:
-        self.world.touch(self.owner)
-        self.world.cluster_ids.setdefault(order.generation, order.cluster_id)
-        snapshot = Write(self.world.snapshots[order.snapshot])
-        self.world.disks[self.owner].restored[data] = (initial(order), snapshot)
+        self.public_source.touch(self.owner)
+        self.public_source.cluster_ids.setdefault(order.generation, order.cluster_id)
+        snapshot = Write(self.public_source.snapshots[order.snapshot])
+        self.public_source.disks[self.owner].restored[data] = (initial(order), snapshot)
 
     def _configuration(self) -> tuple[Configuration, int]:
-        self.world.touch(self.owner)
-        leader = self.world.leader(self.generation, self.world.group(self.owner, self.generation))
+        self.public_source.touch(self.owner)
+        leader = self.public_source.leader(self.generation, self.public_source.group(self.owner, self.generation))
         if leader is None:
             raise EtcdctlError("no leader")
-        return self.world.configuration(leader), self.generation
+        return self.public_source.configuration(leader), self.generation
 
     def _propose(self, configuration: Configuration) -> None:
-        self.world.commit(self.generation, self.world.group(self.owner, self.generation), configuration)
-        self.world.touch(self.owner)
+        self.public_source.commit(self.generation, self.public_source.group(self.owner, self.generation), configuration)
+        self.public_source.touch(self.owner)
 
 
 class World:

@@ -14,17 +14,17 @@ class Broken:
     """A program that exactly one rule refuses."""
 
     rule: str
-    good: str
+    passed: str
     """Name of the good program."""
     what: str
     change: Callable[[Program], Program]
 
     @property
     def program(self) -> Program:
-        return self.change(GOOD[self.good]())
+        return self.change(GOOD[self.passed]())
 
     def __str__(self) -> str:
-        return f"{self.rule}: {self.good}, {self.what}"
+        return f"{self.rule}: {self.passed}, {self.what}"
 
 
 def sets(rule: str, good: str, key: str, path: str, value: Any) -> Broken:

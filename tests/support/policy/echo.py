@@ -9,12 +9,12 @@ import grpc
 from google.protobuf import empty_pb2, json_format
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
-from kube_ha.offline.plugins.stand_in import StandIn
+from kube_ha.offline.plugins.mock_provider import MockProvider
 
 PACKAGES = ("aws", "azure-native", "gcp", "kubernetes", "local")
 
 
-class Echo(StandIn):
+class Echo(MockProvider):
     """Takes any type; `touched` is what somebody changed behind the program's back."""
 
     def __init__(self) -> None:

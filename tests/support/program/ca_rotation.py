@@ -12,7 +12,7 @@ def step(number: int) -> AuthoritySettings:
     """The settings after so many steps."""
     settings = BEGINNING
     for _ in range(number):
-        settings = settings.following
+        settings = settings.next_step
     return settings
 
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE
-from kube_ha.offline.rehearsal import environment
 from kube_ha.offline.tools import go_build
 from kube_ha.toolchain.cache import MissingToolError, binary
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import GoModules
-from kube_ha.toolchain.way_error import WayError
+from tests.emulation.providers.ledger import FOLDER_VARIABLE
+from tests.emulation.runs import environment
 
 ROOT = Path(__file__).resolve().parents[3]
 NOT_OURS = shutil.ignore_patterns("*.pyc.*", "node_modules", "sdks")
@@ -37,8 +37,8 @@ def host(language: str, into: Path) -> Path:
             pytest.skip("no Go on PATH")
         into.mkdir()
         way = GoModules(module="pulumi", packages={BUILT[language]: "./languages"}, tags="osusergo,grpcnotrace")
-        go_build.obtain(way, into, Path(go), here())
-    except (MissingToolError, WayError) as error:
+        go_build.obtain(way, into, Path(go), host_platform())
+    except (MissingToolError, InstallMethodError) as error:
         pytest.skip(str(error))
     return into
 
@@ -49,14 +49,14 @@ class OwnProgram:
     def __init__(self, top, example, cloud=None):
         self.top, self.folder = top, top / "examples" / example
         shutil.copytree(ROOT / "examples" / example, self.folder, ignore=NOT_OURS)
-        for part in ("package", "kube_ha", "policy"):
+        for part in ("package", "kube_ha", "policy", "tests/emulation"):
             shutil.copytree(ROOT / part, top / part, ignore=NOT_OURS)
         shutil.copy(ROOT / "requirements.lock", top)
         for place in (top, self.folder):
             (place / ".venv").symlink_to(sys.prefix)
-        environment.stand_in(top / "home", top / "kube_ha/offline/plugins")
+        environment.install_mock_providers(top / "home", top / "tests/emulation/providers")
         ours = {FOLDER_VARIABLE: str(top / "ledger"), "PYTHONPATH": str(top), "CI": "true", **(cloud or {})}
-        self.env = environment.whole(top / "home", top / "state", ours)
+        self.env = environment.full_environment(top / "home", top / "state", ours)
         if example in (*BROUGHT, *BUILT):
             self.env["PATH"] = f"{host(example, top / 'host')}:{self.env['PATH']}"
         if example in BUILT:

@@ -13,7 +13,7 @@ import yaml
 
 from kube_ha.components import base as control_plane
 from kube_ha.settings.stack import Settings, load
-from kube_ha.settings.stack_name import LONGEST
+from kube_ha.settings.stack_name import MAX_LENGTH
 
 ROOT = Path(__file__).resolve().parents[3]
 STACKS = sorted((ROOT / "stacks").glob("Pulumi.*.yaml"))
@@ -37,7 +37,7 @@ def settings_of(stack: str, **changes: Any) -> Settings:
 
 def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
     """A stack of the repository with other settings, and the longest name."""
-    return stack.ljust(LONGEST, "x"), settings_of(stack, **changes)
+    return stack.ljust(MAX_LENGTH, "x"), settings_of(stack, **changes)
 
 
 def machine_document(user_data: str) -> Any:

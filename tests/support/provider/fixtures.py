@@ -44,7 +44,7 @@ def root(monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(path))
         yield path
         client = Client(path)
-        if client.has_anything:
+        if client.has_state:
             purge(client, STACK)
 
 

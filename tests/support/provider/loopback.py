@@ -31,5 +31,5 @@ def machine_api(name: str, role: str, bucket: Bucket, keepers: Mock) -> Iterator
     ]
     around.state.of_kind.return_value = [SimpleNamespace(network="n", spec=spec) for spec in stores]
     listening = socket.create_server(("127.0.0.1", 0))
-    with patch.object(netns, "inside", return_value=listening), closing(MachineApi(around, "n")):
+    with patch.object(netns, "run_inside", return_value=listening), closing(MachineApi(around, "n")):
         yield Local("b", *listening.getsockname())

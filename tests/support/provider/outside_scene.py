@@ -14,7 +14,7 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Final
 
-from kube_ha.local.provider import netns, network, outside
+from kube_ha.local.provider import egress, netns, network
 from kube_ha.local.provider.addresses import Addresses
 from kube_ha.local.provider.commands import ip, run
 from kube_ha.local.provider.specs import Network, Slot
@@ -54,7 +54,7 @@ def make_host(folder: Path) -> None:
 
 def serve() -> None:
     """The world's web server, and the host's resolver, which gives every name the world's address."""
-    server = netns.inside("world", lambda: http.server.ThreadingHTTPServer(("", 80), Page))
+    server = netns.run_inside("world", lambda: http.server.ThreadingHTTPServer(("", 80), Page))
     threading.Thread(target=server.serve_forever, daemon=True).start()
     names = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     names.bind(("127.0.0.53", 53))
@@ -96,15 +96,15 @@ def main(folder: Path) -> None:
     network.plug(addresses, MACHINE)
     machine, gateway = addresses.machine_namespace(MACHINE.machine), str(addresses.zones["zone-a"].gateway)
     seen = {
-        "name": netns.inside(machine, lambda: resolved(gateway)),
-        "page": netns.inside(machine, lambda: page(WORLD)),
-        "credentials": netns.inside(machine, lambda: page(CREDENTIALS)),
+        "name": netns.run_inside(machine, lambda: resolved(gateway)),
+        "page": netns.run_inside(machine, lambda: page(WORLD)),
+        "credentials": netns.run_inside(machine, lambda: page(CREDENTIALS)),
         "credentials of the host": page(CREDENTIALS),
         "changed rules": rules() != before,
     }
     network.remove(addresses)
     pattern = str(netns.path(addresses.router_namespace))
-    left = subprocess.run(["pgrep", "--full", f"{outside.COMMAND}.*{pattern}"], check=False, capture_output=True)
+    left = subprocess.run(["pgrep", "--full", f"{egress.COMMAND}.*{pattern}"], check=False, capture_output=True)
     print(json.dumps({**seen, "left": left.stdout.decode()}))
 
 

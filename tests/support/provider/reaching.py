@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 
 REACHED_SECONDS = 15
 
@@ -28,4 +28,4 @@ def answers(address: str, namespace: str = "") -> bool:
 
 def reached(address: str, namespace: str = "") -> bool:
     """Whether it answers soon: a cable that was just plugged in may lose what comes first."""
-    return comes_true(lambda: answers(address, namespace), REACHED_SECONDS, 0.1)
+    return wait_until(lambda: answers(address, namespace), REACHED_SECONDS, 0.1)

@@ -8,7 +8,7 @@ import subprocess
 import time
 from contextlib import contextmanager
 
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.machines.stack import Ran
 from tests.support.qemu import image
 
@@ -75,7 +75,7 @@ def booted(folder):
     ]  # fmt: skip
     with subprocess.Popen(command, stdin=subprocess.DEVNULL) as qemu:
         try:
-            assert comes_true(address.exists, 60, 0.1), "QEMU did not start"
+            assert wait_until(address.exists, 60, 0.1), "QEMU did not start"
             guest = Guest(address)
             guest.as_root("systemctl is-system-running --wait || true")
             guest.as_root("fallocate -l 256M /swap; chmod 600 /swap; mkswap /swap; swapon /swap")

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from kube_ha.toolchain import artifacts, cache, versions
 from kube_ha.toolchain.image import debian, stage
-from kube_ha.toolchain.image.command import run, within
-from kube_ha.toolchain.platforms import here
+from kube_ha.toolchain.image.command import chroot_command, run
+from kube_ha.toolchain.platforms import host_platform
 from kube_ha.toolchain.tool import DebianPackage
 from tests.support.machines.clone import NOT_CLONED, REPOSITORY
 
@@ -17,15 +17,15 @@ CHECKOUT = Path(f"/home/{USER}/kube-ha")
 DISK_GIB = 40
 
 PACKAGES = (
-    *(f"linux-image-{here().architecture}", "systemd", "systemd-sysv", "udev", "dbus", "qemu-guest-agent"),
+    *(f"linux-image-{host_platform().architecture}", "systemd", "systemd-sysv", "udev", "dbus", "qemu-guest-agent"),
     # The libraries of Debian's Python also serve a Python that was built on this host.
     *("ca-certificates", "make", "python3", "python3-venv", "sudo"),
     # The guest has no network, so it gets what `make up` would install.
     *(
         way.package
         for tool in versions.TOOLS
-        for way in tool.ways
-        if isinstance(way, DebianPackage) and not tool.on_demand and tool.name not in versions.FOR_TESTS
+        for way in tool.install_methods
+        if isinstance(way, DebianPackage) and not tool.on_demand and tool.name not in versions.TEST_ONLY_TOOLS
     ),
 )
 
@@ -38,7 +38,7 @@ def system():
         partial = root.with_suffix(".partial")
         partial.parent.mkdir(parents=True)
         debian.bootstrap(partial, PACKAGES)
-        run(*within(partial, "useradd", "--create-home", "--uid=1000", USER))
+        run(*chroot_command(partial, "useradd", "--create-home", "--uid=1000", USER))
         (partial / "etc/sudoers.d/user").write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
         (partial / "etc/hostname").write_text("laptop\n")
         (partial / "etc/hosts").write_text("127.0.0.1 localhost laptop\n")

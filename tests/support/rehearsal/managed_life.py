@@ -11,16 +11,16 @@ from kube_ha.cli import down
 from kube_ha.cli.engine import Engine as Typed
 from kube_ha.cli.engine import EngineError
 from kube_ha.components.registry import Management
-from kube_ha.offline.plugins.aws.connection import ENDPOINT_VARIABLE
-from kube_ha.offline.rehearsal.eks import Eks
-from kube_ha.offline.rehearsal.engine import Engine
-from kube_ha.offline.rehearsal.life import Life, Step
-from kube_ha.offline.rehearsal.project import rehearsable
-from kube_ha.offline.rehearsal.scenes import scene
+from tests.emulation.providers.aws.connection import ENDPOINT_VARIABLE
+from tests.emulation.runs.eks import Eks
+from tests.emulation.runs.engine import Engine
+from tests.emulation.runs.lifecycle import Lifecycle, Step
+from tests.emulation.runs.project import cloud_stack_names
+from tests.emulation.runs.scenes import scene
 from tests.support.program.stacks import settings_of
 from tests.support.rehearsal.previewing import project
 
-MANAGED: Final = [stack for stack in rehearsable() if settings_of(stack).control_plane is Management.MANAGED]
+MANAGED: Final = [stack for stack in cloud_stack_names() if settings_of(stack).control_plane is Management.MANAGED]
 QUICKEST = "dev-gke"
 """The stack of the integration tier."""
 TYPED: Final = "small-eks"
@@ -28,12 +28,12 @@ TYPED: Final = "small-eks"
 
 
 @pytest.fixture
-def make_down(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[Life], None]:
+def make_down(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[Lifecycle], None]:
     """`make down` of a rehearsed stack, as its owner types it."""
     monkeypatch.setattr(down, "confirm", lambda *_: None)
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
 
-    def typed(life: Life) -> None:
+    def typed(life: Lifecycle) -> None:
         emulated = {"AWS_ACCESS_KEY_ID": "emulated", "AWS_SECRET_ACCESS_KEY": "emulated"}
         for name, value in {**emulated, "AWS_ENDPOINT_URL": life.engine.env[ENDPOINT_VARIABLE]}.items():
             monkeypatch.setenv(name, value)
@@ -44,7 +44,7 @@ def make_down(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[Life
     return typed
 
 
-def goes_on(life: Life, stage: Eks, make_down: Callable[[Life], None]) -> None:
+def goes_on(life: Lifecycle, stage: Eks, make_down: Callable[[Lifecycle], None]) -> None:
     """A destroy that EKS stops in the middle, since somebody's nodes are in the cluster, is gone on with."""
     cluster, role = stage.cluster, stage.nodes[0]["nodeRole"]
     strange = {"clusterName": cluster["name"], "nodegroupName": "somebodys"}
@@ -57,19 +57,19 @@ def goes_on(life: Life, stage: Eks, make_down: Callable[[Life], None]) -> None:
     stage.aws("eks", "delete_nodegroup", **strange)
     make_down(life)
     assert not life.engine.resources()
-    stage.left()
+    stage.describe_retained()
 
 
 def show(step: Step) -> None:
     """What it took, for whoever runs it with `-s`."""
-    print(f"{step.title}: {step.outcome.seconds:.0f} s, {step.says}")
+    print(f"{step.title}: {step.outcome.seconds:.0f} s, {step.summary}")
 
 
-def live(stack: str, tmp_path: Path, make_down: Callable[[Life], None]) -> None:
+def live(stack: str, tmp_path: Path, make_down: Callable[[Lifecycle], None]) -> None:
     made = project(tmp_path, stack)
     with scene(made, made.settings) as stage:
-        life = Life(Engine(made, stage.environment), stage)
-        life.judged = ()  # the long group `policies` checks the stacks
+        life = Lifecycle(Engine(made, stage.environment), stage)
+        life.policy_options = ()  # the long group `policies` checks the stacks
         show(life.create("create"))
         show(life.change())
         if stack == TYPED:

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.offline.rehearsal.project import Project
 from kube_ha.toolchain.cache import MissingToolError, binary
+from tests.emulation.runs.project import Project
 
 
 def project(folder: Path, stack: str) -> Project:

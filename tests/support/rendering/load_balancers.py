@@ -16,8 +16,8 @@ def own(endpoint: str = ADDRESS, **said: Any) -> Settings:
 
 
 def text(settings: Settings, kind: str, address: str = "") -> str:
-    front = balancer.told("local", settings, kind, address)
-    nodes = balancer.nodes(cast(Engine, None), settings)
+    front = balancer.build_frontend("local", settings, kind, address)
+    nodes = balancer.backend_nodes(cast(Engine, None), settings)
     return balancer.KINDS[kind](replace(front, nodes=nodes))
 
 

@@ -7,7 +7,7 @@ from kube_ha.node.balancers import keepalived
 from kube_ha.node.boot import cloud_init
 from kube_ha.node.boot.cloud_init import AgentSource
 from kube_ha.node.boot.machine import Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.kubernetes import containerd, kubelet
 from tests.support.rendering.fixtures import BALANCERS, STACKS, document
 
@@ -21,7 +21,7 @@ MACHINES = {**STACKS, "balancer": document(Role.BALANCER, BALANCERS[0])}
 UNITS = {
     "kubelet.service": kubelet.service(),
     "containerd.service": containerd.service(),
-    passthrough.UNIT: passthrough.service(),
+    local_proxy.UNIT: local_proxy.service(),
     "kube-ha-balancer.service": keepalived.balancer_service(),
     keepalived.UNIT: keepalived.service(MACHINES["balancer"]),
     cloud_init.AGENT_UNIT: cloud_init.service(AGENT),

@@ -43,7 +43,7 @@ def cut_power(machines: Restorable, names: set[str], step: str, monkeypatch: pyt
         if here is None:
             return original(*arguments, **named)
         left.discard(here)
-        machines.agents[here].dead = True
+        machines.agents[here].closed = True
         machines.machines[here].cloud.down = True  # type: ignore[attr-defined]
         machines.kill(here)
         if not left:

@@ -13,8 +13,8 @@ import pytest
 
 from kube_ha.cli import restore as command
 from kube_ha.cli import restore_plan as plan
-from kube_ha.cli.object_store import Memory
-from kube_ha.cli.restore import Wanted, progress_of
+from kube_ha.cli.object_store import ClusterStorage
+from kube_ha.cli.restore import RestoreOptions, read_progress
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.agent.cloud import Instance
@@ -42,8 +42,8 @@ class Restorable(Machines):
         return BucketCloud(instance, self.bucket, self.secrets)
 
     @property
-    def memory(self) -> Memory:
-        return Memory(UID, self.store)  # type: ignore[arg-type]
+    def memory(self) -> ClusterStorage:
+        return ClusterStorage(UID, self.store)  # type: ignore[arg-type]
 
     def present(self) -> None:
         """Machines say that they are there, as their step `rolling` does."""
@@ -54,7 +54,7 @@ class Restorable(Machines):
     @contextmanager
     def owned(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[Self]:
         """They run, and the command line knows their object store."""
-        monkeypatch.setattr(command, "memory", lambda engine: self.memory)
+        monkeypatch.setattr(command, "open_storage", lambda engine: self.memory)
         # There is no API server here.
         monkeypatch.setattr(command, "await_ready", lambda engine, begun: 0)
         with self.running():
@@ -77,10 +77,10 @@ class Restorable(Machines):
 
     def order(self, snapshot: Snapshot) -> RestoreOrder:
         """Order a restore and leave: the machines do it by themselves."""
-        previous, _ = command.order_of(self.memory)
+        previous, _ = command.read_last_order(self.memory)
         generation = plan.next_generation(self.record(), previous, time.time())
         metadata = SnapshotStore(self.store, UID).metadata(snapshot.name)
-        bump = plan.bump(metadata.revision, previous)
+        bump = plan.revision_bump(metadata.revision, previous)
         made = RestoreOrder(
             generation=generation, token=secrets.token_hex(8), members=self.record().members,
             snapshot=SnapshotKeys(UID).database(snapshot.name), sha256=metadata.sha256,
@@ -90,11 +90,11 @@ class Restorable(Machines):
         return made
 
     def progress(self, order: RestoreOrder) -> Progress:
-        return progress_of(self.memory, order)
+        return read_progress(self.memory, order)
 
     def await_finished(self, order: RestoreOrder) -> None:
         eventually(lambda: self.progress(order).finished, f"generation {order.generation} serves")
 
     def restore(self, **wanted: Any) -> int:
         """`make restore`; its exit status."""
-        return command.restore(ENGINE, Wanted(**wanted))
+        return command.restore(ENGINE, RestoreOptions(**wanted))

@@ -45,7 +45,7 @@ class Rough(Restorable):
 
     def restart(self, name: str) -> None:
         """The machine is replaced, with its disk."""
-        if not self.agents[name].dead:
+        if not self.agents[name].closed:
             self.die(name)
         self.boot(name)
 
@@ -93,7 +93,7 @@ class Rough(Restorable):
             self.heal_cut(name)
         for name in self.names:
             self._let_reach(name)
-            if self.agents[name].dead:
+            if self.agents[name].closed:
                 self.boot(name)
 
     # -- how -----------------------------------------------------------------------------------------------------
@@ -105,7 +105,7 @@ class Rough(Restorable):
         self.old_disks[name].insert(0, away)
 
     def _let_reach(self, name: str) -> None:
-        cloud_of(self.machines[name]).down = self.silent or name in self.cuts or self.agents[name].dead
+        cloud_of(self.machines[name]).down = self.silent or name in self.cuts or self.agents[name].closed
 
     def _filter(self, how: str, name: str) -> None:
         address = next(member.address for member in self.members if member.name == name)

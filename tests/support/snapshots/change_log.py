@@ -11,14 +11,7 @@ import pytest
 from kube_ha.node.agent.backup import change_writer
 from kube_ha.node.agent.backup.replay import Tools, replay
 from kube_ha.node.agent.backup.take_snapshot import store
-from kube_ha.node.etcd.changes import (
-    Change,
-    ChangeKeys,
-    Segment,
-    following,
-    reached,
-    unpacked,
-)
+from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, following, last_reachable_revision, read_segment
 from kube_ha.node.etcd.snapshots import Snapshot
 from kube_ha.toolchain.cache import binary
 from tests.support.agent.processes import eventually
@@ -39,40 +32,42 @@ class Kept:
     """A cluster whose changes are kept."""
 
     def __init__(self, world: SnapshotWorld, folder: Path) -> None:
-        self.world, self.folder = world, folder
+        self.public_source, self.folder = world, folder
 
     def gauge(self, address: str, name: str, seconds: float) -> float | None:
         """What a member's agent would answer."""
-        (other,) = (one for one in self.world.machines.values() if one.machine.address == address)
+        (other,) = (one for one in self.public_source.machines.values() if one.machine.address == address)
         return other.metrics._values.get((name, ()))
 
     def etcdctl(self, *words: str) -> str:
-        return self.world.etcdctl("member-1", *words)
+        return self.public_source.etcdctl("member-1", *words)
 
     def revision(self) -> int:
         return int(json.loads(self.etcdctl("endpoint", "status", "-w=json"))[0]["Status"]["header"]["revision"])
 
     def written_by(self, name: str) -> AbstractContextManager[threading.Thread]:
-        return uploading(self.world.context(name))
+        return uploading(self.public_source.context(name))
 
     def segments(self) -> list[Segment]:
-        return KEYS.segments(entry.key for entry in self.world.bucket.list(KEYS.prefix))
+        return KEYS.segments(entry.key for entry in self.public_source.bucket.list(KEYS.prefix))
 
     def await_kept(self, snapshot: Snapshot, revision: int) -> None:
-        eventually(lambda: reached(self.segments(), snapshot.revision) >= revision, f"{revision} is kept")
+        eventually(
+            lambda: last_reachable_revision(self.segments(), snapshot.revision) >= revision, f"{revision} is kept"
+        )
 
     def changes(self, snapshot: Snapshot, until: int) -> Iterator[Change]:
         """Each revision once, as a reader takes them."""
         last = snapshot.revision
         for segment in following(self.segments(), snapshot.revision):
-            for one in unpacked(self.world.store_of("member-1").get(KEYS.segment(segment))[0]):
+            for one in read_segment(self.public_source.store_of("member-1").get(KEYS.segment(segment))[0]):
                 if last < one.revision <= until:
                     yield one
             last = segment.last
 
     def fetched(self, snapshot: Snapshot) -> Path:
-        key = store(self.world.context("member-1")).keys.database(snapshot.name)
-        (file := self.folder / "base.db").write_bytes(self.world.store_of("member-1").get(key)[0])
+        key = store(self.public_source.context("member-1")).keys.database(snapshot.name)
+        (file := self.folder / "base.db").write_bytes(self.public_source.store_of("member-1").get(key)[0])
         return file
 
     def replayed(self, snapshot: Snapshot, until: int) -> Path:

@@ -16,13 +16,22 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from kube_ha.node.agent.backup import restore_drill, throwaway, undelete
 from kube_ha.node.agent.backup.restore_drill import drill
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
-from kube_ha.node.agent.backup.throwaway import HOST, Kit, api_command, free_ports, keys, kubeconfig, process, wait
+from kube_ha.node.agent.backup.throwaway import (
+    HOST,
+    ControlPlaneInputs,
+    api_command,
+    free_ports,
+    kubeconfig,
+    process,
+    wait_until_ready,
+    write_credentials,
+)
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.etcd import client_url
 from kube_ha.node.etcd.snapshots import Proof, SnapshotKeys
 from kube_ha.node.kubernetes import encryption
-from kube_ha.node.kubernetes.certificates import authority
+from kube_ha.node.kubernetes.certificates import parse_ca
 from kube_ha.toolchain import cache
 from tests.support.agent.authorities import authority_secret
 from tests.support.agent.processes import eventually
@@ -32,7 +41,7 @@ from tests.support.snapshots.fixtures import SnapshotWorld
 KEYS = SnapshotKeys("u1")
 
 
-def made(folder: Path, world: SnapshotWorld) -> Kit:
+def made(folder: Path, world: SnapshotWorld) -> ControlPlaneInputs:
     """What a master has: its keys, its binaries."""
     folder.mkdir()
     key = ec.generate_private_key(ec.SECP256R1())
@@ -45,10 +54,10 @@ def made(folder: Path, world: SnapshotWorld) -> Kit:
     (folder / "encryption.json").write_text(
         json.dumps(encryption.render({"key1": base64.b64encode(secrets.token_bytes(32)).decode()}))
     )
-    return Kit(
+    return ControlPlaneInputs(
         etcd=cache.binary("etcd"), etcdutl=cache.binary("etcdutl"), api_server=cache.binary("kube-apiserver"),
-        kubectl=cache.binary("kubectl"), kubernetes_ca=authority(authority_secret("kubernetes"), "kubernetes-ca"),
-        etcd_ca=authority(world.secrets["etcd-client-ca"], "etcd-client-ca"),
+        kubectl=cache.binary("kubectl"), kubernetes_ca=parse_ca(authority_secret("kubernetes"), "kubernetes-ca"),
+        etcd_ca=parse_ca(world.secrets["etcd-client-ca"], "etcd-client-ca"),
         service_account_public=folder / "sa.pub", service_account_key=folder / "sa.key",
         encryption=folder / "encryption.json",
     )  # fmt: skip
@@ -58,8 +67,8 @@ def made(folder: Path, world: SnapshotWorld) -> Kit:
 class Live:
     """A cluster whose API server runs."""
 
-    world: SnapshotWorld
-    kit: Kit
+    public_source: SnapshotWorld
+    kit: ControlPlaneInputs
     kubectl: Kubectl
     empty: str
     filled: str
@@ -68,7 +77,7 @@ class Live:
 
     @property
     def context(self) -> Context:
-        return self.world.context("member-1")
+        return self.public_source.context("member-1")
 
     def proof(self, name: str) -> Proof:
         found = SnapshotStore(self.context.cloud, "u1").proof(drill(self.context, name))
@@ -111,7 +120,7 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
     for step in (restore_drill, undelete):
         patch.setattr(step, "kit", lambda context: kit)
     empty = taken(formed, kept)
-    keys(kit, folder)
+    write_credentials(kit, folder)
     (port,) = free_ports(1)
     command = api_command(kit, folder, 0, port)
     command = [part for part in command if not part.startswith(("--etcd-servers", "--authorization"))]
@@ -122,7 +131,7 @@ def live(formed: SnapshotWorld, tmp_path_factory: pytest.TempPathFactory) -> Ite
         with process("API server", command, folder) as server:
             (folder / "kubeconfig").write_text(json.dumps(kubeconfig(folder, port)))
             kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{port}")
-            wait(kubectl, {"API server": server}, folder)
+            wait_until_ready(kubectl, {"API server": server}, folder)
             for step in (restore_drill, undelete):
                 patch.setattr(step, "local", lambda context: kubectl)
             eventually(lambda: all(kubectl.get("namespace", one) for one in ("default", "kube-system")), "namespaces")

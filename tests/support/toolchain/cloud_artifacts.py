@@ -23,8 +23,8 @@ def got(tmp_path: Path) -> Iterator[Callable[[], int]]:
         made = Artifact(
             name="f", version="1", source=source, sha256="0", path="/f", executable=False, roles=("master",)
         )
-        cloud_artifacts.describe(cloud, architecture, [made])
+        cloud_artifacts.write_manifest(cloud, architecture, [made])
         return (made,)
 
-    with mock.patch.object(cloud_artifacts, "get", get):
+    with mock.patch.object(cloud_artifacts, "fetch_all", get):
         yield lambda: len(calls)

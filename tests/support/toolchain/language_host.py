@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 
 REPOSITORY = Path(__file__).parents[3]
 PULUMI = shutil.which("pulumi")
@@ -122,4 +122,4 @@ def host() -> Iterator[tuple[subprocess.Popen[str], str]]:
 
 
 def wait_for(path: Path) -> None:
-    assert comes_true(path.exists, 60, 0.05), f"{path} never came"
+    assert wait_until(path.exists, 60, 0.05), f"{path} never came"

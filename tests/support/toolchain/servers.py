@@ -15,8 +15,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from kube_ha.toolchain import versions
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.registry import DOCKER
-from kube_ha.waiting import comes_true
+from kube_ha.toolchain.registry import DOCKER_MANIFEST
+from kube_ha.waiting import wait_until
 
 BREAKS_OFF, HANGS_UP = "breaks off", "hangs up"
 
@@ -131,14 +131,14 @@ class DockerRegistry:
             platform = {"os": "linux", "architecture": architecture}
             config = {**platform, "rootfs": {"type": "layers", "diff_ids": [digest(one) for one in layers]}}
             described = manifest(
-                f"{DOCKER}.v2+json",
+                f"{DOCKER_MANIFEST}.v2+json",
                 config=blob(json.dumps(config).encode(), "application/vnd.docker.container.image.v1+json"),
                 layers=[
                     blob(gzip.compress(one), "application/vnd.docker.image.rootfs.diff.tar.gzip") for one in layers
                 ],
             )
             entries.append({**described, "platform": platform})
-        return manifest(f"{DOCKER}.list.v2+json", tag, manifests=entries)["digest"].removeprefix("sha256:")
+        return manifest(f"{DOCKER_MANIFEST}.list.v2+json", tag, manifests=entries)["digest"].removeprefix("sha256:")
 
 
 @contextmanager
@@ -159,7 +159,7 @@ def docker_registry(folder):
         subprocess.Popen([program, "serve", config], stdout=log, stderr=log) as server,
     ):
         try:
-            assert comes_true(listens, 60, 0.05), (folder / "log").read_text()
+            assert wait_until(listens, 60, 0.05), (folder / "log").read_text()
             yield DockerRegistry(f"http://127.0.0.1:{port}", folder / "storage")
         finally:
             server.kill()

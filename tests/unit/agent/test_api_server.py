@@ -2,7 +2,7 @@
 
 import pytest
 
-from kube_ha.node.agent.kubernetes.api_server import unmet
+from kube_ha.node.agent.kubernetes.api_server import describe_failed_checks
 
 LISTED = """\
 [+]ping ok
@@ -22,4 +22,4 @@ livez check failed
     ],
 )
 def test_only_what_failed_is_said(status: int, body: str, said: str) -> None:
-    assert unmet(status, body) == said
+    assert describe_failed_checks(status, body) == said

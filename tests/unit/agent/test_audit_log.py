@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, day
+from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, utc_date
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import audit_log
 from kube_ha.node.agent.kubernetes.audit_log import AuditLog
@@ -51,7 +51,7 @@ def test_every_line_is_stored_once_over_a_rotation_and_a_restart_of_the_agent(co
 def test_half_a_line_waits_for_its_end_and_a_long_log_goes_in_pieces(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(audit_log, "PIECE_BYTES", 3)
+    monkeypatch.setattr(audit_log, "CHUNK_BYTES", 3)
     logged(context, "one", "two", "thr", ended=False)
     AuditLog().ship(context)
     assert stored(context) == ["one", "two"]
@@ -74,7 +74,7 @@ def test_what_the_bucket_did_not_take_is_sent_again(context: Context) -> None:
 def test_it_is_kept_for_as_long_as_on_a_master(context: Context) -> None:
     prefix, now = Keys(context.machine.uid).audit, time.time()
     ages = (audit.MAX_AGE_DAYS + 1, audit.MAX_AGE_DAYS - 1)
-    old, kept = (f"{prefix}{day(now - age * DAY_SECONDS)}/m-1.log.gz" for age in ages)
+    old, kept = (f"{prefix}{utc_date(now - age * DAY_SECONDS)}/m-1.log.gz" for age in ages)
     for key in (old, kept):
         context.cloud.put(key, b"")
     AuditLog().ship(context)

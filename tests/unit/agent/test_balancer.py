@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.drills.cluster import stands_by
+from kube_ha.drills.cluster import can_take_over
 from kube_ha.node.agent.machine import balancer
 from kube_ha.node.agent.machine.balancer import Balancer
 from kube_ha.node.agent.step import Context
@@ -34,10 +34,10 @@ def context(tmp_path: Path) -> Context:
 def test_a_balancer_says_whether_it_reaches_a_master_as_long_as_haproxy_answers(
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    said = context.paths.root / keepalived.REACHES_NONE.lstrip("/")
+    said = context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/")
 
     def tick(status: str, check: str) -> str:
-        monkeypatch.setattr(balancer, "ask", lambda command: ROW.format(status, check))
+        monkeypatch.setattr(balancer, "query_haproxy", lambda command: ROW.format(status, check))
         Balancer().tick(context)
         return said.read_text()
 
@@ -50,7 +50,7 @@ def test_a_balancer_is_ready_once_keepalived_has_listened_for_as_long_as_a_takeo
     context: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now, step = 0.0, Balancer()
-    monkeypatch.setattr(balancer, "ask", lambda command: ROW.format("UP", "L7OK"))
+    monkeypatch.setattr(balancer, "query_haproxy", lambda command: ROW.format("UP", "L7OK"))
     monkeypatch.setattr(time, "monotonic", lambda: now)
 
     def ready(at: float, *sockets: str) -> bool:
@@ -58,7 +58,7 @@ def test_a_balancer_is_ready_once_keepalived_has_listened_for_as_long_as_a_takeo
         now = at
         (context.paths.root / keepalived.RAW_SOCKETS).write_text("".join((HEADER, *sockets)))
         well = step.tick(context) is None
-        assert stands_by(context.metrics.render()) is well
+        assert can_take_over(context.metrics.render()) is well
         return well
 
     ping, first, second = (SOCKET.format(*which) for which in ((ICMP, 5), (VRRP, 7), (VRRP, 8)))
@@ -77,10 +77,10 @@ def test_a_drill_hears_that_a_balancer_stands_by_whatever_its_haproxy_says(
 ) -> None:
     """One with the configuration of kubeadm's documents does not tell the agent how its servers are."""
 
-    monkeypatch.setattr(balancer, "ask", Mock(side_effect=FileNotFoundError))
+    monkeypatch.setattr(balancer, "query_haproxy", Mock(side_effect=FileNotFoundError))
     step = Balancer()
     step.tick(context)
     after = time.monotonic() + keepalived.TAKEOVER_SECONDS
     monkeypatch.setattr(time, "monotonic", lambda: after)
     assert "does not answer" in str(step.tick(context))
-    assert stands_by(context.metrics.render())
+    assert can_take_over(context.metrics.render())

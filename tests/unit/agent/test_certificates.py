@@ -11,9 +11,9 @@ from kube_ha.node.kubernetes.certificates import (
     CertificateError,
     KeyPair,
     Request,
-    authority,
-    good,
+    is_current,
     issue,
+    parse_ca,
     renewal_time,
 )
 from tests.support.agent.authorities import authority_secret
@@ -24,9 +24,9 @@ REQUEST = Request("m", names=("m",), addresses=("10.0.0.1",), server=True)
 
 def test_a_fresh_certificate_is_good_for_two_thirds_of_its_life(issuer: KeyPair) -> None:
     leaf = issue(issuer, REQUEST, NOW)
-    assert good(leaf, issuer.certificate, REQUEST, NOW)
-    assert good(leaf, issuer.certificate, REQUEST, NOW + timedelta(days=243))
-    assert not good(leaf, issuer.certificate, REQUEST, NOW + timedelta(days=244))
+    assert is_current(leaf, issuer.certificate, REQUEST, NOW)
+    assert is_current(leaf, issuer.certificate, REQUEST, NOW + timedelta(days=243))
+    assert not is_current(leaf, issuer.certificate, REQUEST, NOW + timedelta(days=244))
     assert timedelta(days=243) < renewal_time(leaf.certificate) - NOW < timedelta(days=244)
 
 
@@ -36,11 +36,13 @@ def test_it_is_valid_on_a_machine_whose_clock_is_behind(issuer: KeyPair) -> None
 
 
 def test_another_authority_address_or_key_makes_a_new_one(issuer: KeyPair) -> None:
-    leaf, other = issue(issuer, REQUEST, NOW), authority(authority_secret("ca"), "ca")
-    assert not good(leaf, other.certificate, REQUEST, NOW)
-    assert not good(leaf, issuer.certificate, Request("m", names=("m",), addresses=("10.0.0.2",), server=True), NOW)
-    assert not good(KeyPair(leaf.certificate, other.key), issuer.certificate, REQUEST, NOW)
-    assert not good(KeyPair(b"", b""), issuer.certificate, REQUEST, NOW)
+    leaf, other = issue(issuer, REQUEST, NOW), parse_ca(authority_secret("ca"), "ca")
+    assert not is_current(leaf, other.certificate, REQUEST, NOW)
+    assert not is_current(
+        leaf, issuer.certificate, Request("m", names=("m",), addresses=("10.0.0.2",), server=True), NOW
+    )
+    assert not is_current(KeyPair(leaf.certificate, other.key), issuer.certificate, REQUEST, NOW)
+    assert not is_current(KeyPair(b"", b""), issuer.certificate, REQUEST, NOW)
 
 
 def test_no_leaf_outlives_its_authority(issuer: KeyPair) -> None:
@@ -59,4 +61,4 @@ def test_members_certificates_carry_their_address_and_servers_the_loopback() -> 
 @pytest.mark.parametrize("secret", [b"", b"[]", b"{}", b'{"certificate": 1, "key": 2}', b"\xff"])
 def test_a_secret_that_is_no_authority_says_what_it_should_be(secret: bytes) -> None:
     with pytest.raises(CertificateError, match=r'secret etcd-peer-ca: expected \{"certificate": PEM, "key": PEM\}'):
-        authority(secret, "etcd-peer-ca")
+        parse_ca(secret, "etcd-peer-ca")

@@ -25,10 +25,10 @@ class World:
         self.done: list[str] = []
         self.member = Mock(me=ME)
         self.member.etcdctl.defragment = lambda endpoint: self.done.append("defragmented")
-        patch.setattr(defragmentation, "size_at", lambda address: self.sizes[address])
+        patch.setattr(defragmentation, "database_size", lambda address: self.sizes[address])
         patch.setattr(defragmentation, "CHECK_SECONDS", -1)
         patch.setattr(defragmentation, "hand_over", self._hand_over)
-        patch.setattr(defragmentation, "lives", lambda address: True)
+        patch.setattr(defragmentation, "is_live", lambda address: True)
 
     def look(self) -> list[str]:
         """The member looks at itself once; what it did."""
@@ -82,7 +82,7 @@ def test_the_lock_is_held_until_the_member_answers_again(world: World, monkeypat
             ClusterLock(world.context.cloud, Keys("u1").lock, OTHER.name).acquire("defragmentation", 60)
         return answers.pop()
 
-    monkeypatch.setattr(defragmentation, "lives", lives)
+    monkeypatch.setattr(defragmentation, "is_live", lives)
     monkeypatch.setattr("kube_ha.node.agent.etcd.defragmentation.time.sleep", lambda seconds: None)
     world.member.etcdctl.defragment = Mock(side_effect=EtcdctlError("no answer within 123 s"))
     with pytest.raises(EtcdctlError):

@@ -10,7 +10,7 @@ from kube_ha.node.agent.base.metrics import Metrics
 from kube_ha.node.agent.kubernetes import phases, renewal
 from kube_ha.node.agent.kubernetes.master_keys import LEAVES, PKI
 from kube_ha.node.agent.machine.expiry import days_left
-from kube_ha.node.kubernetes.certificates import LIFE, KeyPair, Request, issue
+from kube_ha.node.kubernetes.certificates import LIFETIME, KeyPair, Request, issue
 from tests.support.agent.fixtures import idle_member
 
 
@@ -32,7 +32,7 @@ def test_the_certificate_that_ends_first_counts_wherever_it_is(tmp_path: Path, i
     put(tmp_path, oldest, issuer, timedelta(days=350))
     metrics = Metrics()
     left = days_left(tmp_path, metrics)
-    assert left == pytest.approx(LIFE.days - 350, abs=0.1)
+    assert left == pytest.approx(LIFETIME.days - 350, abs=0.1)
     assert f'certificate_end_timestamp_seconds{{file="{oldest}"}}' in metrics.render()
 
 
@@ -43,7 +43,7 @@ def test_a_machine_without_certificates_says_nothing(tmp_path: Path) -> None:
 def test_a_certificate_that_is_being_written_is_not_an_error(tmp_path: Path, issuer: KeyPair) -> None:
     put(tmp_path, "etc/kube-ha/etcd/peer.crt", issuer, timedelta(days=65))
     (tmp_path / "etc/kube-ha/etcd/server.crt").write_bytes(b"")
-    assert days_left(tmp_path, Metrics()) == pytest.approx(LIFE.days - 65, abs=0.1)
+    assert days_left(tmp_path, Metrics()) == pytest.approx(LIFETIME.days - 65, abs=0.1)
 
 
 @pytest.mark.parametrize(("age", "made"), [(10, False), (300, True), (400, True)])
@@ -56,8 +56,8 @@ def test_a_master_that_was_off_for_long_gets_its_certificates_before_its_api_sta
     monkeypatch.setattr(phases, "fingerprint", lambda context, contents: "the same")
     monkeypatch.setattr(phases, "trust_every_generation", lambda context: None)
     monkeypatch.setattr(phases, "kubeadm_init", lambda context, phase: ran.append(phase[0]))
-    phases.mark_of(context).parent.mkdir(parents=True)
-    phases.mark_of(context).write_text("the same")
+    phases.fingerprint_file(context).parent.mkdir(parents=True)
+    phases.fingerprint_file(context).write_text("the same")
     for leaf in LEAVES:
         put(tmp_path, f"{PKI}/{leaf}.crt", issuer, timedelta(days=age))
     written = tmp_path / "var/lib/kubelet/config.yaml"
@@ -80,10 +80,10 @@ def test_a_controller_manager_that_restarts_for_its_certificate_leaves_no_lease_
         if ends:
             running[component] = [9]
 
-    monkeypatch.setattr(renewal, "END_SECONDS", 0.2)
+    monkeypatch.setattr(renewal, "EXIT_TIMEOUT_SECONDS", 0.2)
     monkeypatch.setattr(renewal, "processes", lambda component: running[component])
     monkeypatch.setattr(renewal, "terminate", terminate)
-    monkeypatch.setattr(renewal, "give_back", lambda lease: said.append(lease) or "free")
+    monkeypatch.setattr(renewal, "release_lease", lambda lease: said.append(lease) or "free")
     for component in running:
         renewal.restart(idle_member(tmp_path), component)
     assert said == given_back

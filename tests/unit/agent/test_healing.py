@@ -12,10 +12,10 @@ import pytest
 from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError
 from kube_ha.node.agent.health import healing, node_conditions
 from kube_ha.node.agent.health.healing import Healing
-from kube_ha.node.agent.health.node_conditions import CONDITIONS, HEARTBEAT, changed, event
+from kube_ha.node.agent.health.node_conditions import CONDITIONS, HEARTBEAT, conditions_to_update, node_event
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.record import Keys
-from kube_ha.node.remedies import OWN_REPLACEMENT_SECONDS, PATIENCE_SECONDS, Part
+from kube_ha.node.remedies import GRACE_SECONDS, OWN_REPLACEMENT_SECONDS, Part
 from tests.support.agent.recorded import only_master
 
 NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
@@ -63,7 +63,7 @@ class Machine:
         self.api = Api()
         self.restarted: list[Part] = []
         self.etcd_serves = True
-        self.refusal: str | None = None
+        self.write_rejection: str | None = None
         self.now = 1000.0
 
     def live(self, seconds: float) -> None:
@@ -80,12 +80,12 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     (tmp_path / KUBECONFIG).parent.mkdir(parents=True)
     (tmp_path / KUBECONFIG).touch()
     made = Machine(context)
-    monkeypatch.setattr(healing, "examine", lambda _: made.found)
+    monkeypatch.setattr(healing, "check_components", lambda _: made.found)
     monkeypatch.setattr(healing, "restart", lambda _, part: made.restarted.append(part))
-    monkeypatch.setattr(healing, "serves", lambda _: made.etcd_serves)
-    monkeypatch.setattr(healing, "unwritable", lambda _: made.refusal)
-    monkeypatch.setattr(node_conditions, "local", lambda _: made.api)
-    monkeypatch.setattr(node_conditions, "others", lambda _: made.api)
+    monkeypatch.setattr(healing, "etcd_has_quorum", lambda _: made.etcd_serves)
+    monkeypatch.setattr(healing, "lease_write_error", lambda _: made.write_rejection)
+    monkeypatch.setattr(node_conditions, "local_kubectl", lambda _: made.api)
+    monkeypatch.setattr(node_conditions, "endpoint_kubectl", lambda _: made.api)
     monkeypatch.setattr(time, "monotonic", lambda: made.now)
     monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: SimpleNamespace(total=100, free=50))
     return made
@@ -98,22 +98,22 @@ def test_a_part_that_hangs_is_restarted_and_the_node_says_so_until_it_is_well(ma
     machine.live(60)
     assert machine.api.problems() == {"ControlPlaneProblem"}
     assert machine.restarted == []
-    machine.live(PATIENCE_SECONDS[Part.SCHEDULER])
+    machine.live(GRACE_SECONDS[Part.SCHEDULER])
     assert machine.restarted == [Part.SCHEDULER]
     assert [one["reason"] for one in machine.api.events] == ["Restarted"]
     assert "kube-scheduler: /healthz: timed out" in machine.api.events[0]["message"]
     machine.found[Part.SCHEDULER] = None
     machine.live(30)
     assert machine.api.problems() == set()
-    assert machine.context.concerns == {}
+    assert machine.context.warnings == {}
 
 
 def test_while_a_machine_boots_what_does_not_answer_yet_is_no_concern_but_is_restarted(machine: Machine) -> None:
     machine.context.booted = False
     machine.found[Part.API_SERVER] = "/livez: refused"
     machine.live(60)
-    assert machine.context.concerns == {}
-    machine.live(PATIENCE_SECONDS[Part.API_SERVER])
+    assert machine.context.warnings == {}
+    machine.live(GRACE_SECONDS[Part.API_SERVER])
     assert machine.restarted == [Part.API_SERVER]
 
 
@@ -127,7 +127,7 @@ def test_what_restarts_do_not_mend_asks_for_another_machine_once(machine: Machin
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3600)
     assert machine.restarted == [Part.KUBELET] * 3
-    assert machine.context.replacement == "kubelet is unwell after 3 restarts within an hour"
+    assert machine.context.replacement_reason == "kubelet is unwell after 3 restarts within an hour"
     assert [one["reason"] for one in machine.api.events] == ["Restarted"] * 3 + ["Replaced"]
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json"))
 
@@ -137,7 +137,7 @@ def test_a_machine_that_is_well_before_the_others_can_spare_it_stays(machine: Ma
     machine.live(3600)
     machine.found[Part.KUBELET] = None
     machine.live(30)
-    assert machine.context.replacement is None
+    assert machine.context.replacement_reason is None
     assert machine.context.cloud.list(Keys("u1").healed("").removesuffix(".json")) == []
 
 
@@ -145,37 +145,37 @@ def test_a_machine_that_is_well_before_the_others_can_spare_it_stays(machine: Ma
 def test_a_machine_that_was_just_replaced_or_a_second_one_waits_for_a_person(
     machine: Machine, name: str, words: str
 ) -> None:
-    machine.context.cloud.put(Keys("u1").healed(name), healing.mark("the same"))
+    machine.context.cloud.put(Keys("u1").healed(name), healing.replacement_record("the same"))
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.live(3000)
-    assert machine.context.replacement is None
-    assert words in machine.context.concerns["replacement"]
+    assert machine.context.replacement_reason is None
+    assert words in machine.context.warnings["replacement"]
     assert machine.api.problems() == {"ControlPlaneProblem"}
 
 
 def test_a_webhook_that_refuses_writes_never_costs_a_machine(machine: Machine) -> None:
     """An API server that cannot write its roles ends by itself after 30 s, in every machine that there could be."""
-    machine.refusal = 'failed calling webhook "left-over"'
+    machine.write_rejection = 'failed calling webhook "left-over"'
     machine.found[Part.API_SERVER] = "/livez: refused"
     machine.live(3600)
-    assert machine.context.replacement is None
-    assert machine.refusal in machine.context.concerns["replacement"]
+    assert machine.context.replacement_reason is None
+    assert machine.write_rejection in machine.context.warnings["replacement"]
 
 
 @pytest.mark.parametrize("set_by", [-7 * 86400.0, 7 * 86400.0])
 def test_a_machines_own_clock_does_not_say_when_it_was_replaced_last(
     machine: Machine, monkeypatch: pytest.MonkeyPatch, set_by: float
 ) -> None:
-    machine.context.cloud.put(Keys("u1").healed("master-1"), healing.mark("the same"))
+    machine.context.cloud.put(Keys("u1").healed("master-1"), healing.replacement_record("the same"))
     wrong = time.time() + set_by
     monkeypatch.setattr(time, "time", lambda: wrong)
     machine.found[Part.KUBELET] = "/healthz: refused"
     machine.context.cloud.clock = 60.0  # type: ignore[attr-defined]
     machine.live(3000)
-    assert "another machine in its place 1 minutes ago" in machine.context.concerns["replacement"]
+    assert "another machine in its place 1 minutes ago" in machine.context.warnings["replacement"]
     machine.context.cloud.clock = OWN_REPLACEMENT_SECONDS + 60.0  # type: ignore[attr-defined]
     machine.live(60)
-    assert machine.context.replacement is not None
+    assert machine.context.replacement_reason is not None
 
 
 def test_an_outage_of_etcd_restarts_no_api_server(machine: Machine) -> None:
@@ -183,7 +183,7 @@ def test_an_outage_of_etcd_restarts_no_api_server(machine: Machine) -> None:
     machine.found[Part.API_SERVER] = "refused"
     machine.live(7200)
     assert machine.restarted == []
-    assert machine.context.replacement is None
+    assert machine.context.replacement_reason is None
 
 
 def test_parts_that_are_not_to_run_are_no_concern(machine: Machine) -> None:
@@ -191,7 +191,7 @@ def test_parts_that_are_not_to_run_are_no_concern(machine: Machine) -> None:
     machine.live(60)
     machine.found = {}
     machine.live(60)
-    assert machine.context.concerns == {}
+    assert machine.context.warnings == {}
 
 
 def test_an_event_waits_for_an_api_server_and_is_told_once(machine: Machine) -> None:
@@ -215,16 +215,16 @@ def test_an_api_server_is_not_asked_while_there_is_nothing_to_say(machine: Machi
 
 def test_a_condition_keeps_when_it_began_and_is_said_again_after_a_while() -> None:
     concerns = {"clock": "90 s off", Part.KUBELET: "kubelet: hangs"}
-    first = changed([], concerns, NOW)
+    first = conditions_to_update([], concerns, NOW)
     assert {one["type"]: one["status"] for one in first} == {
         "ControlPlaneProblem": "True", "BackupProblem": "False", "CertificateProblem": "False", "ClockProblem": "True",
         "DiskProblem": "False",
     }  # fmt: skip
-    assert changed(first, concerns, NOW + HEARTBEAT / 2) == []
-    later = changed(first, concerns, NOW + HEARTBEAT)
+    assert conditions_to_update(first, concerns, NOW + HEARTBEAT / 2) == []
+    later = conditions_to_update(first, concerns, NOW + HEARTBEAT)
     assert {one["lastTransitionTime"] for one in later} == {first[0]["lastTransitionTime"]}
     assert {one["lastHeartbeatTime"] for one in later} == {"2026-11-23T12:05:00Z"}
-    over = changed(first, {Part.KUBELET: "kubelet: hangs"}, NOW + timedelta(seconds=60))
+    over = conditions_to_update(first, {Part.KUBELET: "kubelet: hangs"}, NOW + timedelta(seconds=60))
     assert [(one["type"], one["status"], one["lastTransitionTime"]) for one in over] == [
         ("ClockProblem", "False", "2026-11-23T12:01:00Z")
     ]
@@ -241,16 +241,16 @@ def test_a_condition_keeps_when_it_began_and_is_said_again_after_a_while() -> No
     ],
 )
 def test_every_concern_of_the_agent_is_in_one_condition(subject: str, condition: str) -> None:
-    told = changed([], {subject: "so it is"}, NOW)
+    told = conditions_to_update([], {subject: "so it is"}, NOW)
     assert [(one["type"], one["message"]) for one in told if one["status"] == "True"] == [(condition, "so it is")]
 
 
 def test_an_event_fits_what_an_api_server_takes() -> None:
-    assert len(event("n", "Restarted", "x" * 5000, NOW)["message"]) == 1024
+    assert len(node_event("n", "Restarted", "x" * 5000, NOW)["message"]) == 1024
 
 
 def test_a_full_disk_is_a_concern_and_nothing_is_deleted(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     usage = type("Usage", (), {"total": 100 * 1024**3, "free": 9 * 1024**3})
     monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: usage)  # type: ignore[attr-defined]
-    healing.look_at_disks(machine.context)
-    assert "9.0 of 100.0 GiB free" in machine.context.concerns["disk"]
+    healing.check_disks(machine.context)
+    assert "9.0 of 100.0 GiB free" in machine.context.warnings["disk"]

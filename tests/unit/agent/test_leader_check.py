@@ -7,13 +7,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kube_ha.node.agent.etcd.leader_check import (
-    ANSWER_SECONDS,
     LEADERLESS_SECONDS,
     ROUND_SECONDS,
     STALE_SECONDS,
-    Answer,
-    Knowledge,
+    TIMEOUT_SECONDS,
     LeaderCheck,
+    LeaderHistory,
+    LeaderStatus,
     Watch,
 )
 from kube_ha.node.boot.machine import Role
@@ -28,10 +28,10 @@ LONGEST_ELECTION = 0.8
 """Two election timeouts of 0.4 s after the last heartbeat, for the first who asks for votes."""
 
 
-def after(*answers: tuple[float, Answer]) -> Knowledge:
-    knowledge = Knowledge()
+def after(*answers: tuple[float, LeaderStatus]) -> LeaderHistory:
+    knowledge = LeaderHistory()
     for at, answer in answers:
-        knowledge.hear(answer, at)
+        knowledge.record(answer, at)
     return knowledge
 
 
@@ -50,8 +50,10 @@ def test_a_member_that_ended_without_a_leader_is_soon_not_spoken_of_any_more() -
     assert not knowledge.leaderless(2 + STALE_SECONDS)
 
 
-@given(st.lists(st.tuples(st.floats(0.05, 0.4), st.sampled_from(list(Answer))), max_size=40))
-def test_only_who_said_no_last_and_not_yes_for_a_while_is_without_a_leader(pauses: list[tuple[float, Answer]]) -> None:
+@given(st.lists(st.tuples(st.floats(0.05, 0.4), st.sampled_from(list(LeaderStatus))), max_size=40))
+def test_only_who_said_no_last_and_not_yes_for_a_while_is_without_a_leader(
+    pauses: list[tuple[float, LeaderStatus]],
+) -> None:
     now, heard = 0.0, []
     for pause, answer in pauses:
         now += pause
@@ -65,13 +67,13 @@ def test_only_who_said_no_last_and_not_yes_for_a_while_is_without_a_leader(pause
 def test_a_leader_that_is_cut_from_the_others_is_out_within_a_second_and_a_half() -> None:
     """It takes itself for one for 0.8 s at most; then it says no to the next question, and the others nothing."""
     until_no = LONGEST_ELECTION + ROUND_SECONDS
-    seconds = max(until_no, LEADERLESS_SECONDS) + ANSWER_SECONDS + LEADER_CHECK_MILLISECONDS / 1000
+    seconds = max(until_no, LEADERLESS_SECONDS) + TIMEOUT_SECONDS + LEADER_CHECK_MILLISECONDS / 1000
     assert round(seconds, 2) <= 1.4
 
 
 def test_an_election_is_over_before_a_follower_is_out() -> None:
     """The others that answer say no and keep it in; those that do not take as long as they may."""
-    assert LEADERLESS_SECONDS + ANSWER_SECONDS > LONGEST_ELECTION
+    assert LEADERLESS_SECONDS + TIMEOUT_SECONDS > LONGEST_ELECTION
 
 
 def test_a_member_without_a_leader_whose_others_are_led_or_silent_is_left_out_until_it_has_one(

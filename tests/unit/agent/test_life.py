@@ -54,12 +54,12 @@ def test_what_is_unwell_makes_the_machine_unready_and_is_named(context: Context)
 
 def test_a_concern_is_told_to_the_cloud_and_leaves_the_machine_ready(context: Context) -> None:
     loop = Loop(context, (Recorded("a", []),), Reporter(context))
-    context.concerns["proof"] = "the newest snapshot that was drilled is not good"
+    context.warnings["proof"] = "the newest snapshot that was drilled is not good"
     assert loop.once()
     assert cloud_of(context).reports[-1] == (True, "ready", "the newest snapshot that was drilled is not good")
-    assert cloud_of(context).concerns == ("proof",)
+    assert cloud_of(context).warnings == ("proof",)
     assert 'kube_ha_concern{subject="proof"} 1\n' in context.metrics.render()
-    context.concerns.clear()
+    context.warnings.clear()
     assert loop.once()
     assert 'kube_ha_concern{subject="proof"} 0\n' in context.metrics.render()
 

@@ -9,7 +9,7 @@ from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, Instance
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.secrets import Secrets
 from kube_ha.node.agent.machine.artifacts import Artifacts
-from kube_ha.node.agent.machine.identity import complete, instance_of
+from kube_ha.node.agent.machine.identity import complete, load_instance
 from kube_ha.node.agent.machine.volume import signatures
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.agent.steps import steps_of
@@ -100,11 +100,11 @@ def test_the_cloud_completes_what_the_document_leaves_open() -> None:
 
 def test_a_rebooted_machine_knows_who_it_is_while_the_cloud_is_silent(tmp_path: Path) -> None:
     cloud = MemoryCloud(INSTANCE)
-    assert instance_of(cloud, tmp_path) == INSTANCE
+    assert load_instance(cloud, tmp_path) == INSTANCE
     cloud.down = True
-    assert instance_of(cloud, tmp_path) == INSTANCE
+    assert load_instance(cloud, tmp_path) == INSTANCE
     with pytest.raises(CloudError):
-        instance_of(cloud, tmp_path / "new")
+        load_instance(cloud, tmp_path / "new")
 
 
 def test_folders_say_whose_data_they_hold_and_only_a_log_is_data(tmp_path: Path) -> None:

@@ -57,7 +57,7 @@ class World:
         self.done: list[str] = []
         for module in (repair, defragmentation):
             patch.setattr(module, "size_at", lambda address: self.sizes[address])
-        patch.setattr(defragmentation, "lives", lambda address: True)
+        patch.setattr(defragmentation, "is_live", lambda address: True)
         patch.setattr(repair, "hand_over", lambda etcdctl, endpoint: etcdctl.done.append("handed over"))
 
     def answer(self) -> str:
@@ -65,7 +65,7 @@ class World:
         member: Any = Member(self.sizes, self.live_bytes)
         self.done = member.done
         way: Any = None
-        return Repair(way).alarms(self.context, member)
+        return Repair(way).handle_alarms(self.context, member)
 
 
 @pytest.fixture

@@ -8,10 +8,10 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.node.agent.backup import restore_drill
-from kube_ha.node.agent.backup.restore import ASIDE, start
+from kube_ha.node.agent.backup.restore import DISABLED_MANIFESTS, start
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import static_pods
-from kube_ha.node.agent.kubernetes.master_keys import PKI, SecretError, encryption_configuration, write_authorities
+from kube_ha.node.agent.kubernetes.master_keys import PKI, SecretError, encryption_configuration, write_cas
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Authorities
 from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
@@ -93,7 +93,7 @@ def test_retired_keys_read_a_restored_snapshot_until_it_is_encrypted_anew(
 def test_an_api_server_has_the_keys_of_a_restored_snapshot_before_it_starts(tmp_path: Path) -> None:
     context = master(tmp_path, step(3), key=TWO, key1=ONE, key2=TWO)
     context.cloud.put(Keys("u1").restore, ORDER.encode())
-    (tmp_path / ASIDE).mkdir(parents=True)
+    (tmp_path / DISABLED_MANIFESTS).mkdir(parents=True)
     start(context)
     assert json.loads((tmp_path / ENCRYPTION_FILE.lstrip("/")).read_text()) == encryption_configuration(context)
     assert names(context) == ["key2", "key1"]
@@ -106,7 +106,7 @@ def test_a_restore_drill_opens_snapshots_of_every_generation(tmp_path: Path, mon
     context.cloud.secrets.update(  # type: ignore[attr-defined]
         {name: authority_secret(name) for name in ("kubernetes-ca", "etcd-client-ca")}
     )
-    kit = restore_drill.kit(context)
+    kit = restore_drill.control_plane_inputs(context)
     assert json.loads(kit.encryption.read_text()) == encryption_configuration(context, every=True)
     assert kit.encryption.stat().st_mode & 0o077 == 0
     assert names(context) == ["key2"]
@@ -118,8 +118,8 @@ def test_a_running_master_keeps_the_keys_of_its_tokens_until_it_is_replaced(tmp_
     secrets.update({name: authority_secret(name) for name in ("kubernetes-ca", "front-proxy-ca")})
     for word, kept in (("old", "old"), ("new", "old")):
         secrets["service-account"] = json.dumps({"public": word, "key": f"{word} key"}).encode()
-        write_authorities(context)
+        write_cas(context)
         assert ((pki / "sa.pub").read_text(), (pki / "sa.key").read_text()) == (kept, f"{kept} key")
     (pki / "sa.pub").unlink()  # as on the root disk of its successor
-    write_authorities(context)
+    write_cas(context)
     assert (pki / "sa.key").read_text() == "new key"

@@ -7,8 +7,8 @@ from unittest.mock import Mock, call
 import pytest
 
 from kube_ha.node.agent.kubernetes import addons
-from kube_ha.node.agent.kubernetes.addons import Addons, unready
-from kube_ha.node.agent.kubernetes.nodes import of_another_machine
+from kube_ha.node.agent.kubernetes.addons import Addons, check_node_ready
+from kube_ha.node.agent.kubernetes.nodes import belongs_to_another_machine
 from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import kubelet
@@ -38,7 +38,7 @@ def context(tmp_path: Path, recorded: Mock) -> Context:
 def test_a_node_of_the_machine_before_is_made_anew_since_the_cloud_would_judge_the_wrong_one(
     told: str, context: Context, recorded: Mock
 ) -> None:
-    said = Addons()._look_after(context, recorded, [node("master-1", providerID=told)])
+    said = Addons()._reconcile(context, recorded, [node("master-1", providerID=told)])
     assert said is not None
     assert "the machine before" in said
     assert recorded.mock_calls == [call("delete", "node", "master-1", "--wait=false"), RESTART]
@@ -48,7 +48,7 @@ def test_a_kubelet_whose_node_somebody_deleted_starts_again_to_register(
     context: Context, recorded: Mock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(addons, "NODE_SECONDS", 0)
-    monkeypatch.setattr(addons, "local", lambda context: recorded)
+    monkeypatch.setattr(addons, "local_kubectl", lambda context: recorded)
     step = Addons()
     for _ in range(addons.ABSENT_ROUNDS):
         assert recorded.mock_calls == []
@@ -58,14 +58,14 @@ def test_a_kubelet_whose_node_somebody_deleted_starts_again_to_register(
 
 
 def test_a_node_of_this_machine_stays_and_so_does_any_where_no_cloud_controller_asks(context: Context) -> None:
-    assert not of_another_machine(node("master-1", providerID=MINE), context.machine.provider_id)
-    assert not of_another_machine(node("master-1", providerID=BEFORE), "")
+    assert not belongs_to_another_machine(node("master-1", providerID=MINE), context.machine.provider_id)
+    assert not belongs_to_another_machine(node("master-1", providerID=BEFORE), "")
 
 
 def test_without_a_pod_network_a_master_is_unwell_only_where_its_agent_makes_it(context: Context) -> None:
-    assert unready(context, NOT_READY) == "Node: cni plugin not initialized"
+    assert check_node_ready(context, NOT_READY) == "Node: cni plugin not initialized"
     context.machine = with_kubernetes(context.machine, pod_network=False)
-    assert unready(context, NOT_READY) is None
-    assert context.concerns == {"node": "Node: cni plugin not initialized"}
-    assert unready(context, node("master-1", providerID=MINE)) is None
-    assert context.concerns == {}
+    assert check_node_ready(context, NOT_READY) is None
+    assert context.warnings == {"node": "Node: cni plugin not initialized"}
+    assert check_node_ready(context, node("master-1", providerID=MINE)) is None
+    assert context.warnings == {}

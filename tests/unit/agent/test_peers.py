@@ -8,16 +8,16 @@ import pytest
 from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.base.sock_diag import Connection
 from kube_ha.node.agent.etcd import peers
-from kube_ha.node.agent.etcd.peers import QUESTION_BYTES, SILENT_SECONDS, Peers, end_silent, is_silent
+from kube_ha.node.agent.etcd.peers import MAX_REQUEST_BYTES, SILENT_SECONDS, Peers, close_stalled, is_stalled
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
 from tests.support.agent.fixtures import ME, document
 
 
 def test_silence_is_what_etcd_takes_for_one() -> None:
-    assert is_silent(silent_for(SILENT_SECONDS, 2000), SILENT_SECONDS)
-    assert not is_silent(silent_for(SILENT_SECONDS - 0.1, 2000), SILENT_SECONDS)
-    assert not is_silent(silent_for(60.0, QUESTION_BYTES + 1), SILENT_SECONDS)
+    assert is_stalled(silent_for(SILENT_SECONDS, 2000), SILENT_SECONDS)
+    assert not is_stalled(silent_for(SILENT_SECONDS - 0.1, 2000), SILENT_SECONDS)
+    assert not is_stalled(silent_for(60.0, MAX_REQUEST_BYTES + 1), SILENT_SECONDS)
 
 
 def silent_for(seconds: float, sent: int) -> Connection:
@@ -29,20 +29,20 @@ def test_kernel_that_ends_no_connections_is_said_once_and_is_no_concern(
     context: Context, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], number: int
 ) -> None:
     monkeypatch.setattr(sock_diag, "established", Mock(side_effect=OSError(number, "no")))
-    end_silent(context)
-    end_silent(context)
+    close_stalled(context)
+    close_stalled(context)
     assert capsys.readouterr().out.count("ends no connections") == 1
 
 
 def test_what_else_the_kernel_refuses_is_told(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sock_diag, "established", Mock(side_effect=PermissionError(errno.EPERM, "no")))
     with pytest.raises(PermissionError):
-        end_silent(context)
+        close_stalled(context)
 
 
 def test_message_without_figures_is_an_error() -> None:
     with pytest.raises(ValueError, match="INET_DIAG_INFO"):
-        sock_diag.connection(b"\0" * 80)
+        sock_diag.parse_connection(b"\0" * 80)
 
 
 def test_only_machines_that_carry_a_member_have_peers() -> None:

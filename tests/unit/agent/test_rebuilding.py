@@ -41,7 +41,7 @@ def damaged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Context:
         ListedMember(RECORD.member_id(one.name), one.name, (peer_url(one.address),), learner=False) for one in PEERS
     )
     monkeypatch.setattr(EtcdCluster, "_list", lambda self, endpoint: MemberList(RECORD.cluster_id, listed))
-    monkeypatch.setattr(module, "answers", lambda url, timeout: ME.address not in url)
+    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: ME.address not in url)
     return made
 
 
@@ -84,10 +84,10 @@ def test_damage_after_a_rebuild_is_found_though_the_clock_was_set_back_and_what_
     journal = Journal(tmp_path / "log")
     damaged.services, repair = journal, Repair(joining)
     journal.says("panic: page 3 already freed")
-    repair.crashed(damaged, cluster(damaged))
+    repair.handle_crash(damaged, cluster(damaged))
     assert done[-1:] == ["settled"]
     done.clear()
-    repair.crashed(damaged, cluster(damaged))
+    repair.handle_crash(damaged, cluster(damaged))
     assert done == []
     new = damaged.paths.etcd_volume / f"u1-1-{OWN_ID:x}" / "member/wal/0.wal"
     new.parent.mkdir(parents=True)
@@ -95,14 +95,14 @@ def test_damage_after_a_rebuild_is_found_though_the_clock_was_set_back_and_what_
     hour_ago = time.time() - 3600
     monkeypatch.setattr(time, "time", lambda: hour_ago)
     journal.says(list(b"\x1b[31mpanic: page 4 already freed"))
-    repair.crashed(damaged, cluster(damaged))
+    repair.handle_crash(damaged, cluster(damaged))
     assert done[-1:] == ["settled"]
 
 
 def test_without_a_quorum_of_others_its_data_stays(
     damaged: Context, done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "answers", lambda url, timeout: OTHER.address in url)
+    monkeypatch.setattr(module, "responds_ok", lambda url, timeout: OTHER.address in url)
     with pytest.raises(NotYetError, match="no quorum without it"):
         Repair(joining).rebuild(damaged, cluster(damaged), "crc mismatch")
     assert done == []
@@ -112,7 +112,7 @@ def test_without_a_quorum_of_others_its_data_stays(
 def test_a_lock_that_the_store_did_not_let_it_free_is_freed_at_a_tick(
     damaged: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(member, "answers", lambda url, timeout: True)
+    monkeypatch.setattr(member, "responds_ok", lambda url, timeout: True)
     step = Etcd()
     step.tick(damaged)
     with pytest.raises(CloudError), damaged.lock.hold("repair", 180):
@@ -127,8 +127,8 @@ def test_a_learner_is_promoted_before_it_answers_for_an_alarm(
 ) -> None:
     """etcd refuses it the list of alarms, compaction and defragmentation, and the others wait for it to make room."""
     calls: list[str] = []
-    monkeypatch.setattr(member, "answers", lambda url, timeout: not url.endswith("/health"))
+    monkeypatch.setattr(member, "responds_ok", lambda url, timeout: not url.endswith("/health"))
     monkeypatch.setattr(Joining, "promote_if_learner", lambda self: calls.append("promoted"))
-    monkeypatch.setattr(Repair, "alarms", lambda self, context, etcd: calls.append("alarms") or "an alarm")
+    monkeypatch.setattr(Repair, "handle_alarms", lambda self, context, etcd: calls.append("alarms") or "an alarm")
     assert Etcd().tick(damaged) == "an alarm"
     assert calls == ["promoted", "alarms"]

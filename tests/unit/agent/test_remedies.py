@@ -7,16 +7,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kube_ha.node.remedies import (
-    FIRST_PAUSE_SECONDS,
+    GRACE_SECONDS,
+    INITIAL_BACKOFF_SECONDS,
+    MAX_RESTARTS,
     OTHERS_REPLACEMENT_SECONDS,
     OWN_REPLACEMENT_SECONDS,
-    PATIENCE_SECONDS,
-    RESTARTS,
     WINDOW_SECONDS,
     Part,
     Remedy,
     decide,
-    may_not_replace,
+    replacement_blocker,
 )
 
 
@@ -43,8 +43,8 @@ def history(part: Part, well: list[bool], round_seconds: float, *, etcd_serves: 
 @pytest.mark.parametrize("part", Part)
 def test_what_stays_unwell_is_restarted_three_times_and_then_replaced(part: Part) -> None:
     done = history(part, [False] * 200, 30)
-    assert [remedy for _, remedy in done] == ["restart"] * RESTARTS + ["replace"]
-    assert done[0][0] == pytest.approx(PATIENCE_SECONDS[part], abs=30)
+    assert [remedy for _, remedy in done] == ["restart"] * MAX_RESTARTS + ["replace"]
+    assert done[0][0] == pytest.approx(GRACE_SECONDS[part], abs=30)
     assert done[-1][0] < WINDOW_SECONDS / 2, "soon enough for whoever is on call"
 
 
@@ -53,16 +53,16 @@ def test_no_history_is_answered_with_more_than_the_budget(part: Part, well: list
     done = history(part, well, seconds)
     restarts = [time for time, remedy in done if remedy == "restart"]
     for time in restarts:
-        assert sum(time - WINDOW_SECONDS < other <= time for other in restarts) <= RESTARTS
+        assert sum(time - WINDOW_SECONDS < other <= time for other in restarts) <= MAX_RESTARTS
     for one, other in pairwise(restarts):
-        assert other - one >= FIRST_PAUSE_SECONDS
+        assert other - one >= INITIAL_BACKOFF_SECONDS
     for time, remedy in done:
-        assert remedy == "restart" or len([other for other in restarts if other < time]) >= RESTARTS
+        assert remedy == "restart" or len([other for other in restarts if other < time]) >= MAX_RESTARTS
 
 
 @given(st.sampled_from(Part), st.lists(st.booleans(), max_size=100))
 def test_what_is_well_again_in_time_is_left_alone(part: Part, well: list[bool]) -> None:
-    patient = int(PATIENCE_SECONDS[part] // 30)
+    patient = int(GRACE_SECONDS[part] // 30)
     broken_up = [value for group in well for value in ([False] * patient + [True] if not group else [True])]
     assert history(part, broken_up, 30) == []
 
@@ -86,5 +86,5 @@ def test_a_lost_quorum_is_no_parts_fault(part: Part) -> None:
 def test_machines_go_one_an_hour_and_each_once_in_six(
     own: float | None, others: dict[str, float], hindrance: str | None
 ) -> None:
-    said = may_not_replace(own, others)
+    said = replacement_blocker(own, others)
     assert said is None if hindrance is None else hindrance in str(said)

@@ -35,21 +35,21 @@ def others(context: Context, monkeypatch: pytest.MonkeyPatch) -> set[str]:
     names = {member.address: member.name for member in MEMBERS}
     monkeypatch.setattr(rolling_module, "_ready", lambda entry: entry["machine"] not in unwell)
     monkeypatch.setattr(
-        rolling_module, "answers", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unwell
+        rolling_module, "responds_ok", lambda url, timeout: names[url.split("/")[2].split(":")[0]] not in unwell
     )
-    monkeypatch.setattr(rolling_module, "END_SECONDS", 0)
+    monkeypatch.setattr(rolling_module, "TERMINATION_TIMEOUT_SECONDS", 0)
     return unwell
 
 
 def change_template(context: Context) -> None:
-    cloud_of(context).here = dataclasses.replace(cloud_of(context).here, desired_template="new")
+    cloud_of(context).from_environment = dataclasses.replace(cloud_of(context).from_environment, desired_template="new")
 
 
 def replaced(context: Context, *, whole: bool = True) -> list[str]:
     """For which reasons the machine has asked for another after one more look; who has asked does not go on."""
     ended = False
     try:
-        Rolling(context, lambda: None).tick(whole=whole)
+        Rolling(context, lambda: None).tick(healthy=whole)
     except SystemExit:
         ended = True
     assert ended is bool(cloud_of(context).replacements)
@@ -62,7 +62,7 @@ def test_a_changed_template_replaces_the_machine_after_its_steps_have_left(conte
     loop.once()
     change_template(context)
     with pytest.raises(SystemExit, match="did not end this machine"):
-        Rolling(context, loop.leave).tick(whole=True)
+        Rolling(context, loop.leave).tick(healthy=True)
     assert calls[-2:] == ["leave b", "leave a"]
     assert cloud_of(context).reports[-1][:2] == (False, "leaving")
     assert cloud_of(context).replacements == ["its group's template changed"]
@@ -73,7 +73,7 @@ def test_an_unchanged_template_replaces_nothing(context: Context, others: set[st
 
 
 def test_a_machine_that_cannot_be_mended_is_replaced_in_the_same_order(context: Context, others: set[str]) -> None:
-    context.replacement = "kubelet is unwell after 3 restarts within an hour"
+    context.replacement_reason = "kubelet is unwell after 3 restarts within an hour"
     others.add("master-3")
     assert not replaced(context, whole=False)
     others.clear()
@@ -91,17 +91,17 @@ def test_no_machine_is_replaced_while_a_member_has_no_vote_yet(
 ) -> None:
     """A learner is as healthy as a voter, and no spare."""
     change_template(context)
-    monkeypatch.setattr(rolling_module, "answers", lambda url, timeout: not url.endswith("non_learner"))
+    monkeypatch.setattr(rolling_module, "responds_ok", lambda url, timeout: not url.endswith("non_learner"))
     assert not replaced(context)
 
 
 def test_a_machine_says_again_where_it_is(context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     """Somebody may have deleted it, and all others would wait for this one before they change."""
     monkeypatch.setattr(rolling_module, "CHECK_SECONDS", -1)
-    monkeypatch.setattr(rolling_module, "INTRODUCTION_SECONDS", 0)
+    monkeypatch.setattr(rolling_module, "REGISTRATION_SECONDS", 0)
     rolling, key = Rolling(context, lambda: None), Keys("u1").presence("master-1")
     for _ in range(2):
-        rolling.tick(whole=False)
+        rolling.tick(healthy=False)
         assert context.cloud.get(key)
         context.cloud.delete(key)
 
@@ -189,7 +189,7 @@ def test_members_that_the_stack_has_no_more_hold_up_no_change_once_etcd_has_let_
     presence = {"machine": "master-3", "role": "master", "member": True, "address": "10.0.3.21"}
     context.cloud.put(key, json.dumps(presence).encode())
     lists(context, "master-1", "master-2", "master-3")
-    Rolling(context, lambda: None).tick(whole=True)
+    Rolling(context, lambda: None).tick(healthy=True)
     has(context, "master-1", "master-2")
     assert not replaced(context), "first etcd, then machines"
     lists(context, "master-1", "master-2")
@@ -216,14 +216,14 @@ def test_a_machine_that_is_to_end_stays_while_etcd_lists_it_and_the_stack_has_it
     cloud_of(context).is_ending = True
     lists(context, "master-1", "master-2", "master-3")
     has(context, "master-2", "master-3")
-    Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+    Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert (left, cloud_of(context).stayed) == ([], 1)
     context.cloud.delete(Keys("u1").record)
-    Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+    Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert (left, cloud_of(context).stayed) == ([], 1), "its members write it again"
     lists(context, "master-2", "master-3")
     with pytest.raises(SystemExit):
-        Rolling(context, lambda: left.append("master-1")).tick(whole=True)
+        Rolling(context, lambda: left.append("master-1")).tick(healthy=True)
     assert left == ["master-1"]
 
 
@@ -233,7 +233,7 @@ def test_what_is_no_size_is_nobodys_last_word(context: Context) -> None:
     context.cloud.put(size.KEY, b'{"masters": 3}')
     known = size.read(context.cloud)
     assert known is not None
-    assert not known.gives_up("master-1")
+    assert not known.is_removed("master-1")
     assert size.members(context.cloud) is None
 
 
@@ -247,22 +247,22 @@ def test_the_next_incarnation_frees_the_lock_only_when_it_is_whole(context: Cont
     ClusterLock(context.cloud, Keys("u1").lock, "master-1").acquire(PURPOSE, LOCK_SECONDS)
     rolling = Rolling(context, lambda: None)
     for whole, holder in ((False, "master-1"), (True, "")):
-        rolling.tick(whole=whole)
+        rolling.tick(healthy=whole)
         assert context.lock.read()[0].holder == holder
 
 
 @pytest.fixture
 def impatient(context: Context, others: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
     change_template(context)
-    monkeypatch.setattr(rolling_module, "ASK_SECONDS", 0.2)
-    monkeypatch.setattr(rolling_module, "ASK_PAUSE_SECONDS", 0)
+    monkeypatch.setattr(rolling_module, "REQUEST_RETRY_SECONDS", 0.2)
+    monkeypatch.setattr(rolling_module, "REQUEST_PAUSE_SECONDS", 0)
 
 
 def test_a_machine_that_has_left_asks_again_if_the_cloud_is_busy(context, impatient, monkeypatch):
     replace_me, leave = Mock(side_effect=[CloudError("Throttling"), None]), Mock()
     monkeypatch.setattr(context.cloud, "replace_me", replace_me)
     with pytest.raises(SystemExit, match="did not end this machine"):
-        Rolling(context, leave).tick(whole=True)
+        Rolling(context, leave).tick(healthy=True)
     assert (leave.call_count, replace_me.call_count) == (1, 2)
 
 
@@ -272,7 +272,7 @@ def test_a_request_whose_answer_was_lost_is_not_made_twice(context, impatient, m
     monkeypatch.setattr(context.cloud, "ending", lambda: replace_me.called)
     monkeypatch.setattr(context.cloud, "let_go", let_go)
     with pytest.raises(SystemExit, match="did not end this machine"):
-        Rolling(context, Mock()).tick(whole=True)
+        Rolling(context, Mock()).tick(healthy=True)
     assert (replace_me.call_count, let_go.call_count) == (1, 1)
 
 
@@ -283,7 +283,7 @@ def test_no_step_runs_without_its_volume_if_the_cloud_does_not_answer(context, i
     for call in ("replace_me", "let_go"):
         monkeypatch.setattr(context.cloud, call, Mock(side_effect=CloudError("timed out")))
     with pytest.raises(SystemExit, match="timed out"):
-        Rolling(context, Mock()).tick(whole=True)
+        Rolling(context, Mock()).tick(healthy=True)
 
 
 def test_nor_if_the_lock_cannot_be_released_either(context, impatient, monkeypatch):
@@ -291,4 +291,4 @@ def test_nor_if_the_lock_cannot_be_released_either(context, impatient, monkeypat
         monkeypatch.setattr(context.cloud, "put", Mock(side_effect=CloudError("no route to host")))
 
     with pytest.raises(SystemExit, match="no route to host"):
-        Rolling(context, lose_the_bucket).tick(whole=True)
+        Rolling(context, lose_the_bucket).tick(healthy=True)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kube_ha.node.agent.kubernetes.service_addresses import GIVEN, wrong
+from kube_ha.node.agent.kubernetes.service_addresses import ADDRESSES_ANNOTATION, outdated_services
 from tests.support.agent.nodes import node
 
 WORKERS = ["10.0.1.41", "10.0.2.41"]
@@ -14,7 +14,7 @@ def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **
             "name": name,
             "uid": name,
             "creationTimestamp": f"2026-01-01T00:00:0{born}Z",
-            "annotations": {GIVEN: "10.0.3.41" if has == ("10.0.3.41",) else " ".join(WORKERS)},
+            "annotations": {ADDRESSES_ANNOTATION: "10.0.3.41" if has == ("10.0.3.41",) else " ".join(WORKERS)},
         },
         "spec": {"type": "LoadBalancer", "ports": [{"protocol": "TCP", "port": port} for port in ports], **spec},
         "status": {"loadBalancer": {"ingress": [{"ip": one} for one in has]} if has else {}},
@@ -23,7 +23,7 @@ def service(name: str, *ports: int, has: tuple[str, ...] = (), born: int = 1, **
 
 def changed(*services: dict[str, Any], nodes: tuple[dict[str, Any], ...] = ()) -> dict[str, list[str]]:
     found = (node("master", address="10.0.1.21", master=True), *(node(one, address=one) for one in WORKERS), *nodes)
-    return {one["metadata"]["name"]: addresses for one, addresses in wrong(services, found)}
+    return {one["metadata"]["name"]: addresses for one, addresses in outdated_services(services, found)}
 
 
 def test_a_service_is_reached_at_each_worker_that_is_ready() -> None:

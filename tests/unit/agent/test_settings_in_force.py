@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kube_ha.node.agent.health.settings_in_force import FORGET_SECONDS, SettingsInForce, gather
+from kube_ha.node.agent.health.settings_in_force import STALE_REPORT_SECONDS, SettingsInForce, gather
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.etcd.record import Keys
@@ -19,7 +19,7 @@ SECRET = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="  # noqa: S105 - of nothi
 @pytest.fixture
 def context(context: Context, tmp_path: Path, monkeypatch) -> Context:
     """A master with a file of each kind; nothing runs on it."""
-    monkeypatch.setattr("kube_ha.node.agent.health.settings_in_force.proxy", dict)
+    monkeypatch.setattr("kube_ha.node.agent.health.settings_in_force.kube_proxy_config", dict)
     context.machine = document(ME.name, (ME,), role=Role.MASTER)
     for path, content in {
         kubeadm.ENCRYPTION_FILE: json.dumps(encryption.render({"key1": SECRET})),
@@ -56,7 +56,7 @@ def test_flags_are_those_of_the_process_that_runs(context: Context) -> None:
 def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_are_forgotten(context: Context) -> None:
     cloud, keys, step = context.cloud, Keys(context.machine.uid), SettingsInForce()
     cloud.put(keys.settings("gone"), b"{}")
-    cloud.clock = FORGET_SECONDS + 1
+    cloud.clock = STALE_REPORT_SECONDS + 1
     step.look(context)
     assert [one.key for one in cloud.list(keys.all_settings)] == [keys.settings(ME.name)]
     first = cloud.get(keys.settings(ME.name))
@@ -70,4 +70,4 @@ def test_what_has_not_changed_is_not_written_again_and_machines_that_are_gone_ar
 def test_a_bucket_that_does_not_answer_is_no_concern_of_this_step(context: Context) -> None:
     cloud_of(context).down = True
     SettingsInForce().look(context)
-    assert context.concerns == {}
+    assert context.warnings == {}

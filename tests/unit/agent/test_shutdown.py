@@ -41,9 +41,9 @@ def programs(monkeypatch: pytest.MonkeyPatch) -> Programs:
     programs = Programs()
     for module in (static_pods, shutdown):
         monkeypatch.setattr(module, "processes", programs.processes)
-    monkeypatch.setattr(static_pods, "in_pods", programs.in_pods)
+    monkeypatch.setattr(static_pods, "pod_processes", programs.in_pods)
     monkeypatch.setattr(static_pods, "PODS_SECONDS", 0.1)
-    monkeypatch.setattr(shutdown, "give_back", lambda lease: f"{lease} is free")
+    monkeypatch.setattr(shutdown, "release_lease", lambda lease: f"{lease} is free")
     monkeypatch.setattr("os.kill", programs.kill)
     return programs
 

@@ -14,9 +14,9 @@ from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
 from kube_ha.node.agent.etcd.slow_disk import SlowDisk, Watch
 from kube_ha.node.agent.etcd.slow_link import SlowLink
 from kube_ha.node.boot.machine import Machine, Peer, Role
-from kube_ha.node.etcd import passthrough, sync_times
-from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, WELL_SECONDS, Judgement
-from kube_ha.node.etcd.sync_times import Look, Syncs, parse, quicker
+from kube_ha.node.etcd import local_proxy, sync_times
+from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, RECOVERY_SECONDS, SlownessTracker
+from kube_ha.node.etcd.sync_times import MetricsSample, Syncs, fast_voters, parse
 from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 
 QUICK, MIDDLING, SLOW = Syncs(5, 5, 5), Syncs(0, 5, 5), Syncs(0, 0, 5)
@@ -55,10 +55,10 @@ class World:
         self.spared: list[bool] = []
         self._syncs = dict.fromkeys(IDS, NONE)
         self.etcdctl = self
-        patch.setattr(slow_disk, "look_at", self._look_at)
+        patch.setattr(slow_disk, "fetch_member_metrics", self._look_at)
         patch.setattr(slow_disk, "sync_seconds", lambda volume: self._sync_seconds(ME.address))
         patch.setattr(slow_disk, "gauge", lambda address, name: self._sync_seconds(address))
-        patch.setattr(slow_member, "spare", lambda member, *, spared: self.spared.append(spared))
+        patch.setattr(slow_member, "set_drained", lambda member, *, spared: self.spared.append(spared))
         patch.setattr(slow_member, "cluster", lambda context: self)
         patch.setattr(slow_disk, "time", self)
         self.watch = Watch(self.context)
@@ -85,7 +85,7 @@ class World:
         pace = self.pace.get(name, NONE)
         return 0.2 if pace.bearable < pace.total else 0.001
 
-    def _look_at(self, member: Peer, *, packed: bool = False) -> Look | None:
+    def _look_at(self, member: Peer, *, packed: bool = False) -> MetricsSample | None:
         # Only what leaves its machine is packed.
         assert packed == (member.name != self.context.machine.name)
         if member.name not in self.pace:
@@ -93,7 +93,7 @@ class World:
         before, more = self._syncs[member.name], self.pace[member.name]
         after = Syncs(before.quick + more.quick, before.bearable + more.bearable, before.total + more.total)
         self._syncs[member.name] = after
-        return Look(IDS[member.name], member.name == self.leader, self.votes[member.name], after)
+        return MetricsSample(IDS[member.name], member.name == self.leader, self.votes[member.name], after)
 
 
 @pytest.fixture
@@ -130,7 +130,7 @@ def test_a_disk_that_is_not_slow_or_as_slow_as_the_others_changes_nothing(
     world.pace |= {ME.name: own, OTHER.name: others, THIRD.name: others}
     world.live(5)
     assert not world.moved
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 def test_a_member_that_does_not_answer_is_no_better_one_and_no_error(world: World) -> None:
@@ -148,11 +148,11 @@ def test_a_member_that_ends_in_the_middle_of_its_answer_says_nothing(
 ) -> None:
 
     monkeypatch.setattr("urllib.request.urlopen", Mock(side_effect=error))
-    assert slow_disk.look_at(ME) is None
+    assert slow_disk.fetch_member_metrics(ME) is None
 
 
 def test_etcds_metrics_are_left_alone_while_syncs_are_quick(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(slow_disk, "look_at", lambda member, packed=False: pytest.fail("7 ms of a core"))
+    monkeypatch.setattr(slow_disk, "fetch_member_metrics", lambda member, packed=False: pytest.fail("7 ms of a core"))
     world.live(10)
     assert "kube_ha_etcd_volume_sync_seconds 0.001" in world.context.metrics.render()
 
@@ -209,11 +209,11 @@ def test_on_call_sees_a_slow_disk_of_a_follower_too_as_long_as_it_lasts(
     world.pace[ME.name] = SLOW
     world.live(5)
     assert not world.moved
-    assert "member-1's disk is slow" in world.context.concerns[slow_disk.CAUSE.concern]
+    assert "member-1's disk is slow" in world.context.warnings[slow_disk.CAUSE.warning_subject]
     assert "kube_ha_etcd_disk_slow 1" in world.context.metrics.render()
     world.pace[ME.name] = QUICK
-    world.live(int(WELL_SECONDS) + 2)
-    assert not world.context.concerns
+    world.live(int(RECOVERY_SECONDS) + 2)
+    assert not world.context.warnings
     assert "kube_ha_etcd_disk_slow 0" in world.context.metrics.render()
     assert capsys.readouterr().out.count("disk is slow") == 2
 
@@ -228,7 +228,7 @@ def test_a_master_asks_another_member_until_the_disk_is_well_for_a_while(
     world.live(3)
     assert world.spared[1:] == [True] * (len(world.spared) - 1) != []
     world.pace[ME.name] = QUICK
-    world.live(int(WELL_SECONDS) - 1)
+    world.live(int(RECOVERY_SECONDS) - 1)
     assert set(world.spared[1:]) == {True}
     world.live(3)
     assert world.spared[-1] is False
@@ -238,7 +238,7 @@ def test_a_master_without_a_member_spares_the_one_that_it_asks_first_and_moves_n
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     world = World(tmp_path, monkeypatch, document("master-1", (ME, OTHER, THIRD), role=Role.MASTER))
-    world.pace[passthrough.order(world.context.machine)[0].name] = SLOW
+    world.pace[local_proxy.preferred_members(world.context.machine)[0].name] = SLOW
     world.live()
     assert set(world.spared) == {True}
     assert not world.moved
@@ -247,7 +247,7 @@ def test_a_master_without_a_member_spares_the_one_that_it_asks_first_and_moves_n
 def test_a_passthrough_that_does_not_run_keeps_no_leader(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world = World(tmp_path, monkeypatch, document(ME.name, (ME, OTHER, THIRD), role=Role.MASTER))
 
-    monkeypatch.setattr(slow_member, "spare", Mock(side_effect=FileNotFoundError(2, "no socket")))
+    monkeypatch.setattr(slow_member, "set_drained", Mock(side_effect=FileNotFoundError(2, "no socket")))
     world.pace[ME.name] = SLOW
     with pytest.raises(FileNotFoundError):
         world.live()
@@ -262,7 +262,7 @@ def test_only_machines_that_ask_one_member_of_several_watch(step: SlowDisk | Slo
 
 
 def test_metrics_are_read_as_etcd_writes_them() -> None:
-    assert parse(METRICS) == Look(0x5B99BD3B5E3609F, leads=True, votes=True, syncs=Syncs(1696, 1777, 1853))
+    assert parse(METRICS) == MetricsSample(0x5B99BD3B5E3609F, leads=True, votes=True, syncs=Syncs(1696, 1777, 1853))
 
 
 @pytest.mark.parametrize(
@@ -274,7 +274,7 @@ def test_metrics_without_a_figure_are_an_error_that_names_it(line: str) -> None:
 
 
 def test_bounds_are_four_times_apart() -> None:
-    assert float(sync_times.BEARABLE) == 4 * float(sync_times.QUICK)
+    assert float(sync_times.SLOW_BUCKET) == 4 * float(sync_times.FAST_BUCKET)
 
 
 counts = st.integers(min_value=0, max_value=10**6)
@@ -296,19 +296,19 @@ def test_a_window_is_what_came_between_two_looks_whatever_was_before(before: Syn
 def test_an_etcd_that_was_started_anew_has_no_window(before: Syncs, after: Syncs) -> None:
     if after.total < before.total:
         assert after.since(before) == NONE
-    assert not quicker({}, {"a": Look(1, leads=False, votes=True, syncs=after)})
+    assert not fast_voters({}, {"a": MetricsSample(1, leads=False, votes=True, syncs=after)})
 
 
 @given(moved_at=st.floats(min_value=0, max_value=10**6), later=st.floats(min_value=0, max_value=10**4))
 def test_leadership_moves_once_in_half_a_minute(moved_at: float, later: float) -> None:
-    assert Judgement().may_move(moved_at)
+    assert SlownessTracker().may_move(moved_at)
     now = moved_at + later
-    assert Judgement(moved_at=moved_at).may_move(now) == (now - moved_at >= HAND_OVER_SECONDS)
+    assert SlownessTracker(moved_at=moved_at).may_move(now) == (now - moved_at >= HAND_OVER_SECONDS)
 
 
 @given(windows=st.lists(st.booleans(), min_size=1, max_size=60))
 def test_a_member_is_spared_from_the_first_slow_window_until_it_was_well_for_ten_seconds(windows: list[bool]) -> None:
-    judgement = Judgement()
+    judgement = SlownessTracker()
     for now, slow in enumerate(windows):
-        recent = windows[max(0, now - int(WELL_SECONDS) + 1) : now + 1]
-        assert judgement.found(now, slow=slow) == any(recent)
+        recent = windows[max(0, now - int(RECOVERY_SECONDS) + 1) : now + 1]
+        assert judgement.record(now, slow=slow) == any(recent)

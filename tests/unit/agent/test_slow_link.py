@@ -14,8 +14,8 @@ from kube_ha.node.agent.etcd.etcdctl import EtcdctlError, ListedMember
 from kube_ha.node.agent.etcd.slow_link import Watch
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd.round_trips import CONFIRM_SECONDS, Link, Stream, near_seconds, trips
-from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, WELL_SECONDS
-from kube_ha.node.etcd.sync_times import Look, Syncs
+from kube_ha.node.etcd.slowness import HAND_OVER_SECONDS, RECOVERY_SECONDS
+from kube_ha.node.etcd.sync_times import MetricsSample, Syncs
 from tests.support.agent.fixtures import ME, OTHER, THIRD, document, idle_member
 
 IDS = {ME.name: 0xA, OTHER.name: 0xB, THIRD.name: 0xC}
@@ -43,8 +43,8 @@ class World:
         patch.setattr(sock_diag, "accepted", lambda port: ())
         patch.setattr(sock_diag, "streams", lambda connections: self._streams())
         patch.setattr(self.context.services, "pause", self._pause)
-        patch.setattr(slow_link, "look_at", self._look_at)
-        patch.setattr(slow_link, "is_quick", lambda other: other.name in self.quick)
+        patch.setattr(slow_link, "fetch_member_metrics", self._look_at)
+        patch.setattr(slow_link, "has_fast_link", lambda other: other.name in self.quick)
         patch.setattr(slow_link, "time", self)
         patch.setattr(slow_link, "cluster", lambda context: self)
         patch.setattr(slow_member, "cluster", lambda context: self)
@@ -80,8 +80,8 @@ class World:
         written = self.away if self.writes_to_all == ME.name else {self.leader: self.away[self.leader]}
         return {name.encode(): Stream(name, self._sent, seconds) for name, seconds in written.items()}
 
-    def _look_at(self, member: Peer) -> Look:
-        return Look(IDS[member.name], member.name == self.leader, votes=True, syncs=Syncs(1, 1, 1))
+    def _look_at(self, member: Peer) -> MetricsSample:
+        return MetricsSample(IDS[member.name], member.name == self.leader, votes=True, syncs=Syncs(1, 1, 1))
 
 
 @pytest.fixture
@@ -100,20 +100,20 @@ def test_a_leader_that_is_far_from_every_other_member_for_less_than_a_second_kee
         world.seconds(CONFIRM_SECONDS, away=FAR)
         world.seconds(CONFIRM_SECONDS, away=NEAR)
     assert not world.moved
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 def test_a_member_that_is_far_away_alone_changes_nothing(world: World) -> None:
     world.away[THIRD.name] = FAR
     world.seconds(10)
     assert not world.moved
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 def test_a_member_that_does_not_lead_knows_nothing_of_its_link(world: World) -> None:
     world.leader = world.writes_to_all = OTHER.name
     world.seconds(10, away=FAR)
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 def test_a_member_that_has_just_lost_leadership_gives_none_away(world: World) -> None:
@@ -127,7 +127,7 @@ def test_a_master_goes_on_asking_its_own_member_since_the_way_to_others_is_what_
 ) -> None:
     world = World(tmp_path, monkeypatch, Role.MASTER)
     spared: list[str] = []
-    monkeypatch.setattr(slow_member, "spare", lambda member, **_: spared.append(member))
+    monkeypatch.setattr(slow_member, "set_drained", lambda member, **_: spared.append(member))
     world.seconds(10, away=FAR)
     assert (world.moved, spared) == ([IDS[OTHER.name]], [])
 
@@ -200,12 +200,12 @@ def test_on_call_sees_a_slow_link_until_it_was_well_for_a_while(world: World) ->
     assert "kube_ha_etcd_link_slow 0" in world.context.metrics.render()
     world.away, world.quick = dict.fromkeys(world.away, FAR), set()
     world.seconds(5)
-    assert "member-1's link is slow" in world.context.concerns[slow_link.CAUSE.concern]
+    assert "member-1's link is slow" in world.context.warnings[slow_link.CAUSE.warning_subject]
     assert "kube_ha_etcd_link_slow 1" in world.context.metrics.render()
-    world.seconds(WELL_SECONDS - 1, away=NEAR)
-    assert world.context.concerns
+    world.seconds(RECOVERY_SECONDS - 1, away=NEAR)
+    assert world.context.warnings
     world.seconds(1)
-    assert not world.context.concerns
+    assert not world.context.warnings
 
 
 far_or_near = st.floats(min_value=0, max_value=2)

@@ -50,7 +50,7 @@ def test_a_log_that_is_there_ends_the_wait(tmp_path: Path, folders: Folders) -> 
 
 def test_a_disk_that_is_emptied_meanwhile_is_not_waited_for(tmp_path, folders, monkeypatch):
     folders.prepare(DATA)
-    monkeypatch.setattr(module, "LOG_SECONDS", float("inf"))
+    monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", float("inf"))
     with pytest.raises(NotYetError, match="emptied"):
         member(tmp_path, lambda: folders.spend(DATA)).start(DATA, STATIC, "", existing=False)
 
@@ -58,7 +58,7 @@ def test_a_disk_that_is_emptied_meanwhile_is_not_waited_for(tmp_path, folders, m
 def test_a_prepared_folder_without_a_log_is_waited_for_and_no_longer_than_said(
     tmp_path: Path, folders: Folders, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "LOG_SECONDS", 0.1)
+    monkeypatch.setattr(module, "WAL_TIMEOUT_SECONDS", 0.1)
     folders.prepare(DATA)
     with pytest.raises(NotYetError, match="no write-ahead log"):
         member(tmp_path, lambda: None).start(DATA, STATIC, "", existing=False)

@@ -8,7 +8,7 @@ import pytest
 
 from kube_ha.node.agent.cloud import WorkerGroups
 from kube_ha.node.agent.kubernetes import unready_workers
-from kube_ha.node.agent.kubernetes.unready_workers import PATIENCE_SECONDS, acting, due
+from kube_ha.node.agent.kubernetes.unready_workers import UNREADY_TIMEOUT_SECONDS, next_to_replace, responsible_node
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
 NOW = datetime(2026, 12, 24, 3, 0, tzinfo=UTC)
@@ -27,14 +27,14 @@ def node(name: str, *, unready: float | None = None, status: str = "Unknown", **
 
 
 def replaced(*found: dict[str, Any]) -> str | None:
-    one = due(found, NOW)
+    one = next_to_replace(found, NOW)
     return None if one is None else str(one["metadata"]["name"])
 
 
 @pytest.mark.parametrize("status", ["Unknown", "False"])
 def test_a_worker_that_stays_unready_is_replaced(status: str) -> None:
-    assert replaced(node("a"), node("b", unready=PATIENCE_SECONDS + 1, status=status)) == "b"
-    assert replaced(node("a"), node("b", unready=PATIENCE_SECONDS - 1, status=status)) is None
+    assert replaced(node("a"), node("b", unready=UNREADY_TIMEOUT_SECONDS + 1, status=status)) == "b"
+    assert replaced(node("a"), node("b", unready=UNREADY_TIMEOUT_SECONDS - 1, status=status)) is None
 
 
 def test_the_one_that_is_unready_for_longest_comes_first_and_many_are_left_alone() -> None:
@@ -59,8 +59,8 @@ def test_a_node_that_has_never_reported_is_not_judged() -> None:
 
 def test_one_control_plane_node_acts() -> None:
     found = [node("master-1", unready=60), node("master-3"), node("master-2"), node("a-worker")]
-    assert acting(found) == "master-2"
-    assert acting(found[:1]) is None
+    assert responsible_node(found) == "master-2"
+    assert responsible_node(found[:1]) is None
 
 
 NO_PLUGIN = (

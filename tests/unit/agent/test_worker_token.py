@@ -49,7 +49,7 @@ class ApiServer(Kubectl):
 
     def joins(self, token: str, now: datetime) -> bool:
         """Whether a worker that shows it is let in now, and for a while."""
-        return bootstrap_token.lasts(token, self.get("secret", bootstrap_token.name(token)), now)
+        return bootstrap_token.is_fresh(token, self.get("secret", bootstrap_token.name(token)), now)
 
 
 def forget(api: ApiServer, token: str) -> None:
@@ -65,7 +65,7 @@ def expire(api: ApiServer, token: str) -> None:
 def take_its_name(api: ApiServer, token: str) -> None:
     """What a restore may bring back: another token with the same public half."""
     public, _, _ = token.partition(".")
-    api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFE)])
+    api.apply([bootstrap_token.manifest(f"{public}.ffffffffffffffff", NOW + bootstrap_token.LIFETIME)])
 
 
 @pytest.mark.parametrize("happened", [forget, expire, take_its_name])

@@ -6,10 +6,10 @@ from tests.support.program.recorder import build
 
 
 def test_each_address_subscribes_to_the_stacks_topic() -> None:
-    from kube_ha.components.aws.alarms import topic
+    from kube_ha.components.aws.alarms import create_topic
 
     def program() -> list[pulumi.Output[str]]:
-        return [topic("prod-aws", "key", ["a@example.com", "b@example.com"], pulumi.ResourceOptions()).arn]
+        return [create_topic("prod-aws", "key", ["a@example.com", "b@example.com"], pulumi.ResourceOptions()).arn]
 
     made = build(program, "prod-aws")
     mails = [one for one in made if one.type == "aws:sns/topicSubscription:TopicSubscription"]

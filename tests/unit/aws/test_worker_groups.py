@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.node.boot import worker, worker_files
 from kube_ha.node.kubernetes import draining, ebs, network_policies, worker_drain
-from kube_ha.offline.images.plain_images import name_of
+from kube_ha.offline.images.plain_images import short_name
 from tests.support.aws.stacks import Aws, user_data
 from tests.support.aws.worker_groups import BATCH, GENERAL, group, named, registered, stack, template
 from tests.support.program.recorder import Registration
@@ -116,7 +116,7 @@ def test_a_worker_imports_the_images_of_our_pods_before_it_joins(stack: list[Reg
     config = json.loads(user_data(template(stack, "general")).partition("\n")[2])
     files = {file["path"].rpartition("/")[2]: file["content"] for file in config["write_files"]}
     everywhere = [one["image"] for one in ebs.node_daemon_set()["spec"]["template"]["spec"]["containers"]]
-    for name in ("pause", "kube-proxy", "coredns", *map(name_of, (*everywhere, network_policies.IMAGE))):
+    for name in ("pause", "kube-proxy", "coredns", *map(short_name, (*everywhere, network_policies.IMAGE))):
         assert f"/image-{name} {worker_files.IMAGES}/{name}.tar" in files["kube-ha-obtain"]
     assert f"for one in {worker_files.IMAGES}/*.tar; do ctr " in files[worker.JOIN_UNIT]
 

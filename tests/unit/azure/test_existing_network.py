@@ -6,8 +6,8 @@ import pulumi
 import pytest
 from pulumi.runtime.mocks import MockCallArgs
 
-from kube_ha.components.azure.virtual_network import flat
-from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION
+from kube_ha.components.azure.virtual_network import flatten
+from tests.emulation.providers.azure_native.lookups import SUBSCRIPTION
 from tests.support.azure.stacks import Azure, register
 from tests.support.program.recorder import Registration, inputs_of, only
 from tests.support.program.stacks import settings_of
@@ -48,7 +48,7 @@ class Existing(Azure):
     def call(self, args: MockCallArgs) -> Any:
         self.calls.append(args)
         answer = self.answers.get(args.token.rpartition(":")[2])
-        return super().call(args) if answer is None else flat(answer)
+        return super().call(args) if answer is None else flatten(answer)
 
 
 def made(cloud: Azure, stack: str = "prod-aks", **said: Any) -> list[Registration]:

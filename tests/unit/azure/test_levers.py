@@ -10,13 +10,13 @@ import pulumi
 import pytest
 import yaml
 
-from kube_ha.components.azure.managed.control_plane import by_azure_cli
-from kube_ha.components.azure.managed.levers import LEVERS, BackupPlan
-from kube_ha.components.azure.network import API_SERVER_PREFIX, parts
+from kube_ha.components.azure.managed.availability_settings import AVAILABILITY_SETTINGS, BackupPlan
+from kube_ha.components.azure.managed.control_plane import azure_cli_kubeconfig
+from kube_ha.components.azure.network import API_SERVER_PREFIX, subnet_ranges
 from kube_ha.components.azure.roles import Role
-from kube_ha.offline.plugins.azure_native import lookups
-from kube_ha.offline.plugins.azure_native.lookups import SUBSCRIPTION, client
 from kube_ha.settings.stack import SettingsError
+from tests.emulation.providers.azure_native import lookups
+from tests.emulation.providers.azure_native.lookups import SUBSCRIPTION, client
 from tests.support.azure.stacks import HIGHLY_AVAILABLE, NAMES, Azure, ask, asked, built, cluster, inputs, of, register
 from tests.support.program.recorder import value
 from tests.support.program.stacks import settings_of
@@ -149,13 +149,13 @@ def test_no_role_is_handed_out_on_more_than_one_resource_or_the_group_of_snapsho
 
 def test_the_kubeconfig_asks_whoever_az_is_logged_in_as() -> None:
     (given,) = lookups.kubeconfigs("prod-aks", "prod-aks.example.com")["kubeconfigs"]
-    written = yaml.safe_load(by_azure_cli(b64decode(given["value"])))
+    written = yaml.safe_load(azure_cli_kubeconfig(b64decode(given["value"])))
     assert written["users"][0]["user"]["exec"]["args"] == [
         "get-token",
         "--login",
         "azurecli",
         "--server-id",
-        lookups.AKS,
+        lookups.AKS_SERVER_ID,
     ]
     assert written["clusters"][0]["cluster"]["server"] == "https://prod-aks.example.com:443"
 
@@ -191,7 +191,7 @@ def test_everything_that_can_carry_tags_carries_them(stack: str) -> None:
 
 @pytest.mark.parametrize("stack", NAMES)
 def test_subnets_are_apart_and_within_the_stacks_range(stack: str) -> None:
-    nodes, api_server = parts(settings_of(stack).network.cidr)
+    nodes, api_server = subnet_ranges(settings_of(stack).network.cidr)
     assert not nodes.overlaps(api_server)
     assert api_server.prefixlen == API_SERVER_PREFIX
     for subnet in of(stack, "network:Subnet").values():
@@ -201,5 +201,5 @@ def test_subnets_are_apart_and_within_the_stacks_range(stack: str) -> None:
 
 
 def test_backups_are_at_times_that_aks_can_be_backed_up_in() -> None:
-    plans = [levers.backup for levers in LEVERS.values() if levers.backup]
+    plans = [levers.backup for levers in AVAILABILITY_SETTINGS.values() if levers.backup]
     assert all(isinstance(plan, BackupPlan) and plan.every_hours in (4, 6, 8, 12, 24) for plan in plans)

@@ -23,14 +23,14 @@ def waited(monkeypatch: pytest.MonkeyPatch, *ages: int) -> list[float]:
     grants: list[Any] = [SimpleNamespace(created_on=when.isoformat().replace("+00:00", "Z")) for when in made]
 
     async def value() -> Any:
-        return await roles.settled("identity", grants).future()
+        return await roles.after_propagation("identity", grants).future()
 
     assert asyncio.run(value()) == "identity"
     return slept
 
 
 def test_a_new_assignment_is_waited_for_from_its_own_beginning(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert waited(monkeypatch, 1000, 30) == [pytest.approx(roles.SPREADS_IN_SECONDS - 30, abs=10)]
+    assert waited(monkeypatch, 1000, 30) == [pytest.approx(roles.PROPAGATION_SECONDS - 30, abs=10)]
 
 
 def test_an_old_one_is_not(monkeypatch: pytest.MonkeyPatch) -> None:

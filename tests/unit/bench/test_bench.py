@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kube_ha.bench import replacement, spread, usage
-from kube_ha.bench.__main__ import count
+from kube_ha.bench.__main__ import positive_int
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.view import MachineView
 
@@ -56,7 +56,7 @@ def test_processor_time_is_a_processs_own_and_that_of_its_children(tmp_path: Pat
         (tmp_path / str(pid) / "stat").write_text(f"{pid} ({name}) S {' '.join(map(str, range(1, 50)))}\n")
     spent = 11 + 12 + 13 + 14
     gone = 99
-    assert usage.by_name(usage.ticks, [1, 2, 3, gone], tmp_path) == {"etcd": 2 * spent, "a (b) c": spent}
+    assert usage.by_name(usage.cpu_ticks, [1, 2, 3, gone], tmp_path) == {"etcd": 2 * spent, "a (b) c": spent}
 
 
 def test_the_largest_are_shown_and_nothing_is_lost() -> None:
@@ -70,24 +70,24 @@ def test_the_largest_are_shown_and_nothing_is_lost() -> None:
 
 def test_a_master_counts_as_replaced_only_when_its_successor_is_ready() -> None:
     old = view("master-1", 1, ready=True)
-    assert not replacement.replaced([old], old)
-    assert not replacement.replaced([view("master-1", 2, ready=False)], old)
-    assert not replacement.replaced([view("master-2", 2, ready=True)], old)
-    assert replacement.replaced([view("master-1", 2, ready=True)], old)
+    assert not replacement.is_replaced([old], old)
+    assert not replacement.is_replaced([view("master-1", 2, ready=False)], old)
+    assert not replacement.is_replaced([view("master-2", 2, ready=True)], old)
+    assert replacement.is_replaced([view("master-1", 2, ready=True)], old)
 
 
 def test_a_stack_without_machines_is_not_whole() -> None:
-    assert not replacement.whole([])
-    assert not replacement.whole([view("master-1", 1, ready=True), view("master-2", 1, ready=False)])
+    assert not replacement.all_ready([])
+    assert not replacement.all_ready([view("master-1", 1, ready=True), view("master-2", 1, ready=False)])
 
 
 def test_what_never_becomes_ready_is_named_with_what_it_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(replacement, "PATIENCE_SECONDS", 0.0)
+    monkeypatch.setattr(replacement, "TIMEOUT_SECONDS", 0.0)
     with pytest.raises(RefusedError, match="master-1: phase waits for etcd"):
-        replacement.wait(lambda: [view("master-1", 1, ready=False)], replacement.whole)
+        replacement.wait_for_machines(lambda: [view("master-1", 1, ready=False)], replacement.all_ready)
 
 
 @pytest.mark.parametrize("text", ["0", "-1", "three"])
 def test_a_number_of_runs_that_measures_nothing_is_refused(text: str) -> None:
     with pytest.raises(ArgumentTypeError, match=f"got '{text}'; a number from 1 on"):
-        count(text)
+        positive_int(text)

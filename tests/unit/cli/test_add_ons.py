@@ -37,7 +37,7 @@ class Api(Kubectl):
 
 
 def complete(api: Api, *resources: dict[str, Any]) -> int:
-    return add_ons.complete(Up(*resources), api)
+    return add_ons.create_default_storage_class(Up(*resources), api)
 
 
 def test_volumes_are_encrypted_under_the_stacks_key_unless_a_claim_says_otherwise() -> None:
@@ -75,6 +75,6 @@ def test_an_api_that_refuses_is_said_with_what_to_do(capsys: pytest.CaptureFixtu
 
 
 def test_it_is_printed_for_whoever_types_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
-    assert add_ons.show(Up(PLANE, CLUSTER, KEY)) == 0
+    assert add_ons.print_manifests(Up(PLANE, CLUSTER, KEY)) == 0
     (made,) = yaml.safe_load_all(capsys.readouterr().out)
     assert made["kind"] == "StorageClass"

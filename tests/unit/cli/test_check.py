@@ -26,13 +26,13 @@ def test_a_problem_stops_an_up_before_it_makes_anything(
     assert check.check(engine("prod-aws")) == 1
     assert "stack prod-aws:\n  account 1\n  problem: 5 of 11\n" in capsys.readouterr().err
     with pytest.raises(RefusedError, match="nothing was created"):
-        check.refuse(engine("prod-aws"))
+        check.require_usable_account(engine("prod-aws"))
     find(monkeypatch, fact("account 1"))
     assert check.check(engine("prod-aws")) == 0
-    check.refuse(engine("prod-aws"))
+    check.require_usable_account(engine("prod-aws"))
 
 
 def test_a_stack_without_an_account_to_look_at_goes_up_unasked() -> None:
-    check.refuse(engine("local"))
+    check.require_usable_account(engine("local"))
     with pytest.raises(RefusedError, match="there is no cloud account"):
         check.check(engine("local"))

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from kube_ha.cli import cis
-from kube_ha.cli.cis_table import CHECKS, Check, File, Value
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.cis_table import CHECKS, Check, FileRule, SettingRule
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.etcd.record import Keys
@@ -24,12 +24,12 @@ UNLIKELY = (None, "true", "false", True, False, "0s", "0", "none", "0.0.0.0:1024
 
 
 @pytest.fixture
-def memory() -> Memory:
+def memory() -> ClusterStorage:
     instance = Instance("i", "g", "m", "z", "10.0.0.1", "t", "t")
-    return Memory("u1", MemoryCloud(instance, {}, {}))  # type: ignore[arg-type]
+    return ClusterStorage("u1", MemoryCloud(instance, {}, {}))  # type: ignore[arg-type]
 
 
-def write(memory: Memory, **machines: Mapping[str, Any]) -> None:
+def write(memory: ClusterStorage, **machines: Mapping[str, Any]) -> None:
     for name, facts in machines.items():
         memory.store.put(Keys(memory.uid).settings(name), json.dumps(facts).encode())
 
@@ -54,17 +54,19 @@ def test_numbers_are_the_benchmarks_and_none_is_left_out() -> None:
     }
 
 
-def test_a_master_as_it_boots_fails_nothing(memory: Memory, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_master_as_it_boots_fails_nothing(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     write(memory, one=MASTER, two=MASTER)
-    assert cis.show(memory) == 0
+    assert cis.print_results(memory) == 0
     assert "one, two: 89 pass, 8 are exceptions, 0 fail" in capsys.readouterr().out
 
 
-def test_what_is_wrong_on_one_machine_is_said_with_its_name(memory: Memory, capsys: pytest.CaptureFixture[str]) -> None:
+def test_what_is_wrong_on_one_machine_is_said_with_its_name(
+    memory: ClusterStorage, capsys: pytest.CaptureFixture[str]
+) -> None:
     key = "/etc/kubernetes/pki/ca.key"
     files = {**MASTER["files"], key: {"owner": "root:root", "mode": "644"}}
     write(memory, one=MASTER, two={**MASTER, "files": files})
-    assert cis.show(memory) == 1
+    assert cis.print_results(memory) == 1
     assert f"FAIL: two: {key} is 644" in capsys.readouterr().out
 
 
@@ -89,7 +91,7 @@ def test_right_after_up_it_waits_until_every_machine_has_reported(memory, clock,
         lambda: write(memory, two={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": {}}}),
         lambda: write(memory, two=MASTER),
     ]
-    assert cis.show(memory, {"one", "two"}) == 0
+    assert cis.print_results(memory, {"one", "two"}) == 0
     assert clock.events == []
     assert "one, two: 89 pass" in capsys.readouterr().out
 
@@ -100,50 +102,50 @@ def test_the_machines_to_wait_for_come_from_the_state():
     assert cis.machine_names([]) == set()
 
 
-def test_machines_that_never_report_are_named(memory: Memory) -> None:
+def test_machines_that_never_report_are_named(memory: ClusterStorage) -> None:
     write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
     with pytest.raises(RefusedError, match=r"^no settings from three, two after 180 s"):
-        cis.show(memory, {"one", "two", "three"})
+        cis.print_results(memory, {"one", "two", "three"})
 
 
 @pytest.mark.parametrize(("flags", "words"), [(None, "pass: no machine runs it"), ({}, "FAIL: one: metricsBind")])
 def test_kube_proxy_is_judged_only_where_it_runs(
-    memory: Memory, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
+    memory: ClusterStorage, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
 ) -> None:
     write(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
-    assert cis.show(memory) == int(flags is not None)
+    assert cis.print_results(memory) == int(flags is not None)
     assert words in capsys.readouterr().out
 
 
-def test_a_machine_that_has_written_nothing_for_long_is_there_no_more(memory: Memory) -> None:
+def test_a_machine_that_has_written_nothing_for_long_is_there_no_more(memory: ClusterStorage) -> None:
     with pytest.raises(RefusedError, match="no settings from any machine"):
-        cis.show(memory)
+        cis.print_results(memory)
     write(memory, gone={})
-    memory.store.clock = cis.GONE_SECONDS + 1  # type: ignore[attr-defined]
+    memory.store.clock = cis.STALE_SECONDS + 1  # type: ignore[attr-defined]
     write(memory, here=MASTER)
-    assert set(cis.found(memory)) == {"here"}
+    assert set(cis.read_reports(memory)) == {"here"}
 
 
 @pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.number)
 def test_every_check_that_a_machine_can_tell_may_fail(check: Check) -> None:
-    look = check.look
+    look = check.rule
     if look is None:
         assert check.reason
-    elif isinstance(look, Value):
-        assert not all(look.wanted.holds(value) for value in UNLIKELY if fits(look, value))
-    elif isinstance(look, File):
+    elif isinstance(look, SettingRule):
+        assert not all(look.requirement.holds(value) for value in UNLIKELY if fits(look, value))
+    elif isinstance(look, FileRule):
         path = look.pattern.replace("*", "a")
-        assert look.wrong({"files": {path: {"owner": "somebody:root", "mode": "777"}}})
+        assert look.violation({"files": {path: {"owner": "somebody:root", "mode": "777"}}})
     else:
         same = {"sha256": "same"}
         files = {"/etc/kubernetes/pki/ca.crt": same, "/etc/kubernetes/pki/etcd/ca.crt": same}
-        assert look.wrong({"files": files, "encryption": [["identity"]], "audit": []})
+        assert look.violation({"files": files, "encryption": [["identity"]], "audit": []})
 
 
-def fits(look: Value, value: object) -> bool:
+def fits(look: SettingRule, value: object) -> bool:
     """Whether a value is of the kind that the wanted one is."""
     try:
-        look.wanted.holds(value)
+        look.requirement.holds(value)
     except (TypeError, ValueError, AttributeError):
         return False
     return True

@@ -9,6 +9,6 @@ def test_the_strict_checks_of_python_3_13_are_off_and_verification_stays_on(monk
     strict = ssl.create_default_context()
     strict.verify_flags |= ssl.VERIFY_X509_STRICT
     monkeypatch.setattr(ssl, "create_default_context", lambda cadata: strict)
-    context = cluster_tls.trusting(None)
+    context = cluster_tls.client_context(None)
     assert not context.verify_flags & ssl.VERIFY_X509_STRICT
     assert (context.verify_mode, context.check_hostname) == (ssl.CERT_REQUIRED, True)

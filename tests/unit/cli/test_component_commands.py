@@ -10,7 +10,7 @@ from kube_ha.cli import component_upgrade, configuration, upgrade
 from kube_ha.cli.__main__ import main
 from kube_ha.cli.component_engine import ComponentEngine, is_own_program
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.upgrade_state import Running, Told
+from kube_ha.cli.upgrade_state import DesiredVersions, NodeVersions
 
 OLD, NEW = "1.36.4", "1.37.2"
 
@@ -50,8 +50,8 @@ def test_commands_see_only_the_chosen_cluster():
     engine = Exporting(["shop", "staging"], "staging")
     assert [one["urn"] for one in engine.resources()] == [one["urn"] for one in cluster("staging", shown=False)[3:]]
     assert engine.outputs() == {"kubeconfig": "kubeconfig of staging"}
-    assert configuration.settings(engine).tags == {"of": "staging"}
-    assert configuration.of(engine, "aws") == {"profile": "staging", "secretKey": "key of staging"}
+    assert configuration.load_settings(engine).tags == {"of": "staging"}
+    assert configuration.read_namespace(engine, "aws") == {"profile": "staging", "secretKey": "key of staging"}
 
 
 def test_the_only_cluster_needs_no_name():
@@ -98,11 +98,13 @@ def test_a_project_of_stack_files_is_told_from_a_program_of_the_users(tmp_path, 
 )
 def test_an_upgrade_checks_or_waits_and_names_the_next_step(versions, action, next_step, monkeypatch, capsys):
     control_plane, workers = versions
-    told = Told({"kubernetesVersion": control_plane}, {"kubernetesVersion": control_plane, "workersVersion": workers})
+    told = DesiredVersions(
+        {"kubernetesVersion": control_plane}, {"kubernetesVersion": control_plane, "workersVersion": workers}
+    )
     done = []
-    monkeypatch.setattr(Told, "of", lambda _: told)
-    monkeypatch.setattr(upgrade, "accepted", lambda _, to: to)
-    monkeypatch.setattr(upgrade, "look", lambda *_: Running.of([]))
+    monkeypatch.setattr(DesiredVersions, "from_state", lambda _: told)
+    monkeypatch.setattr(upgrade, "validate_version", lambda _, to: to)
+    monkeypatch.setattr(upgrade, "read_node_versions", lambda *_: NodeVersions.from_nodes([]))
     for module, name in ((upgrade, "judge"), (component_upgrade, "await_first"), (component_upgrade, "await_machines")):
         monkeypatch.setattr(module, name, lambda *_, name=name: done.append(name))
 

@@ -31,20 +31,20 @@ def engine(tmp_path: Path, text: str) -> Any:
 
 
 def test_settings_are_those_of_the_program(tmp_path: Path) -> None:
-    settings = configuration.settings(engine(tmp_path, FILE))
+    settings = configuration.load_settings(engine(tmp_path, FILE))
     assert (settings.cloud, settings.etcd.members) == ("aws", 7)
 
 
 def test_only_what_is_encrypted_is_asked_of_the_engine(tmp_path: Path) -> None:
-    found = configuration.of(engine(tmp_path, FILE), "aws")
+    found = configuration.read_namespace(engine(tmp_path, FILE), "aws")
     assert found == {"profile": "platform", "assumeRoles": '[{"externalId":"clear"}]'}
 
 
 def test_settings_that_cannot_be_name_the_stack(tmp_path: Path) -> None:
     with pytest.raises(EngineError, match=r"^stack s:\nkube-ha:scenario: missing"):
-        configuration.settings(engine(tmp_path, "config:\n  cloud: local\n"))
+        configuration.load_settings(engine(tmp_path, "config:\n  cloud: local\n"))
 
 
 def test_a_date_without_quotes_is_a_text(tmp_path: Path) -> None:
     text = FILE.replace("  aws:profile", "  kube-ha:tags: {Ends: 2027-01-31}\n  aws:profile")
-    assert configuration.settings(engine(tmp_path, text)).tags == {"Ends": "2027-01-31"}
+    assert configuration.load_settings(engine(tmp_path, text)).tags == {"Ends": "2027-01-31"}

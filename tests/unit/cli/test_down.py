@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli import deletion, down
+from kube_ha.cli import down, stack_state
 from kube_ha.cli.aws import leftovers as aws_leftovers
 from kube_ha.cli.aws import session as aws_session
 from kube_ha.cli.engine import EngineError
@@ -17,7 +17,7 @@ from tests.support.cli.engines import LOCAL, Up, resource
 
 
 def test_down_names_everything_that_holds_data_or_is_protected() -> None:
-    assert deletion.data(LOCAL) == [
+    assert stack_state.describe_data(LOCAL) == [
         "PrivateKey etcd-peer-ca (protected)",
         "Volume master-1 (protected)",
         "Bucket snapshots",
@@ -26,7 +26,7 @@ def test_down_names_everything_that_holds_data_or_is_protected() -> None:
 
 def test_what_outlives_the_stack_is_not_among_what_is_lost(capsys: pytest.CaptureFixture[str]) -> None:
     kept = {**resource("aws:s3/bucket:Bucket", "prod-aws", protect=True), "retainOnDelete": True}
-    down.announce("prod-aws", [kept, resource("aws:ebs/volume:Volume", "member-1", protect=True)])
+    down.print_deletion_plan("prod-aws", [kept, resource("aws:ebs/volume:Volume", "member-1", protect=True)])
     said = capsys.readouterr().err
     assert "its data:\n  Volume member-1 (protected)\nit keeps:\n  Bucket prod-aws (protected)\n" in said
 
@@ -35,7 +35,7 @@ def test_what_stays_is_named_also_when_the_destroy_fails(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(down, "confirm", lambda *_: None)
-    monkeypatch.setattr(down, "unlock", lambda *_: ["key k-1: `aws kms schedule-key-deletion …`"])
+    monkeypatch.setattr(down, "disable_cloud_protections", lambda *_: ["key k-1: `aws kms schedule-key-deletion …`"])
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
     (tmp_path / "prod-aws").touch()
 
@@ -65,8 +65,8 @@ def test_a_stack_that_another_clone_made_is_not_touched(tmp_path: Path, monkeypa
 
 
 def test_a_stack_with_one_resource_in_a_cloud_is_not_local() -> None:
-    assert deletion.is_local(LOCAL)
-    assert not deletion.is_local([*LOCAL, resource("aws:ec2/vpc:Vpc", "network")])
+    assert stack_state.is_local(LOCAL)
+    assert not stack_state.is_local([*LOCAL, resource("aws:ec2/vpc:Vpc", "network")])
 
 
 @pytest.mark.parametrize(
@@ -99,10 +99,10 @@ def test_volumes_of_pods_are_named_when_all_else_of_a_stack_is_gone(
             return [] if "destroy" in self.told else super().resources()
 
     monkeypatch.setattr(down, "confirm", lambda *_: None)
-    monkeypatch.setattr(down, "unlock", lambda *_: [])
+    monkeypatch.setattr(down, "disable_cloud_protections", lambda *_: [])
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
-    monkeypatch.setattr(aws_session, "of", lambda engine: engine.stack)
-    monkeypatch.setattr(aws_leftovers, "of_pods", lambda session, stack: [f"volume vol-1 of {stack}"])
+    monkeypatch.setattr(aws_session, "for_stack", lambda engine: engine.stack)
+    monkeypatch.setattr(aws_leftovers, "pod_volumes", lambda session, stack: [f"volume vol-1 of {stack}"])
     down.down(Gone(resource("aws:ec2/vpc:Vpc", "network")))
     said = capsys.readouterr()
     assert "volume vol-1 of prod-aws" in said.out + said.err
@@ -111,5 +111,5 @@ def test_volumes_of_pods_are_named_when_all_else_of_a_stack_is_gone(
 def test_a_control_plane_is_found_also_within_somebody_elses_component() -> None:
     planes = ["kube-ha:index:ControlPlane", "kube-ha:aws:ControlPlane"]
     found = [{**resource(kind, "company"), "inputs": {"of": kind}} for kind in planes]
-    assert deletion.declared(found) == {"of": "kube-ha:aws:ControlPlane"}
-    assert deletion.declared(found[:1]) is None
+    assert stack_state.control_plane_inputs(found) == {"of": "kube-ha:aws:ControlPlane"}
+    assert stack_state.control_plane_inputs(found[:1]) is None

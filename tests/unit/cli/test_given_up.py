@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli import given_up
-from kube_ha.cli.deletion import name
+from kube_ha.cli import removed_resources
 from kube_ha.cli.engine import EngineError
+from kube_ha.cli.stack_state import resource_name
 from tests.support.aws.published.variants import CERTIFICATE
 from tests.support.cli.engines import Up, resource
 from tests.support.program.stacks import settings_of
@@ -25,20 +25,20 @@ class Telling(Up):
 
 @pytest.fixture
 def engine(monkeypatch: pytest.MonkeyPatch) -> Telling:
-    monkeypatch.setattr(given_up, "members", lambda engine: {"master-1", "master-2", "master-3"})
+    monkeypatch.setattr(removed_resources, "configured_members", lambda engine: {"master-1", "master-2", "master-3"})
     volumes = [resource("aws:ebs/volume:Volume", f"master-{number}", protect=True) for number in range(1, 6)]
     return Telling(*volumes, resource("aws:s3/bucket:Bucket", "prod-aws", protect=True))
 
 
 def test_only_volumes_of_members_that_are_no_more_can_be_deleted(engine: Telling) -> None:
-    with given_up.volumes_released(engine):
+    with removed_resources.unprotect_removed_volumes(engine):
         assert engine.told == ["unprotect master-4 master-5"]
         engine.found = engine.found[:3]
     assert engine.told == ["unprotect master-4 master-5"]
 
 
 def test_what_is_still_there_afterwards_is_protected_again(engine: Telling) -> None:
-    with pytest.raises(EngineError), given_up.volumes_released(engine):
+    with pytest.raises(EngineError), removed_resources.unprotect_removed_volumes(engine):
         del engine.found[3]
         raise EngineError("up")
     assert engine.told == ["unprotect master-4 master-5", "protect master-5"]
@@ -46,7 +46,7 @@ def test_what_is_still_there_afterwards_is_protected_again(engine: Telling) -> N
 
 def test_a_stack_that_keeps_its_members_is_left_alone(engine: Telling) -> None:
     engine.found = engine.found[:3]
-    with given_up.volumes_released(engine):
+    with removed_resources.unprotect_removed_volumes(engine):
         pass
     assert engine.told == []
 
@@ -54,7 +54,8 @@ def test_a_stack_that_keeps_its_members_is_left_alone(engine: Telling) -> None:
 def there(**internal: bool) -> list[dict[str, Any]]:
     names = {"own": "prod-aws", "public": "prod-aws-public", "tokens": "prod-aws-tokens"}
     return [
-        {**resource(given_up.BALANCER, names[one]), "inputs": {"internal": given}} for one, given in internal.items()
+        {**resource(removed_resources.BALANCER, names[one]), "inputs": {"internal": given}}
+        for one, given in internal.items()
     ]
 
 
@@ -73,10 +74,12 @@ def there(**internal: bool) -> list[dict[str, Any]]:
 def test_only_what_the_settings_do_not_have_is_given_up(
     said: dict[str, Any], internal: dict[str, bool], gone: list[str]
 ) -> None:
-    found = given_up.unwanted(settings_of("prod-aws", loadBalancer=said), "prod-aws", there(**internal))
-    assert [name(one) for one in found] == gone
+    found = removed_resources.removed_balancers(
+        settings_of("prod-aws", loadBalancer=said), "prod-aws", there(**internal)
+    )
+    assert [resource_name(one) for one in found] == gone
 
 
 def test_without_a_load_balancer_the_first_one_goes_too() -> None:
     settings = settings_of("small-aws", scenario="development", masters=1)
-    assert len(given_up.unwanted(settings, "prod-aws", there(own=True))) == 1
+    assert len(removed_resources.removed_balancers(settings, "prod-aws", there(own=True))) == 1

@@ -10,10 +10,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli import authorities, key_rotation, rewriting
-from kube_ha.cli.key_rotation import ServiceKeys
+from kube_ha.cli import key_generations, key_rotation, reencryption
+from kube_ha.cli.key_rotation import ServiceKeyRotation
 from kube_ha.cli.kubectl import Kubectl
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.base.common_objects import read_encrypted
 from kube_ha.node.etcd.record import Encrypted, Keys, RestoreOrder
@@ -50,10 +50,10 @@ class Cluster:
         self.pods: list[Any] = []
         self.secrets: list[Any] = []
         self.rewritten = 0
-        monkeypatch.setattr(key_rotation, "administrator", lambda _: nullcontext(Kubectl("none")))
+        monkeypatch.setattr(key_rotation, "admin_kubectl", lambda _: nullcontext(Kubectl("none")))
         monkeypatch.setattr(Kubectl, "get", lambda _, kind, *more: {"items": self.found(kind, *more)})
         monkeypatch.setattr(Kubectl, "run", lambda *_: token("new"))
-        monkeypatch.setattr(rewriting, "encrypt_anew", self.rewrite)
+        monkeypatch.setattr(reencryption, "reencrypt_secrets", self.rewrite)
 
     def found(self, kind: str, *more: str) -> list[Any]:
         if kind == "secrets":
@@ -77,27 +77,27 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
 def test_two_steps_are_further_apart_than_tokens_and_published_keys_live(
     cluster: Cluster, number: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    ServiceKeys().prepare(ENGINE, step(number))
+    ServiceKeyRotation().check_next_step(ENGINE, step(number))
     cluster.servers.append(pod("kube-apiserver-3", 9999, 59))
     with pytest.raises(RefusedError, match=r"good until \d\d:\d\d:\d\d: run the same command again then\. NOW=1"):
-        ServiceKeys().prepare(ENGINE, step(number))
-    ServiceKeys(at_once=True).prepare(ENGINE, step(number))
+        ServiceKeyRotation().check_next_step(ENGINE, step(number))
+    ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(number))
     assert "not waited for: tokens" in capsys.readouterr().err
 
 
 def test_a_rotation_begins_at_any_time(cluster: Cluster) -> None:
     cluster.servers = [pod("kube-apiserver-1", 1, 1)]
-    ServiceKeys().prepare(ENGINE, step(0))
+    ServiceKeyRotation().check_next_step(ENGINE, step(0))
 
 
 def test_a_secret_with_an_old_token_keeps_its_key(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
     cluster.keep("deployer", "old")
     cluster.keep("renewed", "new")
     cluster.secrets.append({"metadata": {"namespace": "ci", "name": "not-filled-yet"}})
-    ServiceKeys().prepare(ENGINE, step(1))
+    ServiceKeyRotation().check_next_step(ENGINE, step(1))
     with pytest.raises(RefusedError, match=r"^ci/deployer: a Secret with a token of generation 1; delete it"):
-        ServiceKeys().prepare(ENGINE, step(2))
-    ServiceKeys(at_once=True).prepare(ENGINE, step(2))
+        ServiceKeyRotation().check_next_step(ENGINE, step(2))
+    ServiceKeyRotation(at_once=True).check_next_step(ENGINE, step(2))
     assert "not waited for: ci/deployer" in capsys.readouterr().err
 
 
@@ -109,7 +109,7 @@ def test_pods_that_may_have_read_an_old_token_are_named(cluster: Cluster, capsys
         pod("without-a-token", 600, 600, token=False),
         pod("made-since", 119, 119),
     ]
-    ServiceKeys().prepare(ENGINE, step(2))
+    ServiceKeyRotation().check_next_step(ENGINE, step(2))
     said = capsys.readouterr().err
     assert "since before (2): shop/of-before, shop/whose-container-had-an-old-file\n" in said
 
@@ -119,22 +119,22 @@ def test_secrets_are_encrypted_anew_before_a_key_goes_and_after_a_restore(
     cluster: Cluster, number: int, rewritten: int
 ) -> None:
     store: Any = MemoryCloud(ENGINE, {}, {})
-    known = Memory("u", store)
-    ServiceKeys().settle(ENGINE, known, step(number))
+    known = ClusterStorage("u", store)
+    ServiceKeyRotation().finish_step(ENGINE, known, step(number))
     assert cluster.rewritten == rewritten
     assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=0) if rewritten else None)
     order = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapshot="s", sha256="0")  # noqa: S106
     store.put(Keys("u").restore, order.encode())
     assert read_encrypted(store, "u") is None
-    ServiceKeys().settle(ENGINE, known, step(number))
+    ServiceKeyRotation().finish_step(ENGINE, known, step(number))
     assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=2) if rewritten else None)
 
 
 def test_an_interrupted_rewriting_leaves_nobody_sure(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rewriting, "encrypt_anew", Mock(side_effect=KeyboardInterrupt))
+    monkeypatch.setattr(reencryption, "reencrypt_secrets", Mock(side_effect=KeyboardInterrupt))
     store: Any = MemoryCloud(ENGINE, {}, {})
     with pytest.raises(KeyboardInterrupt):
-        ServiceKeys().settle(ENGINE, Memory("u", store), step(2))
+        ServiceKeyRotation().finish_step(ENGINE, ClusterStorage("u", store), step(2))
     assert read_encrypted(store, "u") is None
 
 
@@ -143,9 +143,9 @@ def test_an_up_goes_no_further_than_a_step(monkeypatch: pytest.MonkeyPatch) -> N
     resources = [{"type": "kube-ha:local:ControlPlane", "inputs": plane}]
     engine: Any = SimpleNamespace(resources=lambda: resources)
     said = {"cloud": "local", "scenario": "production", "authorities": '{"signing": 2, "trusted": [2]}'}
-    monkeypatch.setattr("kube_ha.cli.configuration.of", lambda *_: said)
-    authorities.check(engine)
+    monkeypatch.setattr("kube_ha.cli.configuration.read_namespace", lambda *_: said)
+    key_generations.validate_rotation_step(engine)
     said["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
     with pytest.raises(RefusedError, match=r"^kube-ha:keys: got signing 2, .* \(make rotate-keys does a step\)"):
-        authorities.check(engine)
-    assert authorities.KEYS.of(plane) == AuthoritySettings()
+        key_generations.validate_rotation_step(engine)
+    assert key_generations.SERVICE_KEYS.from_record(plane) == AuthoritySettings()

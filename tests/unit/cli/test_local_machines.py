@@ -39,13 +39,13 @@ def test_a_stack_whose_machines_are_gone_does_not_go_up_in_silence(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
-    local_machines.refuse_lost(Up())
+    local_machines.require_machines_exist(Up())
     with pytest.raises(RefusedError, match=r"this host has no local-master-1 any more.*make down STACK=prod-aws; then"):
-        local_machines.refuse_lost(Up(GROUP))
+        local_machines.require_machines_exist(Up(GROUP))
     spec = parse(Kind.SECRET, {"name": "s", "network": "local", "value": "v", "readers": []})
     there = Resource(id="group-1", kind=Kind.SECRET, owner=Owner.of(GROUP["urn"]), spec=spec)
     state.save(State(resources={"group-1": there}), tmp_path / "state.json")
-    local_machines.refuse_lost(Up(GROUP))
+    local_machines.require_machines_exist(Up(GROUP))
 
 
 class Rolling:
@@ -77,7 +77,7 @@ def test_machines_that_do_not_get_ready_are_named(monkeypatch: pytest.MonkeyPatc
 
 
 def test_members_whose_disks_are_gone_are_not_waited_for_until_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(local_machines, "lacking", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
+    monkeypatch.setattr(local_machines, "unready_machines", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
     with pytest.raises(EngineError, match="`make restore STACK=prod-aws` brings back a snapshot"):
         local_machines.await_ready(Up(readiness(seconds=600)), Rolling())  # type: ignore[arg-type]

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kube_ha.cli.moments import UnclearError, read
+from kube_ha.cli.time_parsing import InvalidTimeError, parse_time
 
 NOW = datetime(2026, 12, 20, 2, 30)  # noqa: DTZ001 - of this machine's zone, as datetime.now() is
 
@@ -44,7 +44,7 @@ def berlin(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     ],
 )
 def test_a_time_is_read_as_people_type_it(typed: str, meant: str) -> None:
-    assert read(typed, NOW).isoformat() == meant
+    assert parse_time(typed, NOW).isoformat() == meant
 
 
 @pytest.mark.parametrize(
@@ -62,16 +62,16 @@ def test_a_time_is_read_as_people_type_it(typed: str, meant: str) -> None:
     ],
 )
 def test_what_may_mean_two_times_or_none_is_refused(typed: str, says: str) -> None:
-    with pytest.raises(UnclearError, match=says):
-        read(typed, NOW)
+    with pytest.raises(InvalidTimeError, match=says):
+        parse_time(typed, NOW)
 
 
 @settings(deadline=None, max_examples=50)
 @given(st.text() | st.from_regex(r"[\d./-]{0,11}[ tT]\d{1,3}:\d{2}(:\d{2})?(Z|[+-]\d{4})?", fullmatch=True))
 def test_any_text_is_a_time_or_refused(typed: str) -> None:
     try:
-        assert read(typed, NOW).utcoffset() is not None
-    except UnclearError as error:
+        assert parse_time(typed, NOW).utcoffset() is not None
+    except InvalidTimeError as error:
         assert str(error)
 
 
@@ -81,4 +81,4 @@ def test_what_python_writes_is_read_back(moment: datetime, zone: object) -> None
     aware = moment.replace(tzinfo=zone)  # type: ignore[arg-type]
     offset = aware.utcoffset()
     if offset is not None and not offset % timedelta(minutes=1):
-        assert read(aware.isoformat(), NOW) == aware
+        assert parse_time(aware.isoformat(), NOW) == aware

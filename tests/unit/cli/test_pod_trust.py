@@ -33,7 +33,7 @@ class Cluster:
         self.config_maps = [config_map("kube-system", BOTH), config_map("shop", BOTH)]
         self.nodes: list[dict[str, Any]] = []
         self.slept = 0
-        monkeypatch.setattr("kube_ha.cli.way_in.is_local", lambda _: True)  # its API answers this machine
+        monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
         monkeypatch.setattr(Kubectl, "get", lambda _, kind, *more: {"items": self.answer(kind, *more)})
         clock = SimpleNamespace(monotonic=lambda: float(self.slept), sleep=self.sleep)
         monkeypatch.setattr(pod_trust, "time", clock)
@@ -68,33 +68,33 @@ def test_a_namespace_that_is_not_told_yet_is_waited_for(cluster: Cluster, monkey
             cluster.config_maps[1] = config_map("shop", SECOND + FIRST)
 
     monkeypatch.setattr("kube_ha.cli.pod_trust.time.sleep", sleep)
-    pod_trust.settle(cluster.engine)
+    pod_trust.wait_for_ca_bundle(cluster.engine)
     assert cluster.slept == 3
 
 
 def test_an_api_server_that_does_not_answer_is_asked_again(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = [RefusedError("kubectl: connection refused"), {"items": cluster.config_maps}]
     monkeypatch.setattr(Kubectl, "get", Mock(side_effect=answers))
-    pod_trust.settle(cluster.engine)
+    pod_trust.wait_for_ca_bundle(cluster.engine)
     assert cluster.slept == pod_trust.POLL_SECONDS
 
 
 def test_what_is_not_published_in_time_names_the_namespace_and_who_should(cluster: Cluster) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
     with pytest.raises(EngineError, match=r"not what the stack trusts after 300 s: shop; .* kube-controller-manager$"):
-        pod_trust.settle(cluster.engine)
+        pod_trust.wait_for_ca_bundle(cluster.engine)
 
 
 def test_workers_that_joined_before_are_named_and_those_of_the_same_second(cluster: Cluster) -> None:
     cluster.nodes = [node("worker-3", LATE), node("worker-2", PUBLISHED), node("worker-1", EARLY)]
-    assert pod_trust.workers_of_before(cluster.engine) == ["worker-1", "worker-2"]
+    assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1", "worker-2"]
 
 
 def test_where_nobody_is_said_to_have_published_every_worker_joined_before(cluster: Cluster) -> None:
     for one in cluster.config_maps:
         del one["metadata"]["managedFields"]
     cluster.nodes = [node("worker-1", LATE)]
-    assert pod_trust.workers_of_before(cluster.engine) == ["worker-1"]
+    assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1"]
 
 
 def node(name: str, joined: str) -> dict[str, Any]:

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli import authorities, configuration, pod_trust, rotation
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli import configuration, key_generations, pod_trust, rotation
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.etcd.record import Keys
 
@@ -22,7 +22,7 @@ class Engine:
 
     stack: str = "s"
     config: dict[str, Any] = field(default_factory=dict)
-    declared: dict[str, Any] = field(default_factory=dict)
+    declaration: dict[str, Any] = field(default_factory=dict)
     machines: dict[str, Any] = field(default_factory=dict)
     events: list[str] = field(default_factory=list)
     """Brought up, or pods' trust settled."""
@@ -32,24 +32,31 @@ class Engine:
 
     def up(self) -> int:
         self.events.append("up")
-        self.declared = dict(self.config)
-        self.machines = dict.fromkeys(NAMES, self.declared)
+        self.declaration = dict(self.config)
+        self.machines = dict.fromkeys(NAMES, self.declaration)
         return 0
 
     def resources(self) -> list[dict[str, Any]]:
         machines = [{"name": name, "zone": "z"} for name in NAMES]
-        plane = {"controlPlane": "self-managed", "masters": machines, "members": machines, "authorities": self.declared}
+        plane = {
+            "controlPlane": "self-managed",
+            "masters": machines,
+            "members": machines,
+            "authorities": self.declaration,
+        }
         return [{"type": "pulumi:pulumi:Stack", "inputs": {}}, {"type": "kube-ha:local:ControlPlane", "inputs": plane}]
 
     def read(self, *arguments: str) -> str:
         match arguments:
-            case ["config", "rm", authorities.AUTHORITIES.key, *_]:
+            case ["config", "rm", key_generations.CERTIFICATE_AUTHORITIES.config_key, *_]:
                 self.config = {}
-            case ["config", "set", "--path", path, value, *_] if path == f"{authorities.AUTHORITIES.key}.signing":
+            case ["config", "set", "--path", path, value, *_] if (
+                path == f"{key_generations.CERTIFICATE_AUTHORITIES.config_key}.signing"
+            ):
                 self.config["signing"] = int(value)
             case ["config", "set", "--path", path, value, *_]:
                 trusted = self.config.setdefault("trusted", [])
-                assert path == f"{authorities.AUTHORITIES.key}.trusted[{len(trusted)}]"
+                assert path == f"{key_generations.CERTIFICATE_AUTHORITIES.config_key}.trusted[{len(trusted)}]"
                 trusted.append(int(value))
             case _:
                 raise AssertionError(arguments)
@@ -70,16 +77,16 @@ class Engine:
 def engine(monkeypatch: pytest.MonkeyPatch) -> Engine:
     made = Engine()
     store: Any = made
-    monkeypatch.setattr(rotation, "memory", lambda _: Memory("u", store))
-    monkeypatch.setattr(configuration, "of", lambda engine, _: engine.said())
+    monkeypatch.setattr(rotation, "open_storage", lambda _: ClusterStorage("u", store))
+    monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.said())
     monkeypatch.setattr(rotation, "up", lambda engine: engine.up())
-    monkeypatch.setattr(pod_trust, "settle", lambda engine: engine.events.append("settled"))
-    monkeypatch.setattr(pod_trust, "workers_of_before", lambda _: ["worker-1", "worker-2"])
+    monkeypatch.setattr(pod_trust, "wait_for_ca_bundle", lambda engine: engine.events.append("settled"))
+    monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda _: ["worker-1", "worker-2"])
     return made
 
 
 def rotate(engine: Any) -> int:
-    return rotation.rotate(engine, rotation.Authorities(), yes=True)
+    return rotation.rotate(engine, rotation.CaRotation(), yes=True)
 
 
 def test_three_times_lead_to_the_next_generation(engine: Engine, capsys: pytest.CaptureFixture[str]) -> None:
@@ -134,13 +141,13 @@ def test_a_step_whose_up_did_not_end_is_taken_up_again_first(engine: Engine) -> 
 
 def test_nobody_to_ask_changes_nothing(engine: Any) -> None:
     with pytest.raises(RefusedError, match="confirming it takes a terminal; YES=1 answers"):
-        rotation.rotate(engine, rotation.Authorities(), yes=False)
+        rotation.rotate(engine, rotation.CaRotation(), yes=False)
     assert engine.config == {}
 
 
 def test_what_waits_for_the_last_machine_ends_with_it(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
     def slowly(_: float) -> None:
-        engine.machines["master-3"] = engine.declared
+        engine.machines["master-3"] = engine.declaration
 
     def up(engine: Any) -> int:
         engine.up()
@@ -161,19 +168,19 @@ def test_an_up_that_leaves_a_step_out_is_refused(engine: Any, jump: dict[str, An
     with pytest.raises(
         RefusedError, match=r"would not trust each other; accepted: .* next signing 1, trusted \[1, 2\]"
     ):
-        authorities.check(engine)
+        key_generations.validate_rotation_step(engine)
 
 
 def test_an_up_may_take_a_step_and_take_it_back(engine: Any) -> None:
     for config in ({}, {"signing": 1, "trusted": [1, 2]}):
         engine.config = config
-        authorities.check(engine)
+        key_generations.validate_rotation_step(engine)
     engine.up()
     engine.config = {}
-    authorities.check(engine)
+    key_generations.validate_rotation_step(engine)
 
 
 def test_what_is_not_up_yet_may_begin_with_any(engine: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     engine.config = {"signing": 2, "trusted": [2]}
     monkeypatch.setattr(engine, "resources", list)
-    authorities.check(engine)
+    key_generations.validate_rotation_step(engine)

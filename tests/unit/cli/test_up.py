@@ -104,9 +104,9 @@ class Judged:
 def test_a_stack_that_breaks_a_policy_does_not_go_up_and_the_policy_is_shown(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    up.judge(Judged(0))
+    up.check_policies(Judged(0))
     with pytest.raises(EngineError, match="stack prod-aws was not changed"):
-        up.judge(Judged(255))
+        up.check_policies(Judged(255))
     assert "members-are-odd: 4 members" in capsys.readouterr().err
 
 
@@ -116,6 +116,6 @@ def test_a_known_passphrase_is_refused_by_the_stacks_own_file_and_the_engines_ow
     env = {"PULUMI_CONFIG_PASSPHRASE": "local", "PULUMI_BACKEND_URL": "s3://state"}
     engine = SimpleNamespace(stack="s", repository=tmp_path, env=env)
     with pytest.raises(RefusedError, match=r"^stack s: secrets: .*\n  pulumi stack init s --secrets-provider"):
-        up.refuse_known_passphrase(engine)
+        up.require_private_passphrase(engine)
     env["PULUMI_BACKEND_URL"] = "https://api.pulumi.com"
-    up.refuse_known_passphrase(engine)
+    up.require_private_passphrase(engine)

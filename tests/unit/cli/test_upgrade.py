@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli import upgrade, upgrade_roll, upgrade_state
+from kube_ha.cli import upgrade, upgrade_rollout, upgrade_state
 from kube_ha.cli.engine import EngineError
 from kube_ha.cli.finding import problem
 from kube_ha.cli.refused import RefusedError
@@ -60,7 +60,7 @@ def test_an_interrupted_one_goes_on_without_new_checks(monkeypatch: pytest.Monke
     stack = Stack(OLDER)
     stack.read("config", "set", "kube-ha:kubernetesVersion", NEWEST)
     stack.up()
-    monkeypatch.setattr(upgrade, "judge", lambda *_: pytest.fail("checked"))
+    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: pytest.fail("checked"))
     assert run(stack, NEWEST) == 0
     assert stack.seen[-1] == ({f"v{NEWEST}"}, {f"v{NEWEST}"})
 
@@ -74,7 +74,7 @@ def test_an_interrupted_one_lets_those_that_go_first_finish(start: str, target: 
     stack.stuck = "master-2" if target == NEWEST else WORKER
     with pytest.raises(EngineError, match=f"left: {stack.stuck}"):
         run(stack, target)
-    assert (stack.declared, stack.before["workersVersion"]) == (NEWEST, OLDER)
+    assert (stack.declaration, stack.before["workersVersion"]) == (NEWEST, OLDER)
     stack.stuck = ""
     assert run(stack, target) == 0
     assert stack.seen[-1] == ({f"v{target}"}, {f"v{target}"})
@@ -86,17 +86,17 @@ def test_a_second_make_up_is_refused_until_the_first_ones_machines_are_through(
 ) -> None:
     stack: Any = Stack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
-    upgrade_state.refuse_too_early(stack)
+    upgrade_state.require_first_step_done(stack)
     stack.up()
     with pytest.raises(RefusedError, match=f"{late}.* make upgrade STACK=s TO={target}"):
-        upgrade_state.refuse_too_early(stack)
+        upgrade_state.require_first_step_done(stack)
     stack.config["kubernetesVersion"] = start
     stack.nodes = {name: node(name, start) for name in stack.nodes}
-    upgrade_state.refuse_too_early(stack)  # the way back is open
+    upgrade_state.require_first_step_done(stack)  # the way back is open
     stack.config["kubernetesVersion"] = target
     for _ in stack.nodes:
         stack.get("nodes")
-    upgrade_state.refuse_too_early(stack)
+    upgrade_state.require_first_step_done(stack)
 
 
 def test_a_control_plane_node_whose_node_is_gone_is_not_through(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -119,13 +119,13 @@ def test_the_way_in_may_be_closed_when_the_wait_begins(monkeypatch: pytest.Monke
 
     @contextmanager
     def administrator(engine: Stack) -> Any:
-        if refusals and engine.declared == NEWEST:
+        if refusals and engine.declaration == NEWEST:
             raise RefusedError(refusals.pop())
         yield engine
 
-    monkeypatch.setattr(upgrade_roll, "administrator", administrator)
+    monkeypatch.setattr(upgrade_rollout, "admin_kubectl", administrator)
     # As `up` ends when its look at the Nodes falls into a replacement.
-    monkeypatch.setattr(upgrade_roll, "up", lambda engine: engine.up() + 1)
+    monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up() + 1)
     assert run(Stack(OLDER), NEWEST) == 0
 
 
@@ -136,7 +136,7 @@ def test_workers_that_come_and_never_serve_are_no_progress(monkeypatch: pytest.M
     answer = stack.get
 
     def with_another(what: str) -> dict[str, Any]:
-        assert time.monotonic() < 3 * upgrade_roll.HOLD_SECONDS, "it waits for ever"
+        assert time.monotonic() < 3 * upgrade_rollout.STALL_SECONDS, "it waits for ever"
         another = node(WORKER, NEWEST, ready=False)
         another["metadata"]["name"] = f"i-{time.monotonic() // 600:.0f}"
         return {"items": [*answer(what)["items"], *([another] if stack.before.get("workersVersion") == NEWEST else [])]}
@@ -151,7 +151,7 @@ def test_the_way_back_from_one_that_never_began_restores_the_file(
     failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack = Stack(OLDER)
-    monkeypatch.setattr(upgrade_roll, "up", Mock(side_effect=failure("stack s was not changed")))
+    monkeypatch.setattr(upgrade_rollout, "up", Mock(side_effect=failure("stack s was not changed")))
     with pytest.raises(EngineError, match=f"to go back: make upgrade STACK=s TO={OLDER}"):
         run(stack, NEWEST)
     assert run(stack, OLDER) == 0
@@ -172,7 +172,7 @@ def test_workers_in_no_group_are_named_at_the_end(
 def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its API answers nobody; the state tells what there was."""
     stack = Stack(OLDER, cloud="local")
-    stack.config["kubernetesVersion"] = stack.declared = NEWEST
+    stack.config["kubernetesVersion"] = stack.declaration = NEWEST
     answer = stack.get
     refuse = Mock(side_effect=RefusedError("connection refused"))
     monkeypatch.setattr(stack, "get", refuse)
@@ -185,7 +185,7 @@ def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: p
     monkeypatch.setattr(stack, "up", serve)
     assert run(stack, OLDER) == 0
     assert stack.seen[-1] == ({f"v{OLDER}"}, {f"v{OLDER}"})
-    stack.declared = OLDER
+    stack.declaration = OLDER
     monkeypatch.setattr(stack, "get", refuse)
     with pytest.raises(RefusedError, match="connection refused"):
         run(stack, NEWEST)
@@ -194,7 +194,7 @@ def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: p
 def test_a_problem_leaves_the_stack_as_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     stack: Any = Stack(OLDER)
     found = [problem("PodDisruptionBudget shop/web lets no pod go")]
-    monkeypatch.setattr(upgrade, "judge", lambda *_: upgrade.refuse(stack, found, OLDER, NEWEST))
+    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: upgrade.report_findings(stack, found, OLDER, NEWEST))
     with pytest.raises(RefusedError, match=f"^stack s stays with {OLDER}"):
         run(stack, NEWEST)
     assert "kubernetesVersion" not in stack.config
@@ -221,7 +221,7 @@ def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
     stack: Any = Managed()
     found = [problem("webhook guard refuses requests")]
     monkeypatch.setattr(upgrade, "up", lambda engine: engine.up())
-    monkeypatch.setattr("kube_ha.cli.upgrade_checks.of_cluster", lambda *_, **__: found)
+    monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: found)
     assert run(stack) == 0
     assert "runs Kubernetes 1.35; the next one: make upgrade STACK=s TO=1.36" in capsys.readouterr().err
     for to, why in {
@@ -235,7 +235,7 @@ def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
     assert "kubernetesVersion" not in stack.config
     found.clear()
     assert run(stack, "1.36") == 0
-    assert stack.declared == "1.36"
+    assert stack.declaration == "1.36"
 
 
 def test_the_program_does_not_repeat_the_checks_of_make_upgrade() -> None:

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from kube_ha.cli import upgrade_checks
-from kube_ha.cli.authorities import AUTHORITIES
 from kube_ha.cli.finding import Kind
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.key_generations import CERTIFICATE_AUTHORITIES
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.cloud import Instance
 from kube_ha.node.etcd.lock import ClusterLock
@@ -36,27 +36,32 @@ def page(began: int, removed: str = "") -> str:
 @pytest.mark.parametrize(("removed", "found"), [("1.37", 1), ("1.36", 1), ("1.38", 0), ("", 0)])
 def test_an_api_that_a_client_has_asked_any_server_for_and_that_goes_is_named(removed: str, found: int) -> None:
     servers: Any = Servers(page(1), page(2), page(3, removed))
-    said = [str(one) for one in upgrade_checks.of_clients(servers, "1.37.2", 3)]
+    said = [str(one) for one in upgrade_checks.check_removed_apis(servers, "1.37.2", 3)]
     assert len(said) == found
     assert all(f"a client uses shop.test/v1beta1/carts, which Kubernetes {removed} removes" in one for one in said)
 
 
 def test_servers_that_never_answer_are_said_and_stop_nothing() -> None:
-    (said,) = upgrade_checks.of_clients(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
+    (said,) = upgrade_checks.check_removed_apis(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
     assert (said.kind, said.text) == (Kind.NOTE, "removed APIs: 1 of 3 API servers answered")
 
 
 def test_whatever_changes_the_cluster_already_comes_first() -> None:
     cloud = MemoryCloud(Instance("i-1", "masters", "master-1", "z", "127.0.0.1", "t", "t"), {}, {})
-    known = Memory("u", cloud)  # type: ignore[arg-type]
-    assert list(upgrade_checks.of_changes(known, {})) == []
+    known = ClusterStorage("u", cloud)  # type: ignore[arg-type]
+    assert list(upgrade_checks.check_running_operations(known, {})) == []
     lock = ClusterLock(cloud, Keys("u").lock, "master-2")
     lock.acquire("replacement", 600)
-    said = [one.text for one in upgrade_checks.of_changes(known, {AUTHORITIES.name: {"signing": 1, "trusted": [1, 2]}})]
+    said = [
+        one.text
+        for one in upgrade_checks.check_running_operations(
+            known, {CERTIFICATE_AUTHORITIES.name: {"signing": 1, "trusted": [1, 2]}}
+        )
+    ]
     assert "end this rotation first, with make rotate-authorities" in said[0]
     assert said[1] == "master-2 holds the cluster's lock (replacement): try again when it is done"
     lock.release()
-    assert list(upgrade_checks.of_changes(known, {})) == []
+    assert list(upgrade_checks.check_running_operations(known, {})) == []
 
 
 def test_control_plane_nodes_are_asked_how_they_are() -> None:
@@ -70,7 +75,7 @@ def test_control_plane_nodes_are_asked_how_they_are() -> None:
                 raise RefusedError("kubectl: no route to host")
             return json.dumps(answers[name])
 
-    found = upgrade_checks.of_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
+    found = upgrade_checks.check_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
     assert [one.text for one in found] == [
         "3 of 4 control plane nodes are there: wait for the others",
         "master-2 is not ready (etcd: no quorum): docs/on-call.md",
@@ -79,5 +84,5 @@ def test_control_plane_nodes_are_asked_how_they_are() -> None:
 
 
 def test_on_the_way_back_workers_that_their_user_replaces_go_first() -> None:
-    (found,) = upgrade_checks.of_others({"old": "1.36.4", "new": "1.37.2"}, "1.36.4")
+    (found,) = upgrade_checks.check_ungrouped_workers({"old": "1.36.4", "new": "1.37.2"}, "1.36.4")
     assert found.text.startswith("worker new has 1.37.2, and no kubelet may be newer than an API server")

@@ -25,7 +25,7 @@ class Engine:
     stack = cluster = "prod-aws"
 
     def __init__(self, network_plugin: str = "reference", *, with_workers: bool = True) -> None:
-        self.declared = {"cloud": "aws", "region": "eu-west-1", "networkPlugin": network_plugin}
+        self.declaration = {"cloud": "aws", "region": "eu-west-1", "networkPlugin": network_plugin}
         self.with_workers = with_workers
 
     def outputs(self) -> dict[str, str]:
@@ -54,12 +54,12 @@ class Engine:
             ),
             resource("aws:iam/instanceProfile:InstanceProfile", "prod-aws-master", name="prod-aws-master-1a2b3c4"),
         ]
-        return [{**one, "inputs": self.declared} for one in (*others, *(made if self.with_workers else ()))]
+        return [{**one, "inputs": self.declaration} for one in (*others, *(made if self.with_workers else ()))]
 
 
 @pytest.fixture(autouse=True)
 def api(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kube_ha.cli.way_in.is_local", lambda _: True)  # its API answers this machine
+    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
     monkeypatch.setattr(Kubectl, "get", lambda kubectl, kind, *more: ANSWERS[kind])
     monkeypatch.setattr(worker, "run", lambda name, *arguments: pytest.fail(f"{name} was asked for a token"))
 
@@ -136,7 +136,7 @@ def test_on_this_machine_the_token_is_in_it_and_nothing_is_fetched(monkeypatch: 
 
 def test_workers_of_a_managed_control_plane_are_its_nodes() -> None:
     managed = Engine()
-    managed.declared["controlPlane"] = "managed"
+    managed.declaration["controlPlane"] = "managed"
     with pytest.raises(RefusedError, match="stack prod-aws is managed: its workers are its nodes"):
         printed(managed)
 

@@ -10,10 +10,10 @@ import pytest
 
 from kube_ha.drills import __main__ as main
 from kube_ha.drills import store
-from kube_ha.drills.campaign import Campaign, _ended
 from kube_ha.drills.cluster import UnhealthyError, UnreadyError
 from kube_ha.drills.conditions import Conditions
-from kube_ha.drills.drill import Drilled, Trace
+from kube_ha.drills.drill import DrillResult, Trace
+from kube_ha.drills.drill_session import DrillSession, _exit_on_signal
 from kube_ha.drills.fault import Fault, Inject, Machine, View
 from kube_ha.drills.injector import InjectionError
 from tests.unit.drills.test_judge import run
@@ -37,7 +37,7 @@ class Stub:
         self.program = "p"
         self.drilled: list[str] = []
         self.worn_now: list[str] = []
-        self.replaced: list[str] = []
+        self.stack_owned: list[str] = []
         self.missing: list[str] = []
         self.clock = 0.0
         self.injector = self
@@ -46,18 +46,18 @@ class Stub:
     def conditions(self, one: Fault) -> Conditions:
         return replace(NOW, program=self.program, fault=one.name)
 
-    def run(self, one: Fault, folder: Path) -> Drilled:
+    def run(self, one: Fault, folder: Path) -> DrillResult:
         self.drilled.append(one.name)
         outcome = self.outcomes.pop(0) if self.outcomes else run()
         if isinstance(outcome, BaseException):
             raise outcome
         self.clock += 1
-        return Drilled(outcome, Trace(), folder / "records.jsonl", self.conditions(one), self.clock)  # type: ignore[arg-type]
+        return DrillResult(outcome, Trace(), folder / "records.jsonl", self.conditions(one), self.clock)  # type: ignore[arg-type]
 
     def view(self) -> View:
         return View([MASTER], "master-1", None)
 
-    def unable(self, step: Inject) -> str | None:
+    def unsupported_reason(self, step: Inject) -> str | None:
         return "needs a hand" if step.do == "wipe" else None  # type: ignore[attr-defined]
 
     def heal(self) -> None:
@@ -69,18 +69,18 @@ class Stub:
     def undo(self) -> None:
         pass
 
-    def worn(self) -> list[str]:
+    def backed_off_nodes(self) -> list[str]:
         worn, self.worn_now = self.worn_now, []
         return worn
 
     def replace(self, machine: str) -> None:
         if self.missing:
             raise UnhealthyError("; ".join(self.missing))
-        self.replaced.append(machine)
+        self.stack_owned.append(machine)
 
 
-def campaign(stub: Stub) -> Campaign:
-    return Campaign(stub, stub, stub, lambda _: None)  # type: ignore[arg-type]
+def campaign(stub: Stub) -> DrillSession:
+    return DrillSession(stub, stub, stub, lambda _: None)  # type: ignore[arg-type]
 
 
 A, B = fault("a"), fault("b")
@@ -136,7 +136,7 @@ def test_a_machine_that_many_drills_wore_out_is_replaced_before_the_next(tmp_pat
     stub = Stub()
     stub.worn_now = ["master-1"]
     campaign(stub).repeat([A], 2, tmp_path)
-    assert stub.replaced == ["master-1"]
+    assert stub.stack_owned == ["master-1"]
 
 
 def test_a_cluster_that_does_not_become_whole_ends_the_campaign(tmp_path: Path) -> None:
@@ -155,11 +155,11 @@ def refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capt
     """The output of a command on a stub's cluster, which must end without success. Results go to `tmp_path / "out"`."""
 
     def output(command: Callable[..., None], stub: Stub, *faults: str, repeat: int = 1) -> str:
-        monkeypatch.setattr("kube_ha.drills.__main__.campaign", lambda *_: nullcontext(campaign(stub)))
+        monkeypatch.setattr("kube_ha.drills.__main__.drill_session", lambda *_: nullcontext(campaign(stub)))
         monkeypatch.setattr("kube_ha.drills.pages._figure", lambda *_: ("", ""))
         with pytest.raises(SystemExit) as ended:
             command(kubeconfig=tmp_path, fault=faults, repeat=repeat, output=tmp_path / "out")
-        assert ended.value.code == main.REFUSED
+        assert ended.value.code == main.EXIT_INCONCLUSIVE
         return capsys.readouterr().out
 
     return output
@@ -179,9 +179,9 @@ def test_a_comparison_that_was_ended_prints_what_is_complete(refused: Refused) -
 def test_whoever_is_impatient_does_not_interrupt_the_undoing(monkeypatch: pytest.MonkeyPatch) -> None:
     for number, raised in ((signal.SIGINT, KeyboardInterrupt), (signal.SIGTERM, SystemExit)):
         handlers: dict[int, object] = {}
-        monkeypatch.setattr("kube_ha.drills.campaign.signal.signal", handlers.__setitem__)
+        monkeypatch.setattr("kube_ha.drills.drill_session.signal.signal", handlers.__setitem__)
         with pytest.raises(raised):
-            _ended(number, None)
+            _exit_on_signal(number, None)
         assert handlers == {signal.SIGTERM: signal.SIG_IGN, signal.SIGINT: signal.SIG_IGN}
 
 
@@ -218,7 +218,7 @@ def test_of_nothing_drilled_no_report_is_made(refused: Refused, tmp_path: Path) 
 def test_less_than_once_is_refused(option: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as ended:
         main.app(["run", "--kubeconfig", "k", option, "0"])
-    assert ended.value.code == main.REFUSED
+    assert ended.value.code == main.EXIT_INCONCLUSIVE
     assert "Must be >= 1" in capsys.readouterr().err.replace("\n", " ")
 
 
@@ -234,6 +234,6 @@ def test_a_folder_or_a_load_that_is_not_there_is_refused_in_a_line(
 ) -> None:
     with pytest.raises(SystemExit) as ended:
         ask(tmp_path)
-    assert ended.value.code == main.REFUSED
+    assert ended.value.code == main.EXIT_INCONCLUSIVE
     assert says in capsys.readouterr().out
     assert list(tmp_path.iterdir()) == []

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.drills.cluster import WORN_RESTARTS, failed_checks, missing, scenario, worn
+from kube_ha.drills.cluster import BACKOFF_RESTARTS, backed_off_nodes, failed_checks, redundancy_problems, scenario
 from kube_ha.drills.fault import Machine
 from kube_ha.node.kubernetes import metrics_server
 
@@ -15,7 +15,7 @@ POD = {"metadata": {"name": "kube-apiserver-master-1"}, "status": READY | {"phas
 
 
 def test_nothing_is_missing_in_a_whole_cluster() -> None:
-    assert missing(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
+    assert redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True}) == []
 
 
 def not_ready(thing: dict[str, Any], **status: object) -> dict[str, Any]:
@@ -39,23 +39,26 @@ WAITING = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "restartCount":
 def test_what_is_missing_is_said(
     said: str, members: dict[str, Any], masters: dict[str, Any], nodes: list[Any], pods: list[Any]
 ) -> None:
-    assert any(said in problem for problem in missing(members, masters, nodes, pods, {}))
+    assert any(said in problem for problem in redundancy_problems(members, masters, nodes, pods, {}))
 
 
 def test_what_belongs_to_a_worker_is_not_missed_in_the_control_plane() -> None:
     proxy = not_ready({"metadata": {"name": "kube-proxy-x", "ownerReferences": [{"kind": "DaemonSet"}]}})
-    assert missing({}, {"master-1": None}, [NODE], [proxy | {"spec": {"nodeName": "worker-general-1"}}], {}) == []
+    assert (
+        redundancy_problems({}, {"master-1": None}, [NODE], [proxy | {"spec": {"nodeName": "worker-general-1"}}], {})
+        == []
+    )
     on_master = proxy | {"spec": {"nodeName": "master-1"}}
-    assert missing({}, {"master-1": None}, [NODE], [on_master], {}) == ["pod kube-proxy-x is not ready"]
+    assert redundancy_problems({}, {"master-1": None}, [NODE], [on_master], {}) == ["pod kube-proxy-x is not ready"]
 
 
 def test_an_add_on_that_the_api_does_without_is_not_waited_for() -> None:
     metadata = {"name": "top", "labels": {"k8s-app": metrics_server.NAME}}
-    assert missing({}, {"master-1": None}, [NODE], [not_ready({"metadata": metadata})], {}) == []
+    assert redundancy_problems({}, {"master-1": None}, [NODE], [not_ready({"metadata": metadata})], {}) == []
 
 
 def test_a_balancer_that_does_not_serve_or_could_not_take_the_address_is_missing() -> None:
-    found = missing(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
+    found = redundancy_problems(WHOLE, {"master-1": None}, [NODE], [POD], {"balancer-1": True, "balancer-2": False})
     assert found == ["load balancer balancer-2 does not serve, or could not take the address"]
 
 
@@ -82,10 +85,10 @@ def test_the_machines_say_which_floors_hold(roles: list[str], expected: str) -> 
 
 @pytest.mark.parametrize(
     ("restarts", "tier", "expected"),
-    [(WORN_RESTARTS, "control-plane", ["m"]), (WORN_RESTARTS - 1, "control-plane", []), (9, "node", [])],
+    [(BACKOFF_RESTARTS, "control-plane", ["m"]), (BACKOFF_RESTARTS - 1, "control-plane", []), (9, "node", [])],
     ids=["often", "seldom", "not of the control plane"],
 )
 def test_a_master_whose_containers_were_restarted_often_is_worn(restarts: int, tier: str, expected: list[str]) -> None:
     statuses = {"containerStatuses": [{"restartCount": 0}, {"restartCount": restarts}]}
     pod = {"metadata": {"labels": {"tier": tier}}, "spec": {"nodeName": "m"}, "status": statuses}
-    assert worn([pod]) == expected
+    assert backed_off_nodes([pod]) == expected

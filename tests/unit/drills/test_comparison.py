@@ -8,12 +8,12 @@ from hypothesis import strategies as st
 
 from kube_ha.drills.comparison import RESOLUTION, compare, ratio
 from kube_ha.drills.conditions import Conditions
-from kube_ha.drills.drill import Drilled, Trace
+from kube_ha.drills.drill import DrillResult, Trace
 from tests.unit.drills.test_judge import FAULT, run
 
 
-def drilled(*failures: tuple[float, float]) -> Drilled:
-    return Drilled(run(failures), Trace(), Path("records"), Conditions("local", "p", "f", "l"), 0.0)
+def drilled(*failures: tuple[float, float]) -> DrillResult:
+    return DrillResult(run(failures), Trace(), Path("records"), Conditions("local", "p", "f", "l"), 0.0)
 
 
 def test_medians_are_compared_per_mark() -> None:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kube_ha.drills import fault, load, probe
-from kube_ha.drills.conditions import Conditions, conditions, program
+from kube_ha.drills.conditions import Conditions, conditions, user_data_hash
 from kube_ha.node.boot.machine import MACHINE_FILE
 
 FAULT = fault.load()["second-fault"]
@@ -33,7 +33,7 @@ def user_data(uid: str, agent: str = "a") -> str:
         conditions("local", "p", fault.load()["leader-cut"], STREAMS, None),
         conditions("local", "p", FAULT, STREAMS[:-1], None),
         conditions("local", "p", FAULT, STREAMS, LOAD),
-        conditions("local", "p", FAULT, STREAMS, load.times(LOAD, 2)),
+        conditions("local", "p", FAULT, STREAMS, load.scale(LOAD, 2)),
     ],
     ids=["stack", "program", "steps", "probe", "load", "load's rate"],
 )
@@ -51,8 +51,10 @@ def test_where_the_endpoint_is_and_what_is_expected_change_nothing() -> None:
 
 
 def test_the_same_program_of_another_cluster_is_the_same() -> None:
-    assert program([user_data("0123"), user_data("0123", "b")]) == program([user_data("4567", "b"), user_data("4567")])
+    assert user_data_hash([user_data("0123"), user_data("0123", "b")]) == user_data_hash(
+        [user_data("4567", "b"), user_data("4567")]
+    )
 
 
 def test_another_program_is_another() -> None:
-    assert program([user_data("0123")]) != program([user_data("0123", "b")])
+    assert user_data_hash([user_data("0123")]) != user_data_hash([user_data("0123", "b")])

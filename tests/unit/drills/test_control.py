@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kube_ha.drills import control
-from kube_ha.drills.control import Symptom, measure, missed
+from kube_ha.drills.control import Symptom, detection_failure, measure
 from kube_ha.drills.journal import Durability
 from kube_ha.drills.judge import Run, Verdict
 from tests.unit.drills.test_judge import run
@@ -28,13 +28,13 @@ def test_symptoms_are_measured_as_clients_felt_them() -> None:
     ("name", "bad"), [("no-fsync", lossy(run())), ("one-master", LONG), ("slow-election", run(((10.0, 15.0),)))]
 )
 def test_a_cluster_that_fails_for_its_own_reason_is_found_out(name: str, bad: Run) -> None:
-    assert missed(CONTROLS[name], bad, Verdict.FAILED) is None
+    assert detection_failure(CONTROLS[name], bad, Verdict.FAILED) is None
 
 
 def test_a_cluster_that_fails_for_another_reason_is_not() -> None:
-    assert "lost-writes is 0.0" in (missed(CONTROLS["no-fsync"], LONG, Verdict.FAILED) or "")
+    assert "lost-writes is 0.0" in (detection_failure(CONTROLS["no-fsync"], LONG, Verdict.FAILED) or "")
 
 
 @pytest.mark.parametrize("verdict", [Verdict.PASSED, Verdict.VOID])
 def test_a_verdict_that_says_nothing_bad_is_not(verdict: Verdict) -> None:
-    assert missed(CONTROLS["no-fsync"], lossy(run()), verdict)
+    assert detection_failure(CONTROLS["no-fsync"], lossy(run()), verdict)

@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from kube_ha.drills import fault
 from kube_ha.drills.errors import DrillError
-from kube_ha.drills.fault import Aim, Fault, Machine, View
-from kube_ha.drills.judge import targets
+from kube_ha.drills.fault import Fault, Machine, TargetSelector, View
+from kube_ha.drills.judge import mark_targets
+from kube_ha.drills.outage import MarkKind
 from kube_ha.drills.thresholds import TARGETS
-from kube_ha.drills.verdict import MarkKind
 
 ZONES = ("zone-a", "zone-b", "zone-c")
 MASTERS = [Machine(f"master-{n}", "master", f"zone-{z}", f"10.0.{n}.21", member=True) for n, z in enumerate("abc", 1)]
@@ -39,58 +39,61 @@ def test_every_declared_cut_stop_and_fill_is_healed(one: Fault) -> None:
     assert needs_heal == ("heal" in kinds)
 
 
-@given(st.sampled_from(Aim), st.integers())
-def test_every_aim_finds_what_it_says(target: Aim, seed: int) -> None:
-    names = fault.aim(target, VIEW, random.Random(seed))  # noqa: S311
+@given(st.sampled_from(TargetSelector), st.integers())
+def test_every_aim_finds_what_it_says(target: TargetSelector, seed: int) -> None:
+    names = fault.resolve_target(target, VIEW, random.Random(seed))  # noqa: S311
     zones = {
-        Aim.ZONE_OF_LEADER: {"zone-b"},
-        Aim.ZONE_OF_BALANCER: {"zone-a"},
+        TargetSelector.ZONE_OF_LEADER: {"zone-b"},
+        TargetSelector.ZONE_OF_BALANCER: {"zone-a"},
         # Clients reach the application through master-3.
-        Aim.ZONE_OF_WORKER: {"zone-a", "zone-b"},
+        TargetSelector.ZONE_OF_WORKER: {"zone-a", "zone-b"},
     }
     if target in zones:
         assert len(names) == 1 and names[0] in zones[target]
         return
-    found = [VIEW.named(name) for name in names]
+    found = [VIEW.machine_named(name) for name in names]
     expected = {
-        Aim.MASTER: lambda: found[0] in MASTERS,
-        Aim.FIRST_MASTER: lambda: names == ("master-1",),
-        Aim.ETCD_LEADER: lambda: names == ("master-2",),
-        Aim.ETCD_FOLLOWER: lambda: found[0] in MASTERS and names != ("master-2",),
-        Aim.TWO_MEMBERS: lambda: names[0] == "master-2" and found[0].zone != found[1].zone,
-        Aim.MAJORITY: lambda: names == ("master-2", "master-1"),
-        Aim.MASTERS: lambda: found == MASTERS,
-        Aim.ACTIVE_BALANCER: lambda: names == ("balancer-1",),
-        Aim.STANDBY_BALANCER: lambda: names == ("balancer-2",),
-        Aim.BALANCER_AND_MASTER: lambda: names[0] == "balancer-1" and found[1] in MASTERS,
-        Aim.MACHINES_IN_ZONE_OF_LEADER: lambda: names == ("master-2", "balancer-2", "worker-2"),
-        Aim.WORKER: lambda: found[0] in WORKERS,
-        Aim.EVERYTHING: lambda: found == VIEW.machines,
+        TargetSelector.MASTER: lambda: found[0] in MASTERS,
+        TargetSelector.FIRST_MASTER: lambda: names == ("master-1",),
+        TargetSelector.ETCD_LEADER: lambda: names == ("master-2",),
+        TargetSelector.ETCD_FOLLOWER: lambda: found[0] in MASTERS and names != ("master-2",),
+        TargetSelector.TWO_MEMBERS: lambda: names[0] == "master-2" and found[0].zone != found[1].zone,
+        TargetSelector.MAJORITY: lambda: names == ("master-2", "master-1"),
+        TargetSelector.MASTERS: lambda: found == MASTERS,
+        TargetSelector.ACTIVE_BALANCER: lambda: names == ("balancer-1",),
+        TargetSelector.STANDBY_BALANCER: lambda: names == ("balancer-2",),
+        TargetSelector.BALANCER_AND_MASTER: lambda: names[0] == "balancer-1" and found[1] in MASTERS,
+        TargetSelector.MACHINES_IN_ZONE_OF_LEADER: lambda: names == ("master-2", "balancer-2", "worker-2"),
+        TargetSelector.WORKER: lambda: found[0] in WORKERS,
+        TargetSelector.EVERYTHING: lambda: found == VIEW.machines,
     }
     assert expected[target]()
 
 
 def test_an_aim_that_the_cluster_does_not_have_now_is_refused() -> None:
     with pytest.raises(DrillError, match="etcd-leader"):
-        fault.aim(Aim.ETCD_LEADER, View(MASTERS, None, None), random.Random(0))  # noqa: S311
+        fault.resolve_target(TargetSelector.ETCD_LEADER, View(MASTERS, None, None), random.Random(0))  # noqa: S311
 
 
 def test_a_fault_says_what_the_cluster_lacks_for_it() -> None:
     one = fault.load()["two-members-kill"]
-    assert fault.lacking(one, VIEW) == "needs 5 etcd members, the cluster has 3"
-    assert fault.lacking(fault.load()["balancer-kill"], VIEW) is None
-    assert fault.lacking(fault.load()["worker-kill"], View(MASTERS, None, None)) == "needs 2 workers, the cluster has 0"
+    assert fault.unmet_requirement(one, VIEW) == "needs 5 etcd members, the cluster has 3"
+    assert fault.unmet_requirement(fault.load()["balancer-kill"], VIEW) is None
+    assert (
+        fault.unmet_requirement(fault.load()["worker-kill"], View(MASTERS, None, None))
+        == "needs 2 workers, the cluster has 0"
+    )
 
 
 def test_an_unknown_fault_is_refused_with_those_that_there_are() -> None:
     with pytest.raises(DrillError, match=r"'zone'.*zone-cut"):
-        fault.chosen(["zone"], fault.load())
+        fault.select_faults(["zone"], fault.load())
 
 
 def test_a_fault_that_takes_long_has_to_be_named() -> None:
     declared = fault.load()
-    assert "overload" not in {one.name for one in fault.chosen([], declared)}
-    assert [one.name for one in fault.chosen(["overload"], declared)] == ["overload"]
+    assert "overload" not in {one.name for one in fault.select_faults([], declared)}
+    assert [one.name for one in fault.select_faults(["overload"], declared)] == ["overload"]
 
 
 def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
@@ -107,7 +110,7 @@ def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
 
 
 def test_a_step_has_its_own_target_or_the_default_of_its_kind() -> None:
-    first, heal, second, heal_again = targets(fault.load()["second-fault"], 4)
+    first, heal, second, heal_again = mark_targets(fault.load()["second-fault"], 4)
     assert first == TARGETS[MarkKind.FAULT]
     assert heal == heal_again == TARGETS[MarkKind.HEAL]
     assert second.last_failure_max == 2.0

@@ -29,9 +29,9 @@ def test_lost_is_what_is_owed_and_not_held(owed: frozenset[str], held: dict[str,
     for member, names in held.items():
         assert set(found.lost.get(member, ())) | (owed & names) == owed
         assert not set(found.lost.get(member, ())) & names
-    assert found.whole == all(owed <= names for names in held.values())
+    assert found.intact == all(owed <= names for names in held.values())
 
 
 def test_members_that_differ_are_not_whole() -> None:
-    assert not compare(frozenset(), {}, {"a": 1, "b": 2}).whole
-    assert compare(frozenset(), {}, {"a": 1, "b": 1}).whole
+    assert not compare(frozenset(), {}, {"a": 1, "b": 2}).intact
+    assert compare(frozenset(), {}, {"a": 1, "b": 1}).intact

@@ -8,14 +8,14 @@ import pytest
 from kube_ha.drills.errors import DrillError
 from kube_ha.drills.fault import Fault
 from kube_ha.drills.journal import Durability
-from kube_ha.drills.judge import Run, Verdict, judge, worst
+from kube_ha.drills.judge import Run, Verdict, judge, worst_verdict
 from kube_ha.drills.latency import Latency, latencies
+from kube_ha.drills.outage import Mark, MarkKind, stream_results
 from kube_ha.drills.record import Connection, Operation, Outcome, Record
 from kube_ha.drills.server_latency import Served
-from kube_ha.drills.thresholds import Floor, floor
-from kube_ha.drills.verdict import Mark, MarkKind, felt
+from kube_ha.drills.thresholds import SloLimits, slo_limits
 
-FLOOR = Floor(failover_seconds=30.0)
+FLOOR = SloLimits(failover_seconds=30.0)
 STEPS = [{"do": "cut", "target": "master", "how": "link"}, {"do": "wait", "seconds": 10}, {"do": "heal"}]
 FAULT = Fault.model_validate({"name": "cut", "title": "A cut", "steps": STEPS})
 MARKS = (Mark(10.0, 10.1, MarkKind.FAULT, "cut master-1"), Mark(20.0, 20.1, MarkKind.HEAL, "heal"))
@@ -34,7 +34,7 @@ def run(failures: tuple[tuple[float, float], ...] = (), took: float = 0.01, rate
         targets=("master-1",),
         marks=MARKS,
         baseline_seconds=10.0,
-        felt=tuple(felt(records, MARKS, 80.0)),
+        felt=tuple(stream_results(records, MARKS, 80.0)),
         latency=latencies(records, 10.0),
         durability=Durability(10, {}, {"a": 1, "b": 1}),
         broken_registers=(),
@@ -45,8 +45,8 @@ def run(failures: tuple[tuple[float, float], ...] = (), took: float = 0.01, rate
     )
 
 
-def verdict(*runs: Run, limit: Floor | None = FLOOR) -> Verdict:
-    return worst(judge(FAULT, runs, limit))
+def verdict(*runs: Run, limit: SloLimits | None = FLOOR) -> Verdict:
+    return worst_verdict(judge(FAULT, runs, limit))
 
 
 def test_a_run_without_a_failure_passes() -> None:
@@ -91,15 +91,15 @@ def test_a_failure_at_a_heal_misses() -> None:
 def test_a_drain_may_fail_one_request_but_not_its_retry() -> None:
     steps = [{"do": "drain", "target": "master", "expect": {"in_a_row": 1}}, {"do": "heal"}]
     drain = Fault.model_validate({"name": "drain", "title": "A drain", "steps": steps})
-    assert worst(judge(drain, [run(((10.0, 10.05), (12.0, 12.05)))], FLOOR)) is Verdict.PASSED
-    assert worst(judge(drain, [run(((10.0, 10.1),))], FLOOR)) is Verdict.MISSED
+    assert worst_verdict(judge(drain, [run(((10.0, 10.05), (12.0, 12.05)))], FLOOR)) is Verdict.PASSED
+    assert worst_verdict(judge(drain, [run(((10.0, 10.1),))], FLOOR)) is Verdict.MISSED
 
 
 def test_each_machine_of_a_roll_is_judged_by_itself() -> None:
     steps = [{"do": "roll", "target": "everything", "expect": {"in_a_row": 1, "last_failure_max": 1.5}}]
     roll = Fault.model_validate({"name": "roll", "title": "A roll", "steps": steps})
-    assert worst(judge(roll, [run(((10.0, 10.05), (21.0, 21.05)))], FLOOR)) is Verdict.PASSED
-    assert worst(judge(roll, [run(((21.0, 21.1),))], FLOOR)) is Verdict.MISSED
+    assert worst_verdict(judge(roll, [run(((10.0, 10.05), (21.0, 21.05)))], FLOOR)) is Verdict.PASSED
+    assert worst_verdict(judge(roll, [run(((21.0, 21.1),))], FLOOR)) is Verdict.MISSED
 
 
 def test_an_outage_beyond_the_floor_fails() -> None:
@@ -169,7 +169,7 @@ def test_every_repeat_counts() -> None:
 
 def test_an_unknown_scenario_is_refused_with_those_that_there_are() -> None:
     with pytest.raises(DrillError, match=r"'prod'.*production"):
-        floor("prod")
+        slo_limits("prod")
 
 
 @pytest.mark.parametrize(("quick", "expected"), [(990, Verdict.PASSED), (989, Verdict.MISSED)])

@@ -23,12 +23,12 @@ def drill(seconds: float = 30.0, outage: float = 0.0) -> list[Record]:
 def test_an_outage_uses_its_requests_of_the_thirty_that_five_minutes_allow() -> None:
     found = latencies(drill(outage=0.6), 10.0)["create"]
     assert found.slow == 6
-    assert found.used == pytest.approx(6 / 30, rel=0.01)
+    assert found.budget_used == pytest.approx(6 / 30, rel=0.01)
 
 
 def test_the_promise_is_broken_by_more_than_a_hundredth_of_five_minutes() -> None:
-    assert latencies(drill(outage=2.9), 10.0)["create"].used < 1
-    assert latencies(drill(outage=3.2), 10.0)["create"].used > 1
+    assert latencies(drill(outage=2.9), 10.0)["create"].budget_used < 1
+    assert latencies(drill(outage=3.2), 10.0)["create"].budget_used > 1
 
 
 def test_an_answer_that_came_late_is_slow_and_one_in_time_is_not() -> None:

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kube_ha.drills.linearizability import Event, histories, linearizable
+from kube_ha.drills.linearizability import Event, histories, is_linearizable
 from kube_ha.drills.record import Connection, Operation, Outcome, Record
 
 
@@ -46,12 +46,12 @@ ACCEPTED = {
 
 @pytest.mark.parametrize("name", REFUTED)
 def test_refutes(name: str) -> None:
-    assert not linearizable(REFUTED[name])
+    assert not is_linearizable(REFUTED[name])
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_accepts(name: str) -> None:
-    assert linearizable(ACCEPTED[name])
+    assert is_linearizable(ACCEPTED[name])
 
 
 @st.composite
@@ -74,7 +74,7 @@ def from_a_register(draw: st.DrawFn) -> list[Event]:
 
 @given(from_a_register())
 def test_whatever_a_register_does_is_accepted(history: list[Event]) -> None:
-    assert linearizable(history)
+    assert is_linearizable(history)
 
 
 def by_definition(history: list[Event]) -> bool:
@@ -118,14 +118,14 @@ def anything(draw: st.DrawFn) -> list[Event]:
 @settings(max_examples=1000, deadline=None)
 @given(anything())
 def test_agrees_with_the_definition(history: list[Event]) -> None:
-    assert linearizable(history) == by_definition(history)
+    assert is_linearizable(history) == by_definition(history)
 
 
 def test_an_outage_that_makes_thousands_of_writes_overlap_is_checked_at_once() -> None:
     writes = [write(0, inf if n % 2 else 10_000, n) for n in range(3000)]
     right = [read(n + 0.1, n + 0.9, n) for n in range(3000)]
-    assert linearizable([*writes, *right])
-    assert not linearizable([*writes, *right, read(5000, 5001, 7)])
+    assert is_linearizable([*writes, *right])
+    assert not is_linearizable([*writes, *right, read(5000, 5001, 7)])
 
 
 def record(operation: Operation, outcome: Outcome, sent: float | None) -> Record:

@@ -59,7 +59,7 @@ def test_a_wrong_declaration_names_its_file_and_key(tmp_path: Path) -> None:
 def test_never_more_than_a_burst_at_once_and_every_request_is_accounted_for(
     elapsed: float, sent: int, qps: int, burst: int
 ) -> None:
-    now, late = generator.due(elapsed, sent, qps, burst)
+    now, late = generator.requests_due(elapsed, sent, qps, burst)
     assert now <= burst
     assert late >= 0
     if int(elapsed * qps) >= sent:
@@ -68,15 +68,15 @@ def test_never_more_than_a_burst_at_once_and_every_request_is_accounted_for(
 
 def test_the_achieved_share_counts_what_was_given_up_and_only_what_was_before() -> None:
     lines = [json.dumps(line) for line in ([1.0, 1, 1], [2.0, 1, 0], [3.0, 2, 0], [9.0, 100, 0])]
-    assert generator.achieved(lines, 5.0) == 0.25
-    assert generator.achieved(lines, 0.5) is None
+    assert generator.acknowledged_share(lines, 5.0) == 0.25
+    assert generator.acknowledged_share(lines, 0.5) is None
 
 
 def test_a_multiple_of_a_load_is_as_many_times_as_fast_and_the_same_otherwise() -> None:
-    quick = load.times(DECLARATION, 4)
+    quick = load.scale(DECLARATION, 4)
     assert (quick.qps, quick.burst, quick.iterations) == (200, 40, 3)
     with pytest.raises(DrillError, match="--times 0"):
-        load.times(DECLARATION, 0)
+        load.scale(DECLARATION, 0)
 
 
 def test_what_else_begins_with_a_dollar_stays_as_it_is() -> None:

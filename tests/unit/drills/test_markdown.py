@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from kube_ha.drills.fault import Fault
-from kube_ha.drills.markdown import COLUMNS, NOTHING, page
+from kube_ha.drills.markdown import COLUMNS, EMPTY_CELL, page
+from kube_ha.drills.outage import Mark, MarkKind
 from kube_ha.drills.summary import summarize
-from kube_ha.drills.verdict import Mark, MarkKind
 from tests.unit.drills.test_judge import FAULT, FLOOR, MARKS, run
 
 
@@ -33,7 +33,7 @@ def test_a_fault_without_a_heal_has_none_and_each_machine_of_a_roll_a_line() -> 
     marks = tuple(Mark(mark.at, mark.done, MarkKind.FAULT, f"power off {number}") for number, mark in enumerate(MARKS))
     rows = cells(page([summarize(roll, [replace(run(), marks=marks)], FLOOR)]))[1:]
     assert [row[0] for row in rows] == ["A roll", "… power off 1"]
-    assert {row[3] for row in rows} == {NOTHING}
+    assert {row[3] for row in rows} == {EMPTY_CELL}
 
 
 def test_floors_are_told_apart_from_targets_and_both_add_up() -> None:

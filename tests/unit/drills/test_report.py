@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from kube_ha.drills.judge import Run
-from kube_ha.drills.report import Shown, render
+from kube_ha.drills.report import FaultSection, render
 from kube_ha.drills.summary import summarize
 from tests.unit.drills.test_judge import FAULT, FLOOR, run
 
@@ -15,14 +15,14 @@ from tests.unit.drills.test_judge import FAULT, FLOOR, run
 )
 def test_more_than_all_of_five_minutes_slow_requests_looks_other_than_less(until: float, bar: str) -> None:
     summary = summarize(FAULT, [run(), run(((10.0, until),))], FLOOR)
-    page = render("local", [], [Shown(summary, [])])
+    page = render("local", [], [FaultSection(summary, [])])
     assert page.count('class="used ') == 1
     assert f'class="used {bar}<' in page
     assert "at worst: create 10 ms" in page
 
 
 def page(*runs: Run) -> str:
-    return render("local", [], [Shown(summarize(FAULT, list(runs), FLOOR), [])])
+    return render("local", [], [FaultSection(summarize(FAULT, list(runs), FLOOR), [])])
 
 
 def test_what_fails_the_drill_stands_before_the_table() -> None:
@@ -40,6 +40,6 @@ def test_each_kind_of_client_is_there_with_reads_and_writes() -> None:
 
 def test_of_an_expected_outage_it_is_said_that_what_clients_felt_is_not_judged() -> None:
     outage = FAULT.model_copy(update={"outage": True})
-    shown = render("local", [], [Shown(summarize(outage, [run(((10.0, 60.0),))], FLOOR), [])])
+    shown = render("local", [], [FaultSection(summarize(outage, [run(((10.0, 60.0),))], FLOOR), [])])
     assert "the client-visible outage is not judged" in shown
     assert "not judged" not in page(run())

@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.drills import store
 from kube_ha.drills.conditions import Conditions
-from kube_ha.drills.drill import Drilled, Trace, judged_again
+from kube_ha.drills.drill import DrillResult, Trace, recompute
 from kube_ha.drills.record import Outcome
 from tests.unit.drills.test_judge import run
 from tests.unit.drills.test_verdict import FAULT, HEAL, request, steady
@@ -15,22 +15,22 @@ from tests.unit.drills.test_verdict import FAULT, HEAL, request, steady
 NOW = Conditions("local", "p", "f", "l")
 
 
-def drilled(records: Path, at: float, under: Conditions = NOW) -> Drilled:
-    return Drilled(run(), Trace(), records, under, at)
+def drilled(records: Path, at: float, under: Conditions = NOW) -> DrillResult:
+    return DrillResult(run(), Trace(), records, under, at)
 
 
 def test_a_run_that_was_not_finished_is_done_again_in_its_place(tmp_path: Path) -> None:
-    first = store.folder(tmp_path, "cut")
+    first = store.next_run_directory(tmp_path, "cut")
     store.save(drilled(first / "records.jsonl", 1.0))
-    unfinished = store.folder(tmp_path, "cut")
+    unfinished = store.next_run_directory(tmp_path, "cut")
     assert unfinished == tmp_path / "cut" / "2"
-    assert store.folder(tmp_path, "cut") == unfinished
+    assert store.next_run_directory(tmp_path, "cut") == unfinished
 
 
 def test_what_was_saved_is_loaded_the_oldest_first(tmp_path: Path) -> None:
     runs = []
     for at in (3.0, 1.0, 2.0):
-        runs.append(drilled(store.folder(tmp_path, "cut") / "records.jsonl", at))
+        runs.append(drilled(store.next_run_directory(tmp_path, "cut") / "records.jsonl", at))
         store.save(runs[-1])
     assert store.load(tmp_path) == {"cut": sorted(runs, key=lambda one: one.at)}
 
@@ -40,12 +40,12 @@ def test_a_drill_is_judged_again_from_its_records(tmp_path: Path) -> None:
     records = tmp_path / "records.jsonl"
     records.write_text("".join(one.line() for one in [*steady(0, 30), request(10.7, Outcome.TIMED_OUT, 1.0)]))
     then = replace(drilled(records, 1.0), trace=Trace(end=30.0, marks=[FAULT, HEAL]))
-    windows = judged_again(then).run.windows("endpoint", "new", "create")
+    windows = recompute(then).run.windows("endpoint", "new", "create")
     assert [window.failed for window in windows] == [1, 0]
 
 
 def test_an_output_folder_that_was_moved_still_has_its_records(tmp_path: Path) -> None:
-    store.save(drilled(store.folder(tmp_path / "then", "cut") / "records.jsonl", 1.0))
+    store.save(drilled(store.next_run_directory(tmp_path / "then", "cut") / "records.jsonl", 1.0))
     (tmp_path / "then").rename(tmp_path / "now")
     (found,) = store.load(tmp_path / "now")["cut"]
     assert found.records == tmp_path / "now" / "cut" / "1" / "records.jsonl"
@@ -54,11 +54,11 @@ def test_an_output_folder_that_was_moved_still_has_its_records(tmp_path: Path) -
 def test_an_output_folder_that_cannot_be_made_is_named(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(store.StoreError, match=r"file/cut/1: cannot be made \(Not a directory\)"):
-        store.folder(tmp_path / "file", "cut")
+        store.next_run_directory(tmp_path / "file", "cut")
 
 
 def test_a_run_of_another_version_of_the_drills_is_named(tmp_path: Path) -> None:
-    (store.folder(tmp_path, "cut") / "run.json").write_text('{"p99": 3}')
+    (store.next_run_directory(tmp_path, "cut") / "run.json").write_text('{"p99": 3}')
     with pytest.raises(store.StoreError, match=r"cut/1/run\.json.*OUTPUT"):
         store.load(tmp_path)
 

@@ -6,7 +6,7 @@ import pytest
 
 from kube_ha.drills.journal import Durability
 from kube_ha.drills.judge import Verdict
-from kube_ha.drills.summary import counted, summarize
+from kube_ha.drills.summary import format_run_count, summarize
 from tests.unit.drills.test_judge import FAULT, FLOOR, run
 
 LATE = replace(run(((10.0, 19.0),)), probe_late=1.0)
@@ -14,7 +14,7 @@ LATE = replace(run(((10.0, 19.0),)), probe_late=1.0)
 
 def test_a_void_run_beside_sound_ones_is_counted_and_in_no_figure() -> None:
     summary = summarize(FAULT, [run(((10.0, 10.3),)), LATE], FLOOR)
-    assert counted(summary) == "1 and 1 void"
+    assert format_run_count(summary) == "1 and 1 void"
     assert summary.rows[0].last_failure.high == pytest.approx(0.25)
     assert summary.verdict is Verdict.PASSED
     assert [finding.verdict for finding in summary.findings] == [Verdict.VOID]

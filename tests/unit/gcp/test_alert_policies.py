@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from kube_ha.offline.plugins.gcp.discovery import document
+from tests.emulation.providers.gcp.discovery import document
 from tests.support.gcp.stacks import NAMES, asked
 
 METRICS = {"gkebackup.googleapis.com/backup_completion_times": ("DELTA", "distribution")}

@@ -7,11 +7,11 @@ import pulumi
 import pytest
 import yaml
 
-from kube_ha.components.gcp.managed.backups import FAR_REGIONS, cron
-from kube_ha.components.gcp.managed.levers import LEVERS
-from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.managed.availability_settings import AVAILABILITY_SETTINGS
+from kube_ha.components.gcp.managed.backups import REMOTE_REGIONS, cron
+from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from kube_ha.components.gcp.regions import REGIONS
-from kube_ha.offline.plugins.gcp.clusters import NAME, PUBLIC_ENDPOINT
+from tests.emulation.providers.gcp.clusters import DNS_ENDPOINT, PUBLIC_ENDPOINT
 from tests.support.gcp.stacks import NAMES, PROJECT, Gcp, asked, built, of, register
 from tests.support.program.recorder import Registration, build, inputs_of, only, plane, value
 from tests.support.program.stacks import program, settings_of
@@ -58,14 +58,14 @@ def test_backups_are_under_a_key_of_their_own_region_and_outlive_a_stack_that_la
 
 
 def test_no_tier_is_kept_longer_than_google_takes() -> None:
-    tiers = [tier for levers in LEVERS.values() for tier in levers.backups]
+    tiers = [tier for levers in AVAILABILITY_SETTINGS.values() for tier in levers.backups]
     assert all(tier.keep <= 360 * tier.every for tier in tiers)
     assert all(tier.keep <= timedelta(days=90) for tier in tiers if tier.locked)
 
 
 def test_every_region_has_another_for_what_outlives_it() -> None:
-    assert set(FAR_REGIONS) == set(REGIONS)
-    assert all(far in REGIONS and far != region for region, far in FAR_REGIONS.items())
+    assert set(REMOTE_REGIONS) == set(REGIONS)
+    assert all(far in REGIONS and far != region for region, far in REMOTE_REGIONS.items())
 
 
 @pytest.mark.parametrize(("hours", "schedule"), [(1, "0 * * * *"), (6, "0 */6 * * *"), (24, "0 3 * * *")])
@@ -172,7 +172,7 @@ def test_a_kubeconfig_holds_no_credential_but_the_way_to_one() -> None:
     read, endpoint = kubeconfig(built("prod-gke"))
     # Google's front has a certificate that everybody trusts, and the cluster's own authority did not sign it.
     assert read["clusters"][0]["cluster"] == {"server": endpoint}
-    assert endpoint == f"https://{NAME}"
+    assert endpoint == f"https://{DNS_ENDPOINT}"
     assert list(read["users"][0]["user"]) == ["exec"]
     assert read["users"][0]["user"]["exec"]["command"] == "gke-gcloud-auth-plugin"
 

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.rehearsal.gke import Gke
-from kube_ha.offline.rehearsal.scene import RehearsalError
+from tests.emulation.runs.gke import Gke
+from tests.emulation.runs.scene import EmulationError
 from tests.support.gcp.stacks import of
 from tests.support.program.stacks import settings_of
 
@@ -59,20 +59,20 @@ def test_what_is_as_promised_is_said(stage: Gke) -> None:
 )
 def test_what_is_not_as_promised_stops_the_rehearsal(stage: Gke, kind: str, changes: Any, says: str) -> None:
     change(stage, kind, **changes)
-    with pytest.raises(RehearsalError, match=says):
+    with pytest.raises(EmulationError, match=says):
         stage.inspect()
 
 
 def test_an_alarm_is_taken_away(stage: Gke) -> None:
     before = len(list(stage.ledger.entries(stage.alarms)))
-    assert "AlertPolicy" in stage.take_away()
+    assert "AlertPolicy" in stage.delete_out_of_band()
     assert len(list(stage.ledger.entries(stage.alarms))) == before - 1
 
 
 def test_only_what_outlives_a_stack_may_be_left(stage: Gke) -> None:
-    with pytest.raises(RehearsalError, match=r"destroy left .*Cluster"):
-        stage.left()
+    with pytest.raises(EmulationError, match=r"destroy left .*Cluster"):
+        stage.describe_retained()
     for entry in list(stage.ledger.entries()):
         if not entry.type.endswith(":CryptoKey"):
             stage.ledger.remove(entry.identity, entry.type)
-    assert stage.left() == "kept: 1 CryptoKey"
+    assert stage.describe_retained() == "kept: 1 CryptoKey"

@@ -7,8 +7,8 @@ import pytest
 
 from kube_ha.components.gcp import services
 from kube_ha.control_plane import managed_delays
-from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE
 from kube_ha.offline.plugins.random import kinds as random
+from tests.emulation.providers.ledger import FOLDER_VARIABLE
 from tests.support.gcp.stacks import LONG_AGO
 
 
@@ -19,13 +19,13 @@ def waited(monkeypatch: pytest.MonkeyPatch, since: str) -> list[float]:
         slept.append(seconds)
 
     monkeypatch.setattr(managed_delays, "asyncio", SimpleNamespace(sleep=sleep))
-    assert asyncio.run(services.answers(since)) == since
+    assert asyncio.run(services.wait_for_apis(since)) == since
     return slept
 
 
 def test_apis_that_are_new_are_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     now = str(random.KINDS["random:index/randomUuid7:RandomUuid7"].make({})["result"])
-    assert waited(monkeypatch, now) == [pytest.approx(services.SPREADS_IN_SECONDS, abs=10)]
+    assert waited(monkeypatch, now) == [pytest.approx(services.PROPAGATION_SECONDS, abs=10)]
 
 
 def test_apis_that_are_there_are_not(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -14,7 +14,7 @@ from kube_ha.toolchain.image import stage
 @pytest.fixture
 def built(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Artifacts:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    image = artifacts.file().parent / "image"
+    image = artifacts.manifest_path().parent / "image"
     for folder in ("root", "containerd"):
         (image / folder).mkdir(parents=True)
     (tmp_path / "etcd").touch()
@@ -42,7 +42,7 @@ def test_nothing_built_names_the_command(built: Artifacts) -> None:
 
 def test_a_file_of_another_format_is_not_read(built: Artifacts) -> None:
     artifacts.save(built)
-    artifacts.file().write_text(json.dumps({**json.loads(artifacts.file().read_text()), "format": 0}))
+    artifacts.manifest_path().write_text(json.dumps({**json.loads(artifacts.manifest_path().read_text()), "format": 0}))
     with pytest.raises(MissingArtifactsError, match="has format 0"):
         artifacts.load()
 
@@ -64,13 +64,15 @@ def test_an_unknown_artifact_is_told_what_there_is(built: Artifacts) -> None:
 )
 def test_what_was_built_for_each_version_stays(built: Artifacts, other: tuple[str, ...]) -> None:
     artifacts.save(built)
-    with versions.of(*other):
-        assert artifacts.file().name != "artifacts.json"
-        assert str(built.image) in stage.uses(), "a build for one version must not remove the other's image"
+    with versions.use_release(*other):
+        assert artifacts.manifest_path().name != "artifacts.json"
+        assert str(built.image) in stage.references_in_use(), (
+            "a build for one version must not remove the other's image"
+        )
         artifacts.save(built)
-    gone = artifacts.file().with_name("artifacts-1.1.1.json")
+    gone = artifacts.manifest_path().with_name("artifacts-1.1.1.json")
     gone.write_text("{}")
-    artifacts.forget()
+    artifacts.prune_manifests()
     assert not gone.exists()
-    with versions.of(*other):
+    with versions.use_release(*other):
         assert artifacts.load() == built

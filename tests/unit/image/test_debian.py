@@ -38,7 +38,7 @@ def test_another_distribution_has_no_mirror_of_the_suite() -> None:
 
 
 def test_proxies_certificates_and_clock_checks_are_carried_over_and_nothing_else() -> None:
-    assert debian.carried(CONFIGURATION) == [
+    assert debian.inherited_apt_settings(CONFIGURATION) == [
         'Acquire::http::Proxy "http://proxy.example:3128"',
         'Acquire::https::CAInfo "/etc/ssl/company.pem"',
         'Acquire::Check-Date "false"',

@@ -36,4 +36,4 @@ def test_a_link_of_the_root_is_followed_in_the_root(tmp_path: Path) -> None:
     (tmp_path / "usr/lib/real.so.1.2").touch()
     (tmp_path / "usr/lib/real.so.1").symlink_to("real.so.1.2")
     (tmp_path / "usr/lib/alias.so").symlink_to("/usr/lib/real.so.1")
-    assert debian_programs.inside(tmp_path, "/usr/lib/alias.so") == tmp_path / "usr/lib/real.so.1.2"
+    assert debian_programs.resolve_in_root(tmp_path, "/usr/lib/alias.so") == tmp_path / "usr/lib/real.so.1.2"

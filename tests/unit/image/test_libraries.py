@@ -35,22 +35,22 @@ def names(requirements: str) -> list[str]:
 
 
 def test_what_is_required_brings_what_it_needs_and_nothing_else() -> None:
-    assert names(libraries.locked(LOCK, ("delta",))) == ["alpha", "beta", "delta"]
+    assert names(libraries.locked_requirements(LOCK, ("delta",))) == ["alpha", "beta", "delta"]
 
 
 def test_versions_markers_and_hashes_stay_as_locked() -> None:
-    subset = libraries.locked(LOCK, ("beta",))
+    subset = libraries.locked_requirements(LOCK, ("beta",))
     assert "beta==2.0 ; python_version < '4' \\\n    --hash=sha256:bb\n" in subset
     assert "--hash=sha256:ab" in subset
 
 
 def test_a_requirement_that_is_not_locked_is_named() -> None:
     with pytest.raises(ValueError, match="omega not in it"):
-        libraries.locked(LOCK, ("omega", "alpha"))
+        libraries.locked_requirements(LOCK, ("omega", "alpha"))
 
 
 def test_the_projects_own_lock_has_what_the_agent_needs() -> None:
-    found = names(libraries.locked(LOCK_FILE.read_text()))
+    found = names(libraries.locked_requirements(LOCK_FILE.read_text()))
     assert {"cryptography", "cffi", "pydantic", "pydantic-core", "annotated-types", "typing-extensions"} <= set(found)
     assert not {"pulumi", "grpcio", "pytest"} & set(found)
 

@@ -44,14 +44,14 @@ def blobs(archive: Path) -> dict[str, bytes]:
 def manifest(archive: Path) -> tuple[dict[str, Any], dict[str, bytes]]:
     content = blobs(archive)
     index = json.loads(content["index.json"])
-    return json.loads(content[oci.blob(index["manifests"][0]["digest"])]), content
+    return json.loads(content[oci.blob_path(index["manifests"][0]["digest"])]), content
 
 
 def test_every_blob_has_the_name_and_size_that_refer_to_it(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
     found, content = manifest(tmp_path / "image.tar")
     for described in (found["config"], *found["layers"]):
-        blob = content[oci.blob(described["digest"])]
+        blob = content[oci.blob_path(described["digest"])]
         assert len(blob) == described["size"]
         assert f"sha256:{hashlib.sha256(blob).hexdigest()}" == described["digest"]
 
@@ -65,7 +65,7 @@ def test_containerd_learns_the_images_name_from_the_index(image: oci.Image, tmp_
 def test_the_configuration_says_what_starts_and_as_whom(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
     found, content = manifest(tmp_path / "image.tar")
-    config = json.loads(content[oci.blob(found["config"]["digest"])])
+    config = json.loads(content[oci.blob_path(found["config"]["digest"])])
     assert config["config"]["Entrypoint"] == ["/usr/bin/thing", "-P"]
     assert config["config"]["User"] == "65532:65532"
     assert config["rootfs"]["diff_ids"] == [found["layers"][0]["digest"]]
@@ -74,7 +74,7 @@ def test_the_configuration_says_what_starts_and_as_whom(image: oci.Image, tmp_pa
 def test_the_layer_has_the_files_links_and_modes(image: oci.Image, tmp_path: Path) -> None:
     oci.write(image, tmp_path / "image.tar")
     found, content = manifest(tmp_path / "image.tar")
-    with tarfile.open(fileobj=io.BytesIO(content[oci.blob(found["layers"][0]["digest"])])) as layer:
+    with tarfile.open(fileobj=io.BytesIO(content[oci.blob_path(found["layers"][0]["digest"])])) as layer:
         members = {member.name: member for member in layer.getmembers()}
     assert members["usr/bin/thing"].mode == 0o755
     assert members["etc/thing.conf"].mode == 0o644
@@ -94,7 +94,7 @@ def test_the_same_content_gives_the_same_bytes_in_any_order_and_at_any_time(imag
 def test_a_folder_comes_before_what_is_in_it(paths: list[str]) -> None:
     random.shuffle(paths)
     seen: set[str] = set()
-    for folder in oci.folders(paths):
+    for folder in oci.parent_directories(paths):
         assert str(Path(folder).parent) in seen | {"."}
         seen.add(folder)
     assert {str(Path(path).parent) for path in paths} <= seen | {"."}

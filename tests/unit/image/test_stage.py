@@ -54,8 +54,8 @@ def test_what_a_killed_build_left_is_no_result_and_does_not_get_into_one() -> No
 def test_an_old_image_goes_unless_a_machine_runs_on_it() -> None:
     old, used, kept = (built({"a": number}, []) for number in range(3))
     mounts = f"36 35 0:30 / /m rw - overlay overlay rw,lowerdir={used}/root,upperdir=/u,workdir=/w\n"
-    assert stage.outdated([kept], mounts) == [old]
-    stage.remove(stage.outdated([kept], mounts))
+    assert stage.outdated_results([kept], mounts) == [old]
+    stage.remove(stage.outdated_results([kept], mounts))
     assert {path.name for path in stage.folder().iterdir()} == {used.name, kept.name}
 
 
@@ -64,22 +64,22 @@ def test_an_old_image_stays_while_the_local_cloud_would_boot_machines_from_it(
 ) -> None:
     old = built({"a": 1}, [])
     monkeypatch.setattr(stage, "LOCAL_CLOUD", tmp_path)
-    assert stage.outdated([], stage.uses()) == [old]
+    assert stage.outdated_results([], stage.references_in_use()) == [old]
     (tmp_path / "state.json").write_text(f'{{"image": "{old}"}}')
-    assert stage.outdated([], stage.uses()) == []
+    assert stage.outdated_results([], stage.references_in_use()) == []
 
 
 def test_a_name_that_begins_alike_does_not_keep_an_image() -> None:
     old = built({"a": 1}, [])
-    assert stage.outdated([], f"lowerdir={old}0/root") == [old]
+    assert stage.outdated_results([], f"lowerdir={old}0/root") == [old]
 
 
 def test_a_replaced_file_has_another_identity(tmp_path: Path) -> None:
     (tmp_path / "binary").write_text("one")
-    before = stage.identity(tmp_path / "binary")
-    assert stage.identity(tmp_path / "binary") == before
+    before = stage.file_identity(tmp_path / "binary")
+    assert stage.file_identity(tmp_path / "binary") == before
     (tmp_path / "binary").write_text("three")
-    assert stage.identity(tmp_path / "binary") != before
+    assert stage.file_identity(tmp_path / "binary") != before
 
 
 def test_an_image_is_readable_by_its_services_whatever_the_users_umask(tmp_path, monkeypatch):

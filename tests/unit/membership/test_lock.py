@@ -95,7 +95,7 @@ def test_releasing_what_was_overtaken_does_not_free_it(first: ClusterLock, secon
 def test_what_the_incarnation_before_died_with_keeps_nobody_waiting(store: MemoryCloud) -> None:
     dead = lock(store, "a")
     dead.acquire("repair", 180)
-    lock(store, "a").forget("replacement")
+    lock(store, "a").release_stale("replacement")
     lock(store, "b").acquire("membership", 60)
     with pytest.raises(LockLostError):
         dead.confirm()
@@ -103,7 +103,7 @@ def test_what_the_incarnation_before_died_with_keeps_nobody_waiting(store: Memor
 
 def test_a_replacement_is_kept_for_the_incarnation_that_it_is_for(store: MemoryCloud) -> None:
     lock(store, "a").acquire("replacement", 600)
-    lock(store, "a").forget("replacement")
+    lock(store, "a").release_stale("replacement")
     with pytest.raises(LockedError):
         lock(store, "b").acquire("membership", 60)
 
@@ -111,8 +111,8 @@ def test_a_replacement_is_kept_for_the_incarnation_that_it_is_for(store: MemoryC
 def test_neither_ones_own_nor_anothers_lock_is_forgotten(store: MemoryCloud) -> None:
     own = lock(store, "a")
     own.acquire("repair", 180)
-    lock(store, "b").forget("replacement")
-    own.forget("replacement")
+    lock(store, "b").release_stale("replacement")
+    own.release_stale("replacement")
     own.confirm()
 
 
@@ -128,7 +128,7 @@ def left_behind(store: MemoryCloud) -> ClusterLock:
 
 def test_what_could_not_be_freed_is_freed_when_the_store_answers(store: MemoryCloud) -> None:
     own = left_behind(store)
-    own.forget("replacement")
+    own.release_stale("replacement")
     assert not own.left_behind
     lock(store, "b").acquire("membership", 60)
 
@@ -144,7 +144,7 @@ def test_what_somebody_took_over_meanwhile_is_not_freed(store: MemoryCloud, seco
     own = left_behind(store)
     second.waits(181)
     second.acquire("membership", 60)
-    own.forget("replacement")
+    own.release_stale("replacement")
     second.confirm()
 
 

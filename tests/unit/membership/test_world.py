@@ -21,19 +21,19 @@ objects = st.integers(0, 3)
 class Membership(RuleBasedStateMachine):
     """The world, and what may happen to it."""
 
-    world: World
+    public_source: World
     writes: int
 
     @initialize(members=st.sampled_from([1, 3, 3, 5]), together=st.booleans())
     def begin(self, members: int, together: bool) -> None:
-        self.world = World(members)
+        self.public_source = World(members)
         self.writes = 0
         if together:
-            for name in self.world.urls:
-                self.world.settle(name)
+            for name in self.public_source.urls:
+                self.public_source.settle(name)
 
     def name(self, number: int) -> str:
-        return f"m{number % len(self.world.urls)}"
+        return f"m{number % len(self.public_source.urls)}"
 
     @rule(
         number=names, crash_at=touches, lost_at=touches, meanwhile=st.tuples(touches, names),
@@ -43,70 +43,72 @@ class Membership(RuleBasedStateMachine):
         self, number: int, crash_at: int | None, lost_at: int | None, meanwhile: tuple[int | None, int],
         deletes: tuple[int | None, int],
     ) -> None:  # fmt: skip
-        self.world.kill(self.name(number))
-        self.world.settle(self.name(number), crash_at, lost_at, (meanwhile[0], self.name(meanwhile[1])), deletes)
+        self.public_source.kill(self.name(number))
+        self.public_source.settle(
+            self.name(number), crash_at, lost_at, (meanwhile[0], self.name(meanwhile[1])), deletes
+        )
 
     @rule(number=names, crash_at=touches)
     def the_agent_starts_again(self, number: int, crash_at: int | None) -> None:
-        self.world.settle(self.name(number), crash_at)
+        self.public_source.settle(self.name(number), crash_at)
 
     @rule()
     def all_boot(self) -> None:
-        for name in self.world.urls:
-            self.world.settle(name)
+        for name in self.public_source.urls:
+            self.public_source.settle(name)
 
     @rule(number=names)
     def kill(self, number: int) -> None:
-        self.world.kill(self.name(number))
+        self.public_source.kill(self.name(number))
 
     @rule(number=names)
     def wipe(self, number: int) -> None:
         name = self.name(number)
-        self.world.old_disks[name].append(self.world.disks[name])
-        self.world.wipe(name)
+        self.public_source.old_disks[name].append(self.public_source.disks[name])
+        self.public_source.wipe(name)
 
     @rule(number=names)
     def an_old_disk_comes_back(self, number: int) -> None:
         name = self.name(number)
-        if self.world.old_disks[name]:
-            self.world.kill(name)
-            self.world.old_disks[name].append(self.world.disks[name])
-            self.world.disks[name] = self.world.old_disks[name].pop(0)
+        if self.public_source.old_disks[name]:
+            self.public_source.kill(name)
+            self.public_source.old_disks[name].append(self.public_source.disks[name])
+            self.public_source.disks[name] = self.public_source.old_disks[name].pop(0)
 
     @rule(number=names)
     def cut(self, number: int) -> None:
-        self.world.cut.add(self.name(number))
+        self.public_source.cut.add(self.name(number))
 
     @rule()
     def heal(self) -> None:
-        self.world.cut.clear()
-        self.world.replicate()
+        self.public_source.cut.clear()
+        self.public_source.replicate()
 
     @rule(down=st.booleans())
     def the_store_fails_or_answers(self, down: bool) -> None:
-        self.world.store_down = down
+        self.public_source.store_down = down
 
     @rule(which=objects)
     def somebody_deletes_an_object(self, which: int) -> None:
-        self.world.delete(which)
+        self.public_source.delete(which)
 
     @rule(seconds=st.sampled_from([1, 100]))
     def time_passes(self, seconds: int) -> None:
-        self.world.clock += seconds
+        self.public_source.clock += seconds
 
     @rule(number=names)
     def a_member_looks_after_its_cluster(self, number: int) -> None:
         name = self.name(number)
-        data = self.world.running.get(name)
+        data = self.public_source.running.get(name)
         if data is None:
             return
-        serves = self.world.leader(data.generation, self.world.group(name, data.generation)) is not None
+        serves = self.public_source.leader(data.generation, self.public_source.group(name, data.generation)) is not None
         try:
-            self.world.joining(name).keep_record(serves=serves)
+            self.public_source.joining(name).repair_record(serves=serves)
             if serves:
-                self.world.joining(name).finish_forming()
-                self.world.joining(name).promote_if_learner()
-                Resizing().tick(self.world.joining(name))
+                self.public_source.joining(name).finish_forming()
+                self.public_source.joining(name).promote_if_learner()
+                Resizing().tick(self.public_source.joining(name))
         except EXPECTED:
             return
 
@@ -114,43 +116,43 @@ class Membership(RuleBasedStateMachine):
     @rule(members=st.sampled_from([1, 3, 5]))
     def the_stack_gets_fewer_or_more_members(self, members: int) -> None:
         """Its first `up` waits until it serves: only then another number can be asked for."""
-        self.world.resize(min(members, len(self.world.urls)))
+        self.public_source.resize(min(members, len(self.public_source.urls)))
 
     @rule(number=names)
     def a_machine_is_ended_that_the_stack_has_no_more(self, number: int) -> None:
         """With its disk. The cloud waits until the record lists it no more."""
-        name, said = self.name(number), self.world.objects.get(Keys(UID).record)
-        if self.world.stack is None or name in self.world.stack or said is None:
+        name, said = self.name(number), self.public_source.objects.get(Keys(UID).record)
+        if self.public_source.stack is None or name in self.public_source.stack or said is None:
             return
         if name not in Record.model_validate_json(said[0]).members:
-            self.world.wipe(name)
+            self.public_source.wipe(name)
 
     @rule(cut=st.booleans())
     def write(self, cut: bool) -> None:
-        for generation in {data.generation for data in self.world.running.values()}:
-            side = self.world.sides(generation)[cut]
-            if side and self.world.commit(generation, side, Write((self.writes,))):
-                self.world.acknowledged.setdefault(generation, []).append(self.writes)
+        for generation in {data.generation for data in self.public_source.running.values()}:
+            side = self.public_source.sides(generation)[cut]
+            if side and self.public_source.commit(generation, side, Write((self.writes,))):
+                self.public_source.acknowledged.setdefault(generation, []).append(self.writes)
                 self.writes += 1
 
-    @precondition(lambda self: Keys(UID).record in self.world.objects)
+    @precondition(lambda self: Keys(UID).record in self.public_source.objects)
     @rule()
     def an_operator_orders_a_restore(self) -> None:
-        record = self.world.record()
-        newest = max([record.generation, *self.world.cluster_ids])
-        self.world.order_restore(newest + 1, tuple(self.world.acknowledged.get(record.generation, ())))
+        record = self.public_source.record()
+        newest = max([record.generation, *self.public_source.cluster_ids])
+        self.public_source.order_restore(newest + 1, tuple(self.public_source.acknowledged.get(record.generation, ())))
 
     @invariant()
     def one_quorum_per_generation_and_no_write_is_lost(self) -> None:
-        if not hasattr(self, "world"):
+        if not hasattr(self, "public_source"):
             return
-        for generation in {data.generation for data in self.world.running.values()}:
-            leaders = self.world.leading_sides(generation)
+        for generation in {data.generation for data in self.public_source.running.values()}:
+            leaders = self.public_source.leading_sides(generation)
             assert len(leaders) <= 1, f"two quorums of generation {generation}: {leaders}"
             for leader in leaders:
-                log = self.world.disks[leader].logs[self.world.running[leader]]
+                log = self.public_source.disks[leader].logs[self.public_source.running[leader]]
                 kept = [number for entry in log if isinstance(entry, Write) for number in entry.numbers]
-                lost = set(self.world.acknowledged.get(generation, ())) - set(kept)
+                lost = set(self.public_source.acknowledged.get(generation, ())) - set(kept)
                 assert not lost, f"generation {generation} lost acknowledged writes {sorted(lost)}"
 
 
@@ -226,7 +228,7 @@ def test_blank_disks_do_not_begin_a_second_cluster_where_the_record_was_deleted(
         for name in lost:
             world.wipe(name)
             assert world.settle(name) == "NotYetError"
-        world.joining("m0").keep_record(serves=serves)
+        world.joining("m0").repair_record(serves=serves)
         after = world.joining("m0").observe().record
         assert isinstance(after, Record)
         assert (after.cluster_id, after.members, after.state) == (before.cluster_id, before.members, State.FORMED)

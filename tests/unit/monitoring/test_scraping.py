@@ -9,7 +9,7 @@ import yaml
 from kube_ha.cli import __main__ as command_line
 from kube_ha.monitoring import alerts, dashboards, objects, scraping
 from kube_ha.node.kubernetes import monitoring
-from kube_ha.offline.plugins.gcp import discovery
+from tests.emulation.providers.gcp import discovery
 from tests.support.program.stacks import settings_of
 from tests.support.rendering.fixtures import MEMBERS, STACKS
 
@@ -26,10 +26,10 @@ def test_the_account_reads_metrics_and_finds_targets_and_no_more() -> None:
 @pytest.mark.parametrize("stack", ALL)
 def test_every_job_that_a_query_names_is_scraped(stack: str) -> None:
     topology = settings_of(stack).topology
-    jobs = {job.called or job.name for job in scraping.jobs(topology)}
+    jobs = {job.job_label or job.name for job in scraping.jobs(topology)}
     pages = dashboards.dashboards(topology)
     queries = [query for page in pages for panel in page.panels for query in panel.queries.values()]
-    queries += [alert.when for alert in alerts.alerts(topology)]
+    queries += [alert.expression for alert in alerts.alerts(topology)]
     named = {name for query in queries for part in query.split('job="')[1:] for name in part.split('"')[0].split("|")}
     assert named
     assert named <= jobs

@@ -17,7 +17,7 @@ def findings(stack: Stack, scenario: Scenario = Scenario.CRITICAL) -> dict[str, 
     """Rule → what it says of a stack, undecided ones among them."""
     said: defaultdict[str, list[str]] = defaultdict(list)
     for rule in RULES.values():
-        for resource in stack.of(*rule.types):
+        for resource in stack.of_type(*rule.types):
             said[rule.name] += judge(rule, check(rule, resource, stack), scenario, strict=True).violations
     return {rule: lines for rule, lines in said.items() if lines}
 

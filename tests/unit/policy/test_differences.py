@@ -6,7 +6,7 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kube_ha.policy.differences import compared, differences, real_state, steps
+from kube_ha.policy.differences import compare, differences, real_state, steps
 
 URN = "urn:pulumi:s::p::kube-ha:aws:ControlPlane$aws:lb/loadBalancer:LoadBalancer::plane"
 VALUES = st.recursive(
@@ -69,6 +69,4 @@ def test_only_what_differs_is_taken_from_the_events() -> None:
 @settings(deadline=None)
 @given(VALUES, VALUES)
 def test_values_differ_if_and_only_if_a_path_is_told(one: Any, other: Any) -> None:
-    assert bool(list(compared(one, other, ""))) is (
-        json.dumps(one, sort_keys=True) != json.dumps(other, sort_keys=True)
-    )
+    assert bool(list(compare(one, other, ""))) is (json.dumps(one, sort_keys=True) != json.dumps(other, sort_keys=True))

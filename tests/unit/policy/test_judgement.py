@@ -70,7 +70,7 @@ def test_a_resource_is_held_to_the_scenario_of_the_control_plane_that_made_it() 
         seen("machine", "aws:autoscaling/group:Group", "group"),
         seen("beside", "aws:s3/bucket:Bucket", "stack"),
     ):
-        ancestry.see(resource)
+        ancestry.record(resource)
     assert ancestry.scenario("machine") is Scenario.DEVELOPMENT
     assert ancestry.scenario("plane") is Scenario.DEVELOPMENT
     assert ancestry.scenario("beside") is Scenario.PRODUCTION

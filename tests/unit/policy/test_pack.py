@@ -9,7 +9,7 @@ from pulumi_policy.policy import EnforcementLevel, _PolicyAnalyzerServicer
 from pulumi_policy.proxy import UNKNOWN_STRING_VALUE
 
 from kube_ha.policy.catalogue import RULES
-from kube_ha.policy.pack import ADVICE, STACK_ADVICE, Pack, strict_here
+from kube_ha.policy.pack import ADVICE, STACK_ADVICE, Pack, is_strict
 
 PLANE = "urn:pulumi:s::p::kube-ha:aws:ControlPlane::plane"
 
@@ -95,7 +95,7 @@ def test_stack_rules_see_what_a_value_came_from() -> None:
 
 
 def test_only_ci_is_strict() -> None:
-    assert (strict_here({"CI": "true"}), strict_here({"CI": "false"}), strict_here({})) == (True, False, False)
+    assert (is_strict({"CI": "true"}), is_strict({"CI": "false"}), is_strict({})) == (True, False, False)
 
 
 def test_the_engine_learns_how_to_satisfy_a_rule_and_its_other_names() -> None:

@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from jsonschema import Draft202012Validator  # type: ignore[import-untyped]
 
-from kube_ha.control_plane.declaration import placed
+from kube_ha.control_plane.declaration import machine_placements
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.control_plane.topology import Topology, TopologyError, plan
 from kube_ha.node.health import LOAD_BALANCER
@@ -74,7 +74,7 @@ def test_missing_and_odd_properties_never_crash_a_rule(rule: Rule, seed: int) ->
             for found in (*judged, *beside)
         ]
     )
-    for resource in stack.of(*rule.types):
+    for resource in stack.of_type(*rule.types):
         assert all(isinstance(line, str) for line in run(rule, resource, stack))
 
 
@@ -127,8 +127,8 @@ def plane_of(topology: Topology, members: list[dict[str, str]] | None = None) ->
     facts = {
         **declared("local", str(topology.scenario)),
         "zones": list(topology.zones),
-        "masters": placed(topology.masters),
-        "members": placed(topology.members) if members is None else members,
+        "masters": machine_placements(topology.masters),
+        "members": machine_placements(topology.members) if members is None else members,
         "externalEtcd": topology.external_etcd,
     }
     return as_stack(program(Declared(PLANE, "plane", facts)))
@@ -137,7 +137,7 @@ def plane_of(topology: Topology, members: list[dict[str, str]] | None = None) ->
 def refused_by(stack: Stack) -> set[str]:
     """The rules on spread and quorum that refuse a control plane."""
     rules = [rule for module in (spread, quorum) for rule in rules_of(module) if CONTROL_PLANE in rule.types]
-    return {rule.name for rule in rules for plane in stack.of(CONTROL_PLANE) if run(rule, plane, stack)}
+    return {rule.name for rule in rules for plane in stack.of_type(CONTROL_PLANE) if run(rule, plane, stack)}
 
 
 @settings(deadline=None)
@@ -153,7 +153,7 @@ def test_no_topology_that_the_program_can_make_is_refused(topology: Topology) ->
 def test_moving_a_member_is_refused_exactly_when_its_zone_then_holds_a_majority(
     topology: Topology, member: int, zone: int
 ) -> None:
-    members = placed(topology.members)
+    members = machine_placements(topology.members)
     crowd = topology.zones[zone % len(topology.zones)]
     members[member % len(members)]["zone"] = crowd
     crowded = sum(each["zone"] == crowd for each in members) > len(members) // 2
@@ -162,6 +162,6 @@ def test_moving_a_member_is_refused_exactly_when_its_zone_then_holds_a_majority(
 
 def test_moving_one_member_can_be_enough() -> None:
     topology = plan(Scenario.PRODUCTION, ZONES[:3])
-    members = placed(topology.members)
+    members = machine_placements(topology.members)
     members[0]["zone"] = members[1]["zone"]
     assert refused_by(plane_of(topology, members)) == {"no-zone-holds-a-majority"}

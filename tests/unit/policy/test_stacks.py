@@ -44,7 +44,7 @@ def as_stack(registered: list[Registration]) -> Stack:
     ]
     ancestry = Ancestry()
     for resource in resources:
-        ancestry.see(resource)
+        ancestry.record(resource)
     return Stack([replace(resource, component=ancestry.component(resource.urn)) for resource in resources])
 
 
@@ -74,12 +74,14 @@ def test_the_pack_sees_what_it_judges(stack: str) -> None:
     """A stack passes also where nothing in it is recognised; so that it is, is a test of its own."""
     seen = as_stack(built(stack))
     topology = settings_of(stack).topology
-    (plane,) = seen.of(CONTROL_PLANE)
+    (plane,) = seen.of_type(CONTROL_PLANE)
     if stack in MANAGED:
-        (cluster,) = seen.of(*CLUSTERS)
+        (cluster,) = seen.of_type(*CLUSTERS)
         assert cluster.in_control_plane
         return
-    volumes = [volume for volume in seen.of("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane]
+    volumes = [
+        volume for volume in seen.of_type("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane
+    ]
     assert len(volumes) == len(topology.members)
     zones = {zone for found in machine_zones(plane, seen) for zone in found}
     assert zones == set(topology.zones)

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.components.pki import AUTHORITIES, Pki, PkiArgs
+from kube_ha.components.pki import CA_NAMES, Pki, PkiArgs
 from kube_ha.control_plane.machine_document import Identity, authorities
 from kube_ha.node.boot.machine import Role
 from kube_ha.settings.authorities import AuthoritySettings
@@ -107,7 +107,7 @@ def made(settings: AuthoritySettings) -> tuple[dict[str, Any], dict[str, Any]]:
 )
 def test_the_signing_generation_comes_first_with_its_key(number: int, certificates: str, key: str) -> None:
     secrets, _ = made(step(number))
-    for name in AUTHORITIES:
+    for name in CA_NAMES:
         assert secrets[name] == {"certificate": certificates.replace("{}", name), "key": key.replace("{}", name)}
 
 

@@ -45,10 +45,10 @@ def test_it_is_what_make_balancer_prints(
 ) -> None:
     settings = settings_of("small-aws", loadBalancer=said)
     found = exported(settings)
-    monkeypatch.setattr(configuration, "settings", lambda _: settings)
-    monkeypatch.setattr(configuration, "provider", lambda *_: {})
+    monkeypatch.setattr(configuration, "load_settings", lambda _: settings)
+    monkeypatch.setattr(configuration, "provider_config", lambda *_: {})
     for kind in ("f5", "citrix"):
-        balancer.show(cast(Engine, mock.Mock(stack="s")), kind, "")
+        balancer.print_configuration(cast(Engine, mock.Mock(stack="s")), kind, "")
         assert found[kind] == capsys.readouterr().out
         assert ADDRESS in found[kind]
 
@@ -58,7 +58,7 @@ def test_it_has_the_nodes_of_each_up(masters: int) -> None:
     settings = settings_of("local", loadBalancer={"endpoint": ADDRESS}, masters=masters)
     config = {**config_of("local"), "kube-ha:loadBalancer": {"endpoint": ADDRESS}, "kube-ha:masters": masters}
     found = run(ROOT / "__main__.py", config=config).outputs["balancer"]
-    nodes = [one.address for one in balancer.nodes(cast(Engine, None), settings)]
+    nodes = [one.address for one in balancer.backend_nodes(cast(Engine, None), settings)]
     assert [one["ip"] for one in json.loads(found["citrix"])["servicegroup_servicegroupmember_binding"]] == nodes
     assert len(nodes) == masters
 

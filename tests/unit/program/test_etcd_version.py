@@ -22,21 +22,21 @@ def test_a_minor_version_is_taken_with_quotes_and_without(said: str | float) -> 
 
 def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
     unnamed = settings(etcd={"heartbeatMs": 50, "electionMs": 500})
-    assert versions.kept(unnamed, {}).etcd.version == NEWEST_ETCD
-    kept = versions.kept(unnamed, {"etcd.version": "3.6"}).etcd
+    assert versions.keep_running_version(unnamed, {}).etcd.version == NEWEST_ETCD
+    kept = versions.keep_running_version(unnamed, {"etcd.version": "3.6"}).etcd
     assert (kept.version, kept.heartbeat_ms) == ("3.6", 50)
     named = settings(etcd={"version": "3.7"})
-    assert versions.kept(named, {"etcd.version": "3.6"}).etcd.version == "3.7"
+    assert versions.keep_running_version(named, {"etcd.version": "3.6"}).etcd.version == "3.7"
 
 
 def test_a_stack_of_an_older_program_keeps_what_that_gave() -> None:
     later = settings().model_copy(update={"etcd": EtcdSettings.model_construct(set(), version="3.8")})
-    assert versions.kept(later, {}).etcd.version == "3.8"
-    assert versions.kept(later, {"cloud": "local"}).etcd.version == "3.7"
+    assert versions.keep_running_version(later, {}).etcd.version == "3.8"
+    assert versions.keep_running_version(later, {"cloud": "local"}).etcd.version == "3.7"
 
 
 def test_a_version_that_is_not_there_any_more_is_followed_by_the_newest() -> None:
-    assert versions.kept(settings(), {"etcd.version": "3.5"}).etcd.version == NEWEST_ETCD
+    assert versions.keep_running_version(settings(), {"etcd.version": "3.5"}).etcd.version == NEWEST_ETCD
 
 
 @pytest.mark.parametrize(
@@ -54,5 +54,5 @@ def test_a_version_that_is_not_there_any_more_is_followed_by_the_newest() -> Non
 def test_etcd_goes_to_a_neighbour_on_machines_that_prepare_it(
     wanted: str, before: dict[str, Any], says: str | None
 ) -> None:
-    refused = versions.out_of_reach(wanted, before)
+    refused = versions.version_change_error(wanted, before)
     assert refused is None if says is None else says in str(refused)

@@ -22,22 +22,22 @@ def settings(version: str, **said: Any) -> Settings:
 def ups(version: str, before: dict[str, Any], **said: Any) -> list[Versions]:
     """What each `up` gives, until another one would change nothing."""
     given: list[Versions] = []
-    while not given or given[-1] != versions.given(settings(version, **said), before):
-        given.append(versions.given(settings(version, **said), before))
-        before = versions.remembered(given[-1], before)
+    while not given or given[-1] != versions.versions_to_deploy(settings(version, **said), before):
+        given.append(versions.versions_to_deploy(settings(version, **said), before))
+        before = versions.versions_to_save(given[-1], before)
     return given
 
 
 def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
     unnamed = load(stack())
-    assert versions.kept(unnamed, {}).kubernetes_version == NEWEST
+    assert versions.keep_running_version(unnamed, {}).kubernetes_version == NEWEST
     fix_before = f"{OLDER.rpartition('.')[0]}.0"
-    assert versions.kept(unnamed, {"kubernetesVersion": fix_before}).kubernetes_version == OLDER
-    assert versions.kept(settings(NEWEST), {"kubernetesVersion": OLDER}).kubernetes_version == NEWEST
+    assert versions.keep_running_version(unnamed, {"kubernetesVersion": fix_before}).kubernetes_version == OLDER
+    assert versions.keep_running_version(settings(NEWEST), {"kubernetesVersion": OLDER}).kubernetes_version == NEWEST
 
 
 def test_a_minor_version_that_is_not_there_any_more_is_followed_by_the_newest() -> None:
-    assert versions.kept(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
+    assert versions.keep_running_version(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
 
 
 @pytest.mark.parametrize("said", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
@@ -75,18 +75,18 @@ def test_a_first_up_gives_all_the_same() -> None:
 def test_a_control_plane_goes_to_a_neighbour_that_reads_what_it_stored(
     wanted: str, before: dict[str, Any], says: str | None
 ) -> None:
-    refused = versions.out_of_reach(wanted, before, managed=False)
+    refused = versions.version_change_error(wanted, before, managed=False)
     assert refused is None if says is None else says in str(refused)
 
 
 def test_the_newest_version_that_a_stack_has_had_is_remembered() -> None:
-    before = versions.remembered(Versions("1.37.2", "1.37.2"), {"kubernetesVersion": "1.36.4"})
-    assert versions.remembered(Versions("1.36.4", "1.36.4"), before)["highestVersion"] == "1.37.2"
+    before = versions.versions_to_save(Versions("1.37.2", "1.37.2"), {"kubernetesVersion": "1.36.4"})
+    assert versions.versions_to_save(Versions("1.36.4", "1.36.4"), before)["highestVersion"] == "1.37.2"
 
 
 def test_only_a_version_that_the_file_names_and_some_machines_lack_is_an_upgrade() -> None:
     older, half = {"kubernetesVersion": OLDER}, {"kubernetesVersion": NEWEST, "workersVersion": OLDER}
-    assert [versions.asked_for(settings(NEWEST), before) for before in (older, half)] == [NEWEST, NEWEST]
-    assert versions.asked_for(settings(OLDER), older) is None
-    assert versions.asked_for(settings(NEWEST), {}) is None
-    assert versions.asked_for(load(stack()), older) is None
+    assert [versions.requested_change(settings(NEWEST), before) for before in (older, half)] == [NEWEST, NEWEST]
+    assert versions.requested_change(settings(OLDER), older) is None
+    assert versions.requested_change(settings(NEWEST), {}) is None
+    assert versions.requested_change(load(stack()), older) is None

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.settings import lasting
+from kube_ha.settings import immutable
 from kube_ha.settings.stack import SettingsError, load
 from tests.support.program.stacks import NAMES, settings_of
 from tests.unit.program.test_settings import AWS, GCP, MANAGED, stack
@@ -13,7 +13,7 @@ from tests.unit.program.test_settings import AWS, GCP, MANAGED, stack
 def said(**settings: Any) -> dict[str, Any]:
     settings = {"scenario": "production", **settings}
     loaded = load(stack(**settings))
-    return lasting.said(loaded, loaded.topology)
+    return immutable.settings_to_save(loaded, loaded.topology)
 
 
 RESTORE = "create another stack and restore a snapshot of this one into it"
@@ -23,9 +23,9 @@ MOVE = "create another stack and deploy the workloads there"
 @pytest.mark.parametrize("name", NAMES)
 def test_a_stack_that_says_the_same_is_accepted(name: str) -> None:
     settings = settings_of(name)
-    now = lasting.said(settings, settings.topology)
-    lasting.check(now, {})
-    lasting.check(now, now)
+    now = immutable.settings_to_save(settings, settings.topology)
+    immutable.validate_changes(now, {})
+    immutable.validate_changes(now, now)
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_what_a_running_stack_cannot_become_is_refused_with_the_way(
     before: dict[str, Any], now: dict[str, Any], says: str
 ) -> None:
     with pytest.raises(SettingsError) as refused:
-        lasting.check(said(**now), said(**before))
+        immutable.validate_changes(said(**now), said(**before))
     assert says in str(refused.value)
 
 
@@ -111,7 +111,7 @@ def test_what_a_running_stack_cannot_become_is_refused_with_the_way(
     ],
 )
 def test_what_it_can_become_is_accepted(before: dict[str, Any], now: dict[str, Any]) -> None:
-    lasting.check(said(**now), said(**before))
+    immutable.validate_changes(said(**now), said(**before))
 
 
 @pytest.mark.parametrize(
@@ -134,34 +134,34 @@ def test_members_leave_only_machines_that_can_take_them_out(
     before: dict[str, Any], now: dict[str, Any], says: str
 ) -> None:
     with pytest.raises(SettingsError) as refused:
-        lasting.check(now, before)
+        immutable.validate_changes(now, before)
     assert says in str(refused.value)
-    lasting.check(now, {**before, "members": []})
+    immutable.validate_changes(now, {**before, "members": []})
 
 
 def test_of_a_stack_that_an_older_program_made_little_is_known() -> None:
-    lasting.check(said(network={"serviceCidr": "10.97.0.0/16"}), {"zones": ["zone-a", "zone-b"]})
+    immutable.validate_changes(said(network={"serviceCidr": "10.97.0.0/16"}), {"zones": ["zone-a", "zone-b"]})
     with pytest.raises(SettingsError, match=r"loadBalancer\.endpoint: got api\.example\.com:6443, and"):
-        lasting.check(said(loadBalancer={"endpoint": "api.example.com"}), {"zones": ["zone-a", "zone-b"]})
+        immutable.validate_changes(said(loadBalancer={"endpoint": "api.example.com"}), {"zones": ["zone-a", "zone-b"]})
     with pytest.raises(SettingsError, match="the running stack is in zone-d too"):
-        lasting.check(said(), {"zones": ["zone-a", "zone-d"]})
+        immutable.validate_changes(said(), {"zones": ["zone-a", "zone-d"]})
 
 
 def test_etcd_goes_back_on_machines_that_can_alone() -> None:
     now = said(etcd={"version": "3.6"})
-    lasting.check(now, {})
+    immutable.validate_changes(now, {})
     older = {key: value for key, value in said().items() if key != "etcd.version"}
-    lasting.check(said(), older)
+    immutable.validate_changes(said(), older)
     with pytest.raises(SettingsError, match=r"^kube-ha:etcd\.version: got 3\.6, and the running stack has 3\.7, on"):
-        lasting.check(now, older)
+        immutable.validate_changes(now, older)
 
 
 def test_roles_for_pods_wait_for_api_servers_that_take_their_tokens() -> None:
     now = said(**AWS, addOns={"podIdentity": True})
-    lasting.check(now, {})
-    lasting.check(now, said(**AWS))
-    lasting.check(said(**AWS), now)
-    older = {key: value for key, value in said(**AWS).items() if key != lasting.POD_IDENTITY}
-    lasting.check(said(**AWS), older)
+    immutable.validate_changes(now, {})
+    immutable.validate_changes(now, said(**AWS))
+    immutable.validate_changes(said(**AWS), now)
+    older = {key: value for key, value in said(**AWS).items() if key != immutable.POD_IDENTITY}
+    immutable.validate_changes(said(**AWS), older)
     with pytest.raises(SettingsError, match=r"kube-ha:addOns\.podIdentity: got true, and the running stack's control"):
-        lasting.check(now, older)
+        immutable.validate_changes(now, older)

@@ -8,30 +8,32 @@ from pathlib import Path
 import pytest
 
 from kube_ha.components.registry import Cloud
-from kube_ha.control_plane.lever_documentation import page, words
-from kube_ha.control_plane.managed import PLANES
+from kube_ha.control_plane.availability_documentation import format_value, page
+from kube_ha.control_plane.managed import MANAGED_PLANS
 from kube_ha.control_plane.scenarios import Scenario, Tier
 
 ROOT = Path(__file__).resolve().parents[3]
 
 
 def test_the_page_is_up_to_date() -> None:
-    assert (ROOT / "docs" / "levers.md").read_text() == page(), "python -m kube_ha.control_plane.lever_documentation"
+    assert (ROOT / "docs" / "levers.md").read_text() == page(), (
+        "python -m kube_ha.control_plane.availability_documentation"
+    )
 
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])
 def test_every_lever_of_every_scenario_has_its_worth_and_cost(cloud: Cloud) -> None:
     levers = import_module(f"kube_ha.components.{cloud}.managed.levers")
-    assert set(levers.LEVERS) == set(PLANES[cloud]) == set(Scenario)
+    assert set(levers.LEVERS) == set(MANAGED_PLANS[cloud]) == set(Scenario)
     assert set(levers.WORTH) == {field.name for field in fields(levers.Levers)}
     for lever in (*levers.WORTH.values(), *levers.ALWAYS.values()):
-        assert lever.worth
+        assert lever.benefit
         assert lever.cost
 
 
-@pytest.mark.parametrize("cloud", PLANES)
+@pytest.mark.parametrize("cloud", MANAGED_PLANS)
 def test_every_agreement_names_its_source(cloud: Cloud) -> None:
-    for plane in PLANES[cloud].values():
+    for plane in MANAGED_PLANS[cloud].values():
         assert plane.agreement.source.startswith("https://")
         assert plane.agreement.figure == "none" or plane.agreement.figure.endswith(" %")
 
@@ -48,4 +50,4 @@ def test_every_agreement_names_its_source(cloud: Cloud) -> None:
     ],
 )
 def test_settings_are_written_as_people_read_them(value: object, read: str) -> None:
-    assert words(value) == read
+    assert format_value(value) == read

@@ -195,7 +195,7 @@ def test_another_version_changes_machines_that_run_it_and_no_others(
         return SimpleNamespace(image=tmp_path / f"{kubernetes}-{etcd}", named=lambda _: libraries)
 
     def groups(**changes: Any) -> dict[str, Any]:
-        with mock.patch.object(control_plane, "built", built_of):
+        with mock.patch.object(control_plane, "image_artifacts", built_of):
             found = register("local", settings_of("local", **changes))
         return inputs_of(found, "MachineGroup")
 

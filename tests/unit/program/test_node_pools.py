@@ -15,8 +15,8 @@ def pool(stack: str = "prod-gke", **said: Any) -> NodePool:
 
 
 def test_a_group_that_says_nothing_has_a_node_of_the_default_type_in_each_zone() -> None:
-    assert (pool().types, len(pool().zones), pool().fewest, pool().most) == (("n2-standard-8",), 3, 3, 3)
-    assert not pool().scaled
+    assert (pool().types, len(pool().zones), pool().min_size, pool().max_size) == (("n2-standard-8",), 3, 3, 3)
+    assert not pool().autoscaled
     assert pool().labels == {"kube-ha/worker-group": "applications"}
 
 
@@ -54,4 +54,4 @@ def test_nobody_waits_for_spot_machines() -> None:
 )
 def test_clouds_spell_the_effects_of_taints_in_two_ways(text: str, shouted: str, written: str) -> None:
     taint = Taint.read(text)
-    assert (taint.shouted, str(taint)) == (shouted, written)
+    assert (taint.upper_case_effect, str(taint)) == (shouted, written)

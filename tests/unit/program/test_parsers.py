@@ -19,7 +19,7 @@ from kube_ha.drills import http2, record
 from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.etcd import defragmentation, grpc
 from kube_ha.node.etcd import sync_times
-from kube_ha.node.etcd.changes import Segment, unpacked
+from kube_ha.node.etcd.changes import Segment, read_segment
 from kube_ha.node.etcd.protobuf import field
 from kube_ha.node.etcd.snapshots import Snapshot
 from kube_ha.node.kubernetes import addons, stored
@@ -77,7 +77,7 @@ def test_nothing_but_a_yes_is_a_yes(text: str) -> None:
 def test_any_span_is_in_the_past_or_refused(text: str) -> None:
     now = datetime(2026, 12, 18, 23, 59, 59, tzinfo=UTC)
     with suppress(RefusedError):
-        assert changes.since(text, now) <= now.timestamp()
+        assert changes.parse_since(text, now) <= now.timestamp()
 
 
 @quick
@@ -92,14 +92,14 @@ def test_any_name_in_the_bucket_is_ours_or_left_alone(name: str) -> None:
 @given(messages)
 def test_any_segment_is_read_or_refused(content: bytes) -> None:
     with suppress(ValueError):
-        assert all(isinstance(one.key, bytes) for one in unpacked(gzip.compress(content)))
+        assert all(isinstance(one.key, bytes) for one in read_segment(gzip.compress(content)))
 
 
 @quick
 @given(words, st.just("") | words, words, st.sampled_from(["", "example.com"]))
 def test_a_key_says_which_object_it_is(kind: str, namespace: str, name: str, group: str) -> None:
     key = "/".join(filter(None, ("/registry", group, f"{kind}-s", namespace, name)))
-    assert stored.named(key.encode()) == stored.Name(f"{kind}-s", namespace, name, group)
+    assert stored.parse_key(key.encode()) == stored.Name(f"{kind}-s", namespace, name, group)
 
 
 @quick
@@ -111,8 +111,8 @@ def test_a_key_says_which_object_it_is(kind: str, namespace: str, name: str, gro
 @example(stored.PROTOBUF + field(2, field(1, field(17, 2**63))))
 @example(b'{"metadata": {"managedFields": [null]}}')
 def test_no_stored_value_ends_a_listing(value: bytes) -> None:
-    assert isinstance(stored.is_ending(value), bool)
-    assert isinstance(stored.manager(value), str)
+    assert isinstance(stored.is_terminating(value), bool)
+    assert isinstance(stored.last_manager(value), str)
     assert isinstance(stored.api_version(value), str)
     assert etcd_file.cluster_ip(value) == ""
 
@@ -136,7 +136,7 @@ def test_metrics_are_read_in_any_order(numbers: tuple[int, int, int], leads: boo
         ("etcd_mvcc_db_total_size_in_bytes", one), ("etcd_mvcc_db_total_size_in_use_in_bytes", two),
     ]  # fmt: skip
     text = "".join(f"# TYPE {name} gauge\n{name} {value:.10e}\n" for name, value in (figures[at] for at in order))
-    assert sync_times.parse(text) == sync_times.Look(one, leads, True, sync_times.Syncs(*numbers))
+    assert sync_times.parse(text) == sync_times.MetricsSample(one, leads, True, sync_times.Syncs(*numbers))
     assert defragmentation.parse(text.splitlines()) == defragmentation.Size(one, two, leader=leads)
 
 
@@ -148,7 +148,7 @@ def test_a_connection_is_read_after_any_other_attributes(others: list[bytes], si
 
     info = struct.pack("=52xI64xQ32x", silent, sent)
     body = bytes(72) + b"".join(attribute(1, one) for one in others) + attribute(sock_diag.INET_DIAG_INFO, info)
-    found = sock_diag.connection(body)
+    found = sock_diag.parse_connection(body)
     assert (found.silent_seconds, found.sent_bytes) == (silent / 1000, sent)
 
 

@@ -15,7 +15,7 @@ import pytest
 from google.protobuf.json_format import MessageToDict
 from pulumi.runtime.rpc import _special_secret_sig, _special_sig_key
 
-from kube_ha.offline.plugins.messages import whole
+from kube_ha.offline.plugins.messages import restore_integers
 from tests.support.planes import built
 from tests.support.program.recorder import Registration
 from tests.support.program.stacks import NAMES
@@ -67,7 +67,7 @@ def line(one: Registration) -> str:
         "outputs": steady({**one.outputs, **dict.fromkeys(one.secret_outputs, "<secret>")}),
     }
     said |= {key: value for key, value in more.items() if value}
-    parts = (f"{key}={json.dumps(whole(value), sort_keys=True)}" for key, value in said.items())
+    parts = (f"{key}={json.dumps(restore_integers(value), sort_keys=True)}" for key, value in said.items())
     return HASH.sub("<hash>", f"{one.type} {one.name} | {', '.join(parts)}")
 
 

@@ -15,7 +15,7 @@ KEYS = {name: {field: f"{name} {field}" for field in fields} for name, fields in
 
 
 def test_recovered_keys_take_the_place_of_new_ones(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "recovered", lambda: KEYS)
+    monkeypatch.setattr(module, "load_recovery_keys", lambda: KEYS)
     secrets: dict[str, Any] = {}
 
     def remember(name: str, text: str) -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.control_plane.managed import NEWEST_MINOR, PLANES
+from kube_ha.control_plane.managed import MANAGED_PLANS, NEWEST_MINOR
 from kube_ha.control_plane.scenarios import Scenario
 from kube_ha.control_plane.topology import TopologyError
 from kube_ha.local.provider.addresses import Addresses
@@ -131,7 +131,7 @@ def test_nodes_of_a_managed_control_plane_have_the_zones_of_its_scenario(
         with pytest.raises(TopologyError, match=r"kube-ha:zones: 2 \(us-west-1a, us-west-1c\) for the .* needs 3"):
             _ = settings.topology
         return
-    plane = PLANES[settings.cloud][scenario]
+    plane = MANAGED_PLANS[settings.cloud][scenario]
     assert len(settings.topology.zones) == plane.zones
     assert settings.topology.survives == plane.survives
     assert not settings.topology.masters

@@ -70,12 +70,12 @@ def plane(**inputs: Any) -> Any:
 
 def test_they_are_printed_for_the_cluster_that_is_up(capsys: pytest.CaptureFixture[str]) -> None:
     zones = ["europe-west1-b", "europe-west1-c", "europe-west1-d"]
-    assert add_ons.show(plane(controlPlane="managed", cloud="gcp", zones=zones)) == 0
+    assert add_ons.print_manifests(plane(controlPlane="managed", cloud="gcp", zones=zones)) == 0
     assert list(yaml.safe_load_all(capsys.readouterr().out)) == manifests(Cloud.GCP, 3)
 
 
 def test_a_stack_without_such_a_cluster_is_refused() -> None:
     with pytest.raises(RefusedError, match="stack prod-gke is not up"):
-        add_ons.show(plane())
+        add_ons.print_manifests(plane())
     with pytest.raises(RefusedError, match="is self-managed"):
-        add_ons.show(plane(controlPlane="self-managed", cloud="gcp", zones=[]))
+        add_ons.print_manifests(plane(controlPlane="self-managed", cloud="gcp", zones=[]))

@@ -16,7 +16,7 @@ def unified(tmp_path, monkeypatch):
 def test_a_missing_controller_is_refused_before_a_group_is_made(unified):
     (unified / "cgroup.controllers").write_text("cpuset cpu io pids\n")
     with pytest.raises(cgroups.ControllerError, match="no cgroup controller memory"):
-        cgroups.make("machine", 64)
+        cgroups.create("machine", 64)
     assert not (unified / cgroups.PARENT).exists()
 
 

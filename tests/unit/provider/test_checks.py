@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from kube_ha.local.provider.checks import fit, users
-from kube_ha.local.provider.host import Host, lacks
+from kube_ha.local.provider.checks import dependents, find_conflicts
+from kube_ha.local.provider.host import Host, unmet_requirements
 from kube_ha.local.provider.specs import Kind, parse
 from kube_ha.local.provider.state import Owner, Resource
 
@@ -48,45 +48,47 @@ VOLUME = resource(Kind.VOLUME, "vol", name="vol", network="net", zone="zone-a", 
     ],
 )
 def test_a_slot_that_does_not_fit_is_named(slots: list[dict[str, Any]], named: str, reason: str) -> None:
-    found = list(fit(group("g", *slots), [NETWORK, VOLUME]))
+    found = list(find_conflicts(group("g", *slots), [NETWORK, VOLUME]))
     assert any(name == named and reason in text for name, text in found), found
 
 
 def test_what_fits_is_not_refused() -> None:
-    assert not list(fit(group("g", slot(volume="vol"), slot("b", address="10.1.0.11", edge=True)), [NETWORK, VOLUME]))
+    assert not list(
+        find_conflicts(group("g", slot(volume="vol"), slot("b", address="10.1.0.11", edge=True)), [NETWORK, VOLUME])
+    )
 
 
 def test_a_taken_name_says_whose_it_is() -> None:
     other = resource(Kind.NETWORK, "theirs", name="net", cidr="10.2.0.0/16", zones=["a"])
-    found = dict(fit(NETWORK, [other]))
+    found = dict(find_conflicts(NETWORK, [other]))
     assert other.owner.urn in found["name"]
     assert "purge --stack s" in found["name"]
 
 
 def test_overlapping_networks_are_refused() -> None:
     other = resource(Kind.NETWORK, "theirs", name="other", cidr="10.1.0.0/16", zones=["a"])
-    assert "10.1.0.0/16 of network 'other'" in dict(fit(NETWORK, [other]))["cidr"]
+    assert "10.1.0.0/16 of network 'other'" in dict(find_conflicts(NETWORK, [other]))["cidr"]
 
 
 def test_a_network_that_is_not_there_is_named() -> None:
-    assert "'net'" in dict(fit(VOLUME, []))["network"]
+    assert "'net'" in dict(find_conflicts(VOLUME, []))["network"]
 
 
 def test_what_is_used_is_not_removed_under_its_users() -> None:
     user = group("g", slot(volume="vol"))
-    assert users(NETWORK, [NETWORK, VOLUME, user]) == [VOLUME, user]
-    assert users(VOLUME, [NETWORK, VOLUME, user]) == [user]
-    assert users(user, [NETWORK, VOLUME, user]) == []
+    assert dependents(NETWORK, [NETWORK, VOLUME, user]) == [VOLUME, user]
+    assert dependents(VOLUME, [NETWORK, VOLUME, user]) == [user]
+    assert dependents(user, [NETWORK, VOLUME, user]) == []
 
 
 def test_a_host_route_is_not_taken_over() -> None:
     wide = resource(Kind.NETWORK, "n", name="n", cidr="192.168.0.0/16", zones=["a"])
-    assert "192.168.0.0/24" in dict(lacks(wide, [], [], HOST))["cidr"]
+    assert "192.168.0.0/24" in dict(unmet_requirements(wide, [], [], HOST))["cidr"]
 
 
 def test_without_root_the_first_resource_says_so() -> None:
     host = Host(is_root=False, memory_mb=1, disk_mb=1, routes=(), missing=("nft",))
-    reasons = [reason for _, reason in lacks(NETWORK, [], [], host)]
+    reasons = [reason for _, reason in unmet_requirements(NETWORK, [], [], host)]
     assert any("root" in reason for reason in reasons)
     assert any("nft" in reason and "make tools" in reason for reason in reasons)
 
@@ -95,21 +97,21 @@ def test_too_little_memory_says_how_much_all_planned_machines_need(tmp_path: Pat
     (tmp_path / "root").mkdir()
     first = group("a", slot(), image=str(tmp_path), memory=3000)
     second = group("b", slot("m2", address="10.1.1.22"), image=str(tmp_path), memory=2000)
-    assert not list(lacks(second, [], [], HOST))
-    assert "5000 MiB" in dict(lacks(second, [first], [], HOST))["memoryMb"]
-    assert not list(lacks(second, [first], [first, second], HOST)), "machines that run need nothing more"
+    assert not list(unmet_requirements(second, [], [], HOST))
+    assert "5000 MiB" in dict(unmet_requirements(second, [first], [], HOST))["memoryMb"]
+    assert not list(unmet_requirements(second, [first], [first, second], HOST)), "machines that run need nothing more"
 
 
 def test_too_little_disk_says_how_much_all_planned_volumes_need() -> None:
     large = [resource(Kind.VOLUME, name, name=name, network="net", zone="zone-a", sizeMb=10240) for name in "ab"]
-    assert "5120 MiB" in dict(lacks(large[0], [VOLUME, large[1]], [], HOST))["sizeMb"]
-    assert not list(lacks(large[0], [VOLUME, large[1]], large, HOST))
+    assert "5120 MiB" in dict(unmet_requirements(large[0], [VOLUME, large[1]], [], HOST))["sizeMb"]
+    assert not list(unmet_requirements(large[0], [VOLUME, large[1]], large, HOST))
 
 
 def test_a_volume_needs_room_for_what_is_written_not_for_its_whole_size() -> None:
     large = resource(Kind.VOLUME, "large", name="large", network="net", zone="zone-a", sizeMb=1024**2)
-    assert not list(lacks(large, [VOLUME], [], HOST))
+    assert not list(unmet_requirements(large, [VOLUME], [], HOST))
 
 
 def test_a_missing_image_says_what_to_run() -> None:
-    assert "make tools" in dict(lacks(group("g", slot()), [], [], HOST))["image"]
+    assert "make tools" in dict(unmet_requirements(group("g", slot()), [], [], HOST))["image"]

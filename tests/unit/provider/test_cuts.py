@@ -5,7 +5,15 @@ from ipaddress import IPv4Address
 import pytest
 
 from kube_ha.local.provider.addresses import Addresses
-from kube_ha.local.provider.cuts import Cable, CutKind, UnknownTargetError, cables, check, make, undo
+from kube_ha.local.provider.cuts import (
+    Cable,
+    CutKind,
+    UnknownTargetError,
+    cables,
+    cut_commands,
+    heal_commands,
+    validate_cut,
+)
 from kube_ha.local.provider.keeper import back_off
 from kube_ha.local.provider.specs import Network, Slot
 
@@ -35,13 +43,13 @@ def test_an_unknown_target_is_told_what_there_is() -> None:
 @pytest.mark.parametrize("target", ["zone-a", "b1"])
 def test_what_has_no_peers_is_not_cut_from_them(target: str) -> None:
     with pytest.raises(UnknownTargetError, match=f"'{target}' has no peers .* accepted is a machine with a volume"):
-        check(cables(ADDRESSES, SLOTS, target), target, CutKind.PEERS)
+        validate_cut(cables(ADDRESSES, SLOTS, target), target, CutKind.PEERS)
 
 
 @pytest.mark.parametrize("kind", list(CutKind))
 def test_every_command_works_inside_the_namespace_of_its_cable(kind: CutKind) -> None:
     cable = Cable("kha-n.edge", "port11", (IPv4Address("10.1.2.21"),))
-    for command in [*make(cable, kind), *undo(cable)]:
+    for command in [*cut_commands(cable, kind), *heal_commands(cable)]:
         assert command[:3] == ["ip", "-n", "kha-n.edge"] or command[:4] == ["ip", "netns", "exec", "kha-n.edge"]
 
 

@@ -10,7 +10,7 @@ from kube_ha.local.host_check import facts, problems, report
 from kube_ha.local.host_check.facts import Facts
 from tests.support.program.stacks import settings_of
 
-LOCAL = report.stack_file("local")
+LOCAL = report.read_stack_file("local")
 UBUNTU = Facts(distributions=("ubuntu", "debian"), kernel="6.8.0-1-azure")
 
 
@@ -56,7 +56,7 @@ def test_fedora_gets_its_own_package_names_and_is_told_what_it_cannot_install():
 
 def test_macos_gets_one_answer():
     (problem,) = problems.find(Facts(system="Darwin", is_root=False), "local", LOCAL)
-    assert problem.what == "local stacks need Linux, and this is macOS"
+    assert problem.description == "local stacks need Linux, and this is macOS"
 
 
 def test_the_memory_of_a_running_stack_is_not_demanded_again():
@@ -73,7 +73,7 @@ def test_the_memory_is_that_of_the_stacks_machines(stack):
         "balancer": 2 * topology.load_balancer,
         "worker": sum(group.count for group in settings.workers),
     }
-    assert problems.memory_mb(report.stack_file(stack)) == sum(MEMORY_MB[role] * n for role, n in machines.items())
+    assert problems.memory_mb(report.read_stack_file(stack)) == sum(MEMORY_MB[role] * n for role, n in machines.items())
 
 
 @pytest.mark.parametrize(
@@ -88,9 +88,9 @@ def test_the_memory_is_that_of_the_stacks_machines(stack):
 def test_a_stack_file_is_read_as_people_save_it(text, encoding, tmp_path, monkeypatch):
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.mine.yaml").write_bytes(text.encode(encoding))
-    monkeypatch.setattr(report, "project", lambda: tmp_path)
-    assert problems.value(report.stack_file("mine"), "cloud") == ["local"]
-    assert problems.memory_mb(report.stack_file("mine")) == 2048
+    monkeypatch.setattr(report, "find_project", lambda: tmp_path)
+    assert problems.setting_values(report.read_stack_file("mine"), "cloud") == ["local"]
+    assert problems.memory_mb(report.read_stack_file("mine")) == 2048
 
 
 def test_a_kernel_feature_may_be_loaded_built_in_or_installed_as_a_module(tmp_path):

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from kube_ha.control_plane.scenarios import Scenario
-from kube_ha.offline.rehearsal.engine import Operation, Outcome
-from kube_ha.offline.rehearsal.life import Life
-from kube_ha.offline.rehearsal.scene import RehearsalError
-from kube_ha.offline.rehearsal.self_managed_aws import SelfManagedAws
+from tests.emulation.runs.engine import Operation, Outcome
+from tests.emulation.runs.lifecycle import Lifecycle
+from tests.emulation.runs.scene import EmulationError
+from tests.emulation.runs.self_managed_aws import SelfManagedAws
 
 GROUP = "aws:autoscaling/group:Group"
 TEMPLATE = "aws:ec2/launchTemplate:LaunchTemplate"
@@ -82,7 +82,7 @@ def play(cloud: Cloud | None = None, **ends: Iterable[Iterable[Operation]]) -> l
     engine: Any = Engine(**ends)
     aws: Any = cloud or Cloud({"i-1", "i-2", "i-3"})
     stage = Stage(aws, {}, SETTINGS, Path("emulator.log"))
-    return [f"{step.title}: {step.says}" for step in Life(engine, stage).steps()]
+    return [f"{step.title}: {step.summary}" for step in Lifecycle(engine, stage).steps()]
 
 
 def test_a_stack_that_keeps_its_promises_lives_to_its_end() -> None:
@@ -96,21 +96,21 @@ def test_a_change_says_which_machines_are_to_be_replaced_and_how() -> None:
 
 
 def test_something_to_do_right_after_it_was_done_is_named() -> None:
-    with pytest.raises(RehearsalError, match=r"found something to do.*\nupdate .*LaunchTemplate masters: userData"):
+    with pytest.raises(EmulationError, match=r"found something to do.*\nupdate .*LaunchTemplate masters: userData"):
         play(up=[CREATE, CHANGE])
 
 
 @pytest.mark.parametrize("kind", ["replace", "delete", "delete-replaced", "create-replacement"])
 def test_a_change_that_would_replace_a_group_is_refused(kind: str) -> None:
-    with pytest.raises(RehearsalError, match="would replace masters"):
+    with pytest.raises(EmulationError, match="would replace masters"):
         play(up=[CREATE, (), [Operation(kind, GROUP, "masters")]])
 
 
 def test_a_change_that_ends_machines_by_itself_is_refused() -> None:
-    with pytest.raises(RehearsalError, match="ended machines by itself: i-2, i-3"):
+    with pytest.raises(EmulationError, match="ended machines by itself: i-2, i-3"):
         play(Cloud({"i-1", "i-2", "i-3"}, {"i-1", "i-4"}))
 
 
 def test_a_refresh_that_misses_nothing_is_refused() -> None:
-    with pytest.raises(RehearsalError, match="refresh did not miss agents alone, which was taken away, but nothing"):
+    with pytest.raises(EmulationError, match="refresh did not miss agents alone, which was taken away, but nothing"):
         play(refresh=[()])

@@ -2,16 +2,16 @@
 
 import pytest
 
-from kube_ha.offline.rehearsal.booted import no_room
+from tests.emulation.runs.booted import worker_skip_reason
 from tests.support.program.stacks import settings_of
 
 
 @pytest.mark.parametrize(("stack", "processors"), [("dev-aws", 1), ("small-aws", 2), ("prod-aws", 3)])
 def test_there_is_room(stack, processors):
-    assert no_room(settings_of(stack).topology, processors) == ""
+    assert worker_skip_reason(settings_of(stack).topology, processors) == ""
 
 
 def test_what_is_left_out_is_said_with_what_it_takes():
-    assert no_room(settings_of("prod-aws").topology, 2).endswith(
+    assert worker_skip_reason(settings_of("prod-aws").topology, 2).endswith(
         "8 machines that takes 3 processors, and this host has 2"
     )

@@ -48,12 +48,12 @@ def test_only_masters_that_are_silent_for_long_and_whose_name_is_not_reused_are_
         node("worker", silent=long, master=False),
         node("gone", silent=long),
     ]
-    assert nodes.gone(found, ["member"], NOW) == ["gone"]
+    assert nodes.lost_control_plane_nodes(found, ["member"], NOW) == ["gone"]
 
 
 def test_a_node_that_never_reported_is_not_taken_for_gone_and_says_so() -> None:
     fresh = {"metadata": {"name": "fresh", "labels": {nodes.CONTROL_PLANE: ""}}}
-    assert nodes.gone([fresh], [], NOW) == []
+    assert nodes.lost_control_plane_nodes([fresh], [], NOW) == []
     assert not nodes.ready(fresh)
     assert nodes.why_not_ready(fresh) == "its kubelet has not reported"
 

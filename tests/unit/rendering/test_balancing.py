@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 
 from kube_ha.node.balancers import envoy, haproxy, keepalived, nginx
 from kube_ha.node.boot.machine import Etcd, Machine, Peer, Role
-from kube_ha.node.etcd import passthrough
-from kube_ha.node.health import ETCD_READY_SECONDS, FRONT, PASSTHROUGH, VRRP_ADVERTISEMENT_SECONDS
+from kube_ha.node.etcd import local_proxy
+from kube_ha.node.health import ETCD_PROXY, ETCD_READY_SECONDS, FRONT, VRRP_ADVERTISEMENT_SECONDS
 from tests.support.rendering.balancing import options
 from tests.support.rendering.fixtures import BALANCERS, MASTERS, STACKS, ZONES, document
 
@@ -30,7 +30,7 @@ def test_a_master_that_takes_no_connections_is_down_before_a_check_finds_out(bal
 
 @pytest.mark.parametrize("configuration", ["front", "passthrough"])
 def test_retries_go_elsewhere_and_where_no_check_is_well_to_every_server(configuration: str, balancer: Machine) -> None:
-    text = haproxy.render(balancer) if configuration == "front" else passthrough.render(STACKS["production"])
+    text = haproxy.render(balancer) if configuration == "front" else local_proxy.render(STACKS["production"])
     assert "option redispatch 1" in text
     lines = options(text, "server")
     backups = {words[2] for words in lines if "backup" in words and "no-check" in words}
@@ -40,7 +40,7 @@ def test_retries_go_elsewhere_and_where_no_check_is_well_to_every_server(configu
 
 def test_a_dead_master_is_out_within_a_second_and_a_half_and_a_member_within_one() -> None:
     assert FRONT.inter * FRONT.fall <= 1500
-    assert PASSTHROUGH.inter * PASSTHROUGH.fall + PASSTHROUGH.timeout_check <= 1000
+    assert ETCD_PROXY.inter * ETCD_PROXY.fall + ETCD_PROXY.timeout_check <= 1000
 
 
 def test_a_master_that_hangs_in_the_middle_of_a_check_is_out_within_two_and_a_half_seconds() -> None:
@@ -56,12 +56,12 @@ def test_a_master_whose_member_has_no_leader_is_out_within_four_seconds_and_an_e
 
 def test_an_election_takes_no_member_out_of_the_passthrough() -> None:
     """A linearizable read fails on every member while there is no leader, and an alarm is on all of them at once."""
-    checks = [words for words in options(passthrough.render(STACKS["production"]), "option") if words[1] == "httpchk"]
+    checks = [words for words in options(local_proxy.render(STACKS["production"]), "option") if words[1] == "httpchk"]
     assert checks == [["option", "httpchk", "GET", "/readyz?exclude=linearizable_read&exclude=data_corruption"]]
 
 
 def test_a_stacked_master_talks_to_its_own_member_first_on_the_machines_own_address() -> None:
-    servers = options(passthrough.render(STACKS["production"]), "server")
+    servers = options(local_proxy.render(STACKS["production"]), "server")
     assert servers[0] == ["server", "master-2", "10.77.2.21:2379"]
     assert len([words for words in servers if "no-check" not in words]) == 3
 
@@ -72,7 +72,7 @@ def test_a_master_prefers_members_of_its_zone_and_knows_them_all(here: str, memb
     machine = STACKS["critical"].model_copy(
         update={"zone": here, "etcd": Etcd(members=peers, heartbeat_ms=40, election_ms=400)}
     )
-    ordered = passthrough.order(machine)
+    ordered = local_proxy.preferred_members(machine)
     own = [peer.zone == here for peer in ordered]
     assert own == sorted(own, reverse=True)
     assert set(ordered) == set(peers)
@@ -81,7 +81,7 @@ def test_a_master_prefers_members_of_its_zone_and_knows_them_all(here: str, memb
 def test_a_silent_balancer_is_replaced_within_the_time_that_one_listens_before_it_is_ready(balancer: Machine) -> None:
     second = keepalived.render(document(Role.BALANCER, BALANCERS[1]))
     priorities = [int(options(text, "priority")[0][1]) for text in (keepalived.render(balancer), second)]
-    skew = (256 - (min(priorities) - keepalived.LESS)) / 256 * VRRP_ADVERTISEMENT_SECONDS
+    skew = (256 - (min(priorities) - keepalived.PRIORITY_PENALTY)) / 256 * VRRP_ADVERTISEMENT_SECONDS
     assert 3 * VRRP_ADVERTISEMENT_SECONDS + skew < keepalived.TAKEOVER_SECONDS < 1
 
 
@@ -98,10 +98,12 @@ def test_a_balancer_that_was_cut_off_silently_leaves_the_address_where_it_is_whe
     texts = [keepalived.render(document(Role.BALANCER, peer)) for peer in BALANCERS]
     priorities = [int(options(text, "priority")[0][1]) for text in texts]
     for text in texts:
-        assert options(text, "reaches_no_master") == [["reaches_no_master", "weight", f"-{keepalived.LESS}"]]
-        assert keepalived.REACHES_NONE in text
-    assert max(priorities) - keepalived.LESS < min(priorities)
-    assert min(priorities) - keepalived.LESS > 0
+        assert options(text, "reaches_no_master") == [
+            ["reaches_no_master", "weight", f"-{keepalived.PRIORITY_PENALTY}"]
+        ]
+        assert keepalived.NO_BACKEND_FILE in text
+    assert max(priorities) - keepalived.PRIORITY_PENALTY < min(priorities)
+    assert min(priorities) - keepalived.PRIORITY_PENALTY > 0
 
 
 def test_a_balancer_without_haproxy_gives_the_address_away(balancer: Machine) -> None:

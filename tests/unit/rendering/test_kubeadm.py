@@ -14,7 +14,7 @@ from kube_ha.node.health import (
     shutdown_delay_seconds,
 )
 from kube_ha.node.kubernetes import addons, audit, authentication, encryption, kubeadm, kubelet
-from kube_ha.node.remedies import PATIENCE_SECONDS, Part
+from kube_ha.node.remedies import GRACE_SECONDS, Part
 from tests.support.rendering.fixtures import CLOUD, LOCAL, STACKS
 
 KEY = "QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY="
@@ -67,7 +67,7 @@ def test_a_component_that_has_started_is_ready_within_a_second_and_has_as_long_t
         # One that hangs is asked again when a question has timed out.
         assert (probe["initialDelaySeconds"], probe["periodSeconds"], probe["timeoutSeconds"]) == (0, 1, 1)
         assert probe["periodSeconds"] * probe["failureThreshold"] == 4 * 60
-        assert PATIENCE_SECONDS[Part(name)] > 4 * 60
+        assert GRACE_SECONDS[Part(name)] > 4 * 60
 
 
 def test_anonymous_callers_reach_exactly_four_paths() -> None:

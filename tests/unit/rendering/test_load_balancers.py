@@ -55,7 +55,7 @@ def test_a_node_that_ends_gets_nothing_new_before_it_stops_serving() -> None:
 
 def test_a_device_with_many_addresses_is_told_which() -> None:
     settings = own("api.example.com")
-    for kind in balancer.ADDRESSED:
+    for kind in balancer.KINDS_WITH_ADDRESS:
         with pytest.raises(RefusedError, match=f"KIND={kind} takes the address that api.example.com stands for"):
             text(settings, kind)
         assert "192.0.2.7" in text(settings, kind, "192.0.2.7")

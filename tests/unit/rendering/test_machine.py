@@ -10,7 +10,7 @@ from kube_ha.node.agent.machine import host, images
 from kube_ha.node.agent.step import StepError
 from kube_ha.node.boot import cloud_init
 from kube_ha.node.boot.machine import Artifact, Machine
-from kube_ha.node.etcd import etcd, passthrough
+from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.kubernetes import containerd, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
 from tests.support.rendering.machines import AGENT, MACHINES, UNITS, archive
@@ -53,7 +53,7 @@ def test_every_service_comes_back_by_itself_however_often_it_ends(unit: str) -> 
 def test_etcd_and_its_proxy_get_the_processor_before_an_api_server() -> None:
     member = etcd.unit(Path("/e"), etcd.Files(Path("/f")), Path("/v"), Path("/v/d"), "true")
     assert "\nNice=-10\n" in member
-    assert "\nNice=-10\n" in passthrough.service()
+    assert "\nNice=-10\n" in local_proxy.service()
     assert "Nice=" not in containerd.service()
 
 
@@ -67,7 +67,7 @@ cgroup /sys/fs/cgroup/memory cgroup rw,memory 0 0
 cgroup /sys/fs/cgroup/cpu cgroup ro,cpu 0 0
 overlay / overlay rw,errors=remount-ro 0 0
 """
-    assert host.read_only(mounts) == ["/sys", "/proc/sys", "/sys/fs/cgroup", "/sys/fs/cgroup/cpu"]
+    assert host.read_only_mounts(mounts) == ["/sys", "/proc/sys", "/sys/fs/cgroup", "/sys/fs/cgroup/cpu"]
 
 
 def test_what_kind_of_machine_it_is_is_found_on_the_machine(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from kube_ha.node.kubernetes.serving_requests import GROUP, pending, refusal
+from kube_ha.node.kubernetes.serving_requests import GROUP, pending, rejection_reason
 
 NODES = [
     {"metadata": {"name": name}, "status": {"addresses": [{"type": "InternalIP", "address": a} for a in addresses]}}
@@ -56,7 +56,7 @@ def request(user: str, *names: str, subject: str = "", groups: tuple[str, ...] =
     ],
 )
 def test_only_what_is_the_nodes_own_is_signed(asked: dict[str, Any], why: str | None) -> None:
-    said = refusal(asked, NODES, RESERVED)
+    said = rejection_reason(asked, NODES, RESERVED)
     assert said is None if why is None else why in str(said)
 
 

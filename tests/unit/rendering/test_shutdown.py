@@ -3,7 +3,7 @@
 import pytest
 
 from kube_ha.node import shutdown
-from kube_ha.node.etcd import etcd, passthrough
+from kube_ha.node.etcd import etcd, local_proxy
 from kube_ha.node.health import LOAD_BALANCER, shutdown_delay_seconds
 from kube_ha.node.kubernetes import containerd, kubelet
 from tests.support.rendering.fixtures import STACKS
@@ -22,7 +22,7 @@ def unit() -> str:
 
 def test_what_an_api_server_needs_is_stopped_after_it_has_ended(unit: str) -> None:
     """systemd stops units in the reverse order of their start."""
-    assert {etcd.UNIT, passthrough.UNIT, containerd.UNIT, "network-online.target"} <= set(directive(unit, "After"))
+    assert {etcd.UNIT, local_proxy.UNIT, containerd.UNIT, "network-online.target"} <= set(directive(unit, "After"))
 
 
 def test_the_kubelet_that_would_start_it_again_does_not_wait_for_its_end(unit: str) -> None:

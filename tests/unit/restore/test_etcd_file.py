@@ -18,7 +18,7 @@ from kube_ha.cli.etcd_file import (
     DatabaseError,
     Entry,
     newest_first,
-    summary,
+    summarize,
 )
 
 PAGE = 4096
@@ -111,5 +111,5 @@ def test_what_was_deleted_since_does_not_come_along(tmp_path: Path) -> None:
         Entry(nodes + b"gone", b"", deleted=True),
     ]  # fmt: skip
     file.write_bytes(database(written))
-    found = summary(file)
+    found = summarize(file)
     assert (found.secret, found.names) == (b"new", {"Nodes": ["here"]})

@@ -52,7 +52,7 @@ def test_an_order_is_looked_at_before_etcd_is_asked_how_it_is(tmp_path: Path, mo
     steps.observe.side_effect = NotYetError("1 of 2 members have the snapshot")
     steps.answers.return_value = False
     monkeypatch.setattr(module, "joining", lambda *_: steps)
-    monkeypatch.setattr(module, "answers", steps.answers)
+    monkeypatch.setattr(module, "responds_ok", steps.answers)
     assert Etcd().tick(context) == "1 of 2 members have the snapshot"
     assert steps.mock_calls[0] == call.observe()
 

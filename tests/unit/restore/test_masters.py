@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.node.agent.backup import restore as module
-from kube_ha.node.agent.backup.restore import ASIDE, MemberRestore, Restore, withdraw
+from kube_ha.node.agent.backup.restore import DISABLED_MANIFESTS, MemberRestore, Restore, withdraw
 from kube_ha.node.agent.base.common_objects import read_order
 from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
 from kube_ha.node.agent.step import Context, NotYetError
@@ -71,7 +71,7 @@ def test_it_starts_again_with_its_kubelet_when_the_new_generation_serves(master:
     master.cloud.put(KEYS.finished, Finished(member="master-2").encode())
     assert step.tick(master) is None
     assert running(master)
-    assert not (master.paths.root / ASIDE).exists()
+    assert not (master.paths.root / DISABLED_MANIFESTS).exists()
     assert master.services.restart.call_count == 1
     step.tick(master)
     assert master.services.restart.call_count == 1
@@ -134,7 +134,7 @@ def test_a_newer_order_is_not_withdrawn_with_an_older_one(master: Context) -> No
 
 def test_an_order_that_an_earlier_version_finished_is_closed(master: Context, monkeypatch: pytest.MonkeyPatch) -> None:
     """It says then by itself that it is over, and that no disk restores it any more; whatever else is deleted."""
-    monkeypatch.setattr("kube_ha.node.agent.backup.restore.answers", lambda url, timeout: True)
+    monkeypatch.setattr("kube_ha.node.agent.backup.restore.responds_ok", lambda url, timeout: True)
     order(master, prepared=3)
     master.cloud.put(KEYS.finished, Finished(member="member-1").encode())
     MemberRestore().finish(master, None, ORDER.generation)

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 import pytest
 
 from kube_ha.cli import recovery_keys
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import recovery
 from kube_ha.node.agent.backup.recovery_keys import SECRETS
@@ -42,11 +42,11 @@ def test_keys_that_are_not_whole_are_refused_without_being_told(name: str) -> No
 def test_the_newest_keys_go_into_a_file_of_their_owners_and_over_no_other(tmp_path: Path) -> None:
     store = Mock(get=lambda key: (key.encode(), "etag"), unwrap=lambda wrapped: b"unwrapped " + wrapped)
     store.list.return_value = [SimpleNamespace(key="new", modified=2), SimpleNamespace(key="old", modified=1)]
-    file, memory = tmp_path / "keys.json", Memory(UID, store)
-    assert recovery_keys.write(memory, file) == 0
+    file, memory = tmp_path / "keys.json", ClusterStorage(UID, store)
+    assert recovery_keys.export_keys(memory, file) == 0
     assert (file.read_text(), file.stat().st_mode & 0o777) == ("unwrapped new", 0o600)
     with pytest.raises(RefusedError, match="already exists; choose another file name"):
-        recovery_keys.write(memory, file)
+        recovery_keys.export_keys(memory, file)
 
 
 def stack_with(*resources: object) -> Mock:
@@ -87,18 +87,18 @@ def test_a_stack_adopts_keys_only_before_it_is_up(tmp_path: Path) -> None:
     "change", [lambda box: box, lambda box: box[:-1] + b"?", lambda box: box[:30], lambda box: b""]
 )
 def test_a_key_opens_its_own_box_as_it_was_closed(change: Callable[[bytes], bytes]) -> None:
-    assert secretbox.opens(BOX_KEY, change(BOX)) is (change(BOX) == BOX)
-    assert not secretbox.opens(BOX_KEY[::-1], BOX)
+    assert secretbox.verify_key(BOX_KEY, change(BOX)) is (change(BOX) == BOX)
+    assert not secretbox.verify_key(BOX_KEY[::-1], BOX)
 
 
 def test_a_stack_adopts_what_kubeadm_keeps_on_a_master(tmp_path: Path) -> None:
     names = ("ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key")
     for name in names:
         (tmp_path / name).write_text(f"PEM of {name}")
-    keys = recovery.parse(recovery_keys.of_kubeadm(tmp_path))
+    keys = recovery.parse(recovery_keys.from_kubeadm_pki(tmp_path))
     assert keys["kubernetes-ca"] == {"certificate": "PEM of ca.crt", "key": "PEM of ca.key"}
     assert keys["service-account"] == {"public": "PEM of sa.pub", "key": "PEM of sa.key"}
     assert encryption.render(keys["encryption-at-rest"])
     (tmp_path / "sa.key").unlink()
     with pytest.raises(FileNotFoundError, match=r"sa\.key"):
-        recovery_keys.of_kubeadm(tmp_path)
+        recovery_keys.from_kubeadm_pki(tmp_path)

@@ -15,7 +15,7 @@ from kube_ha.cli import restore, restore_source
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.etcd_file import Entry
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.node.agent.backup.snapshot_file import Contents
 from kube_ha.node.boot.size import KEY, Size
@@ -50,8 +50,8 @@ KEYS = RestoreKeys("u", 2)
 
 
 def test_the_newest_is_restored_unless_another_is_named() -> None:
-    assert plan.chosen(SNAPSHOTS, None, None, NOW) == NEWEST
-    assert plan.chosen(SNAPSHOTS, SNAPSHOTS[0].name, None, NOW) == SNAPSHOTS[0]
+    assert plan.select_snapshot(SNAPSHOTS, None, None, NOW) == NEWEST
+    assert plan.select_snapshot(SNAPSHOTS, SNAPSHOTS[0].name, None, NOW) == SNAPSHOTS[0]
 
 
 @given(st.integers(0, 400))
@@ -60,10 +60,10 @@ def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
     at = datetime.fromtimestamp(NOW - ago, UTC).isoformat()
     fitting = [one for one in SNAPSHOTS if one.time <= NOW - ago]
     if fitting:
-        assert plan.chosen(SNAPSHOTS, None, at, NOW) == fitting[-1]
+        assert plan.select_snapshot(SNAPSHOTS, None, at, NOW) == fitting[-1]
     else:
         with pytest.raises(RefusedError, match="the oldest snapshot is younger"):
-            plan.chosen(SNAPSHOTS, None, at, NOW)
+            plan.select_snapshot(SNAPSHOTS, None, at, NOW)
 
 
 @pytest.mark.parametrize(
@@ -78,16 +78,16 @@ def test_a_time_means_the_newest_that_is_not_younger(ago: int) -> None:
 )
 def test_a_snapshot_that_cannot_be_chosen_is_refused(name: str | None, at: str | None, words: str) -> None:
     with pytest.raises(RefusedError, match=words):
-        plan.chosen(SNAPSHOTS, name, at, NOW)
+        plan.select_snapshot(SNAPSHOTS, name, at, NOW)
 
 
 def test_without_snapshots_there_is_nothing_to_restore() -> None:
     with pytest.raises(RefusedError, match="no snapshot"):
-        plan.chosen((), None, None, NOW)
+        plan.select_snapshot((), None, None, NOW)
 
 
 def check(size: int = 10, now: float = NOW, **written: str) -> None:
-    plan.check(NEWEST, METADATA.model_copy(update=written), size=size, uids=("u",), etcd="3.7.3", now=now)
+    plan.validate_snapshot(NEWEST, METADATA.model_copy(update=written), size=size, uids=("u",), etcd="3.7.3", now=now)
 
 
 def test_a_good_snapshot_is_accepted() -> None:
@@ -119,10 +119,10 @@ def test_the_etcd_that_the_stack_was_told_to_run_decides(
     store = MemoryCloud(objects={KEY: (told.encode(), "e")} if told else {})
     written = SimpleNamespace(etcd="3.8.0")
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: written)
-    monkeypatch.setattr(restore_source, "summary", lambda _: None)
+    monkeypatch.setattr(restore_source, "summarize", lambda _: None)
     monkeypatch.setattr(restore_source, "binary", Path)
     with pytest.raises(RefusedError, match=rf"was written by etcd 3\.8\.0, this stack runs {re.escape(ETCD[runs])}:"):
-        restore_source.brought(Memory("u", store), tmp_path)
+        restore_source.source_from_file(ClusterStorage("u", store), tmp_path)
 
 
 @given(st.integers(0, 10**6), st.integers(-100, 10**6))
@@ -148,12 +148,12 @@ def test_what_was_written_is_counted_over_restores(before: int, after: int, anew
 
 def begun(revision: int, before: RestoreOrder | None) -> RestoreOrder:
     """A restore of the snapshot with this revision."""
-    bump = plan.bump(revision, before)
+    bump = plan.revision_bump(revision, before)
     return ORDER.model_copy(update={"begins_at": revision + bump, "bump": bump})
 
 
 def test_an_order_that_names_no_bump_raises_revisions_as_a_first_restore_does() -> None:
-    assert ORDER.bump == plan.bump(METADATA.revision, None)
+    assert ORDER.bump == plan.revision_bump(METADATA.revision, None)
 
 
 def test_an_unknown_revision_is_not_taken_for_no_loss() -> None:
@@ -191,26 +191,26 @@ def test_a_file_whose_services_are_in_another_range_is_refused(
     service = PROTOBUF + field(2, field(1, field(1, b"kubernetes")) + field(2, field(3, address.encode())))
     file = tmp_path / "db"
     file.write_bytes(database([Entry(b"/registry/services/specs/default/kubernetes", service, deleted=False)]))
-    known = Memory("u", MemoryCloud())
+    known = ClusterStorage("u", MemoryCloud())
     monkeypatch.setattr(restore_source, "inspect", lambda *_, **__: Contents("s", 1, 2, 3, "3.7.0"))
     monkeypatch.setattr(restore_source, "binary", Path)
     stash = {"type": "pulumi:index:Stash", "outputs": {"input": {"network.serviceCidr": services}}}
     engine = cast(Engine, Up(stash) if services else Up())
     says = f"its Service kubernetes has {address}, and this stack's kube-ha:network.serviceCidr is {services}"
     with pytest.raises(RefusedError, match=says) if refused else nullcontext():
-        restore.chosen(engine, known, restore.Wanted(source=file), tmp_path)
+        restore.select_source(engine, known, restore.RestoreOptions(source=file), tmp_path)
 
 
 def test_a_restore_while_another_runs_is_refused_and_says_how_far_that_is() -> None:
     with pytest.raises(RefusedError, match=r"ordered 30 s ago and runs: 1 of 2 members have the snapshot.*SUPERSEDE=1"):
-        plan.refuse_while_another_runs(said(prepared__a=Preparation()), NOW)
-    plan.refuse_while_another_runs(None, NOW)
-    plan.refuse_while_another_runs(said(finished=Finished(member="a")), NOW)
+        plan.require_no_active_restore(said(prepared__a=Preparation()), NOW)
+    plan.require_no_active_restore(None, NOW)
+    plan.require_no_active_restore(said(finished=Finished(member="a")), NOW)
 
 
 def test_a_restore_that_no_majority_can_carry_out_is_in_nobodys_way() -> None:
     failed = said(prepared__a=Preparation(error="damaged"), prepared__b=Preparation(error="damaged"))
-    plan.refuse_while_another_runs(failed, NOW)
+    plan.require_no_active_restore(failed, NOW)
 
 
 def test_a_generation_is_never_given_twice() -> None:
@@ -228,7 +228,7 @@ def test_no_revision_is_ever_given_twice(restores: list[tuple[bool, int]]) -> No
     first, order, end = 7, None, 500
     for again, writes in restores:
         revision = first if again else end
-        bump = plan.bump(revision, order)
+        bump = plan.revision_bump(revision, order)
         assert revision + bump > end
         order = ORDER.model_copy(update={"begins_at": revision + bump})
         end = order.begins_at + writes

@@ -9,9 +9,15 @@ from typing import Any
 import pytest
 
 from kube_ha.cli import snapshots as commands
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
-from kube_ha.cli.snapshots import asked, existing, show, span, verdict
+from kube_ha.cli.snapshots import (
+    describe_test_result,
+    find_snapshot,
+    format_duration,
+    print_snapshots,
+    request_and_wait,
+)
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup.snapshot_store import SnapshotStore
 from kube_ha.node.etcd.snapshots import Metadata, Proof, Reason, Request, RequestKind, Response, Snapshot, SnapshotKeys
@@ -23,10 +29,10 @@ KEYS = SnapshotKeys("u1")
 
 @pytest.fixture
 def memory(tmp_path: Path) -> Any:
-    return Memory("u1", BucketCloud(SOMEWHERE, Bucket(tmp_path)))  # type: ignore[arg-type]
+    return ClusterStorage("u1", BucketCloud(SOMEWHERE, Bucket(tmp_path)))  # type: ignore[arg-type]
 
 
-def store(memory: Memory, age: int, *, locked: bool = False, proof: bool | None = None) -> str:
+def store(memory: ClusterStorage, age: int, *, locked: bool = False, proof: bool | None = None) -> str:
     now = int(time.time())
     one = Snapshot(now - age, 7)
     metadata = Metadata(
@@ -41,9 +47,11 @@ def store(memory: Memory, age: int, *, locked: bool = False, proof: bool | None 
     return one.name
 
 
-def test_the_table_says_what_there_is_and_what_was_proven(memory: Memory, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_table_says_what_there_is_and_what_was_proven(
+    memory: ClusterStorage, capsys: pytest.CaptureFixture[str]
+) -> None:
     names = [store(memory, 7200, proof=True), store(memory, 3600, locked=True, proof=False), store(memory, 5)]
-    show(memory)
+    print_snapshots(memory)
     _, *lines = capsys.readouterr().out.strip().splitlines()
     assert [line.split()[0] for line in lines] == names
     assert "2 h" in lines[0]
@@ -55,18 +63,18 @@ def test_the_table_says_what_there_is_and_what_was_proven(memory: Memory, capsys
 
 
 def test_broken_metadata_is_shown_and_does_not_hide_the_others(
-    memory: Memory, capsys: pytest.CaptureFixture[str]
+    memory: ClusterStorage, capsys: pytest.CaptureFixture[str]
 ) -> None:
     broken = store(memory, 7200)
     memory.store.put(KEYS.metadata(broken), b"{}")
     fine = store(memory, 5)
-    show(memory)
+    print_snapshots(memory)
     out = capsys.readouterr().out
     assert "broken:" in out
     assert fine in out
 
 
-def answering(memory: Memory, kind: RequestKind, **answer: str) -> threading.Thread:
+def answering(memory: ClusterStorage, kind: RequestKind, **answer: str) -> threading.Thread:
     def serve() -> None:
         while not (found := memory.store.list(KEYS.request(kind))):
             time.sleep(0.01)
@@ -79,47 +87,47 @@ def answering(memory: Memory, kind: RequestKind, **answer: str) -> threading.Thr
     return thread
 
 
-def test_the_answer_to_ones_own_request_is_awaited(memory: Memory) -> None:
+def test_the_answer_to_ones_own_request_is_awaited(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.response(RequestKind.SNAPSHOT), Response(id="old", snapshot="old").encode())
     thread = answering(memory, RequestKind.SNAPSHOT, snapshot="new")
-    assert asked(memory, RequestKind.SNAPSHOT).snapshot == "new"
+    assert request_and_wait(memory, RequestKind.SNAPSHOT).snapshot == "new"
     thread.join()
 
 
-def test_why_it_could_not_be_done_is_said(memory: Memory) -> None:
+def test_why_it_could_not_be_done_is_said(memory: ClusterStorage) -> None:
     thread = answering(memory, RequestKind.SNAPSHOT, error="the store is full")
     with pytest.raises(RefusedError, match="the store is full"):
-        asked(memory, RequestKind.SNAPSHOT)
+        request_and_wait(memory, RequestKind.SNAPSHOT)
     thread.join()
 
 
-def test_whoever_asks_second_waits_for_the_first_one_s_answer(memory: Memory) -> None:
+def test_whoever_asks_second_waits_for_the_first_one_s_answer(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.request(RequestKind.SNAPSHOT), Request(id="first").encode())
     memory.store.put(KEYS.response(RequestKind.SNAPSHOT), Response(id="first", snapshot="taken").encode())
-    assert asked(memory, RequestKind.SNAPSHOT).snapshot == "taken"
+    assert request_and_wait(memory, RequestKind.SNAPSHOT).snapshot == "taken"
 
 
-def test_a_drill_of_another_snapshot_is_not_taken_for_ones_own(memory: Memory) -> None:
+def test_a_drill_of_another_snapshot_is_not_taken_for_ones_own(memory: ClusterStorage) -> None:
     memory.store.put(KEYS.request(RequestKind.DRILL), Request(id="first", snapshot="a").encode())
     with pytest.raises(RefusedError, match="drill: somebody asked for another one"):
-        asked(memory, RequestKind.DRILL, snapshot="b")
+        request_and_wait(memory, RequestKind.DRILL, snapshot="b")
 
 
-def test_no_answer_is_said_with_what_happens_to_the_request(memory: Memory) -> None:
+def test_no_answer_is_said_with_what_happens_to_the_request(memory: ClusterStorage) -> None:
     with pytest.raises(RefusedError, match="the request stays"):
-        asked(memory, RequestKind.SNAPSHOT, sleep=lambda seconds: None)
+        request_and_wait(memory, RequestKind.SNAPSHOT, sleep=lambda seconds: None)
 
 
-def test_a_name_that_is_none_is_refused_with_those_that_are(memory: Memory) -> None:
+def test_a_name_that_is_none_is_refused_with_those_that_are(memory: ClusterStorage) -> None:
     name = store(memory, 5)
     with pytest.raises(RefusedError, match=f"no such snapshot; the newest are {name}"):
-        existing(SnapshotStore(memory.store, "u1"), "20200101T000000Z-1")
+        find_snapshot(SnapshotStore(memory.store, "u1"), "20200101T000000Z-1")
 
 
-def test_a_snapshot_that_is_not_good_fails_the_command(memory: Memory) -> None:
+def test_a_snapshot_that_is_not_good_fails_the_command(memory: ClusterStorage) -> None:
     name = store(memory, 5, proof=False)
     thread = answering(memory, RequestKind.DRILL, snapshot=name)
-    assert commands.prove(memory, name) == 1
+    assert commands.verify(memory, name) == 1
     thread.join()
 
 
@@ -127,8 +135,8 @@ def test_a_snapshot_that_is_not_good_fails_the_command(memory: Memory) -> None:
     ("seconds", "words"), [(-3, "0 s"), (59.9, "60 s"), (119, "119 s"), (120, "2 min"), (7200, "2 h"), (172800, "2 d")]
 )
 def test_spans_are_for_people(seconds: float, words: str) -> None:
-    assert span(seconds) == words
+    assert format_duration(seconds) == words
 
 
 def test_without_a_drill_nothing_is_called_proven() -> None:
-    assert verdict(None, 0) == "not yet"
+    assert describe_test_result(None, 0) == "not yet"

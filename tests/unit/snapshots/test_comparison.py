@@ -6,7 +6,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from kube_ha.node.agent.backup.comparison import compare, objects
+from kube_ha.node.agent.backup.comparison import compare, list_items
 from kube_ha.node.agent.backup.restore_drill import read
 
 REVISION = 100
@@ -24,7 +24,7 @@ def identity(uid: str = "id") -> dict[str, Any]:
 def test_what_did_not_change_is_equal() -> None:
     held = [identity(), an_object("a", data={"k": "v"})]
     found = compare(held, held, REVISION)
-    assert (found.equal, found.later, found.good) == (2, 0, True)
+    assert (found.equal, found.later, found.passed) == (2, 0, True)
 
 
 @pytest.mark.parametrize(
@@ -38,35 +38,35 @@ def test_what_did_not_change_is_equal() -> None:
 )
 def test_what_happened_since_is_no_damage(live: list[dict[str, Any]]) -> None:
     found = compare([identity(), an_object("a", data={"k": "v"})], [identity(), *live], REVISION)
-    assert (found.later, found.good) == (1, True)
+    assert (found.later, found.passed) == (1, True)
 
 
 def test_the_same_version_with_another_content_is_damage() -> None:
     found = compare([identity(), an_object("a", data={"k": "v"})], [identity(), an_object("a", data={})], REVISION)
-    assert not found.good
+    assert not found.passed
     assert "ConfigMap default a" in found.message
 
 
 def test_what_the_throwaway_wrote_itself_says_nothing() -> None:
     own = an_object("a", version=REVISION + 1, data={"k": "throwaway"})
     live = an_object("a", version=REVISION + 1, data={"k": "live"})
-    assert compare([identity(), own], [identity(), live], REVISION).good
+    assert compare([identity(), own], [identity(), live], REVISION).passed
 
 
 def test_a_snapshot_of_another_cluster_is_found() -> None:
     found = compare([identity("other")], [identity()], REVISION)
-    assert not found.good
+    assert not found.passed
     assert "another cluster" in found.message
 
 
 def test_nothing_equal_is_no_proof() -> None:
     restored = {**identity(), "metadata": {**identity()["metadata"], "resourceVersion": "2"}}
-    assert not compare([restored], [identity()], REVISION).good
+    assert not compare([restored], [identity()], REVISION).passed
 
 
 def test_items_of_a_list_know_their_kind() -> None:
-    assert objects({"kind": "SecretList", "items": [{"metadata": {}}]}) == [{"metadata": {}, "kind": "Secret"}]
-    assert objects({"kind": "SecretList", "items": None}) == []
+    assert list_items({"kind": "SecretList", "items": [{"metadata": {}}]}) == [{"metadata": {}, "kind": "Secret"}]
+    assert list_items({"kind": "SecretList", "items": None}) == []
 
 
 def test_any_number_of_namespaces_may_come_before_the_one_that_names_the_cluster() -> None:
@@ -83,4 +83,4 @@ def test_any_number_of_namespaces_may_come_before_the_one_that_names_the_cluster
 
     held = read(api_server)  # type: ignore[arg-type]
     found = compare(held, held, REVISION)
-    assert (found.good, found.equal) == (True, 501)
+    assert (found.passed, found.equal) == (True, 501)

@@ -68,7 +68,7 @@ def test_what_another_master_found_is_told_by_all(context: Context, drilled: lis
     store(context, HOUR, (60, False))
     RestoreDrill().round(context)
     assert "kube_ha_restore_drill_proven 0" in context.metrics.render()
-    assert "is not good: a page" in context.concerns["proof"]
+    assert "is not good: a page" in context.warnings["proof"]
 
 
 def test_a_request_names_the_snapshot_and_is_answered(context: Context, drilled: list[str | None]) -> None:
@@ -96,5 +96,5 @@ def test_a_machine_that_cannot_drill_says_so_and_leaves_no_verdict(
     name = store(context, 2 * DAY)
     step = RestoreDrill()
     assert not Background(context, "restore-drill", lambda: step.round(context), 1).once()
-    assert "does not run" in context.concerns["restore-drill"]
+    assert "does not run" in context.warnings["restore-drill"]
     assert not context.cloud.list(KEYS.proof(name))

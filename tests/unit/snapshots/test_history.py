@@ -10,17 +10,17 @@ from typing import Any
 import pytest
 
 from kube_ha.cli.audit_trail import AuditTrail, read
-from kube_ha.cli.changes import Asked, Row, parts, rows, since
-from kube_ha.cli.history import deletion
-from kube_ha.cli.object_store import Memory
+from kube_ha.cli.changes import ChangesOptions, Row, build_rows, parse_object, parse_since
+from kube_ha.cli.history import find_deletion
+from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.local.provider.objects import Bucket
-from kube_ha.node.agent.backup.cluster_inventory import day
+from kube_ha.node.agent.backup.cluster_inventory import utc_date
 from kube_ha.node.etcd.changes import Change
 from kube_ha.node.etcd.protobuf import field
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes.differences import differences
-from kube_ha.node.kubernetes.stored import Name, is_ending, is_kind, manager, named
+from kube_ha.node.kubernetes.stored import Name, is_kind, is_terminating, last_manager, parse_key
 from tests.support.agent.memory_cloud import SOMEWHERE
 from tests.support.snapshots.bucket_cloud import BucketCloud
 
@@ -46,7 +46,7 @@ def stored(*, ending: bool = False) -> bytes:
     ],
 )  # fmt: skip
 def test_a_key_names_its_object(key: str, name: Name | None) -> None:
-    assert named(key.encode()) == name
+    assert parse_key(key.encode()) == name
 
 
 @pytest.mark.parametrize("said", ["deploy", "deployment", "Deployments", "deployments.apps"])
@@ -61,11 +61,11 @@ def test_a_kind_that_ends_in_y_is_one_too() -> None:
 
 
 def test_what_waits_for_its_finalizers_is_known_however_it_is_stored() -> None:
-    assert is_ending(stored(ending=True))
-    assert not is_ending(stored())
-    assert is_ending(json.dumps({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}).encode())
-    assert not is_ending(b'{"metadata": {}}')
-    assert not is_ending(b"k8s:enc:secretbox:v1:key1:\xff\xfe")
+    assert is_terminating(stored(ending=True))
+    assert not is_terminating(stored())
+    assert is_terminating(json.dumps({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}}).encode())
+    assert not is_terminating(b'{"metadata": {}}')
+    assert not is_terminating(b"k8s:enc:secretbox:v1:key1:\xff\xfe")
 
 
 SHOP, WEB = b"/registry/namespaces/shop", b"/registry/deployments/shop/web"
@@ -95,18 +95,20 @@ LIFE = (
 def test_a_deletion_begins_when_it_was_asked_for(
     later: tuple[Change, ...], wanted: tuple[str, str], revision: int | None
 ) -> None:
-    began = deletion(reversed((*LIFE, *later)), *wanted)
+    began = find_deletion(reversed((*LIFE, *later)), *wanted)
     assert (began.revision if began else None) == revision
 
 
 def test_changes_that_follow_each_other_are_one_row() -> None:
     web, shop = Name("deployments", "shop", "web"), Name("namespaces", "", "shop")
     noise = Change(9, b"/registry/leases/kube-system/x", b"", version=5)
-    assert rows((noise, *LIFE), Asked("30m", namespace="shop"), AuditTrail()) == [
+    assert build_rows((noise, *LIFE), ChangesOptions("30m", namespace="shop"), AuditTrail()) == [
         Row("created", shop, 100, 100), Row("created", web, 101, 101), Row("changed", web, 102, 103, 2),
         Row("changed", shop, 104, 106, 2), Row("deleted", web, 105, 105), Row("deleted", shop, 107, 107),
     ]  # fmt: skip
-    assert [row.name.resource for row in rows((noise, *LIFE), Asked("30m", kind="lease"), AuditTrail())] == ["leases"]
+    assert [
+        row.name.resource for row in build_rows((noise, *LIFE), ChangesOptions("30m", kind="lease"), AuditTrail())
+    ] == ["leases"]
 
 
 def event(verb: str, at: float, resource: str, name: str = "", **other: Any) -> dict[str, Any]:
@@ -132,7 +134,10 @@ def test_changes_name_who_made_them() -> None:
             event("deletecollection", 104.9, "deployments", user=f"{controllers}namespace-controller"),
         ]
     )
-    said = [(row.what, str(row.name), ", ".join(row.by)) for row in rows(LIFE, Asked("30m", namespace="shop"), trail)]
+    said = [
+        (row.action, str(row.name), ", ".join(row.authors))
+        for row in build_rows(LIFE, ChangesOptions("30m", namespace="shop"), trail)
+    ]
     assert said == [
         ("created", "namespaces/shop", "ada (kubectl)"),
         ("created", "deployments/shop/web", "ada (kubectl)"),
@@ -147,8 +152,8 @@ def test_the_audit_log_is_read_as_far_as_it_goes(tmp_path: Path) -> None:
     store, now = BucketCloud(SOMEWHERE, Bucket(tmp_path)), time.time()
     lines = [json.dumps(event(verb, now, "deployments", "web"), separators=(",", ":")) for verb in ("get", "delete")]
     piece = gzip.compress("\n".join([*lines, lines[1][:40]]).encode())
-    store.put(f"{Keys('u1').audit}{day(now)}/master-1-1.log.gz", piece)
-    trail = read(Memory("u1", store), now - 60, now)
+    store.put(f"{Keys('u1').audit}{utc_date(now)}/master-1-1.log.gz", piece)
+    trail = read(ClusterStorage("u1", store), now - 60, now)
     assert trail.author(Name("deployments", "shop", "web"), now, "deleted") == "ada (kubectl)"
     assert trail.author(Name("deployments", "shop", "web"), now - 60, "deleted") == ""
 
@@ -157,10 +162,10 @@ def test_an_object_names_the_program_that_changed_it_last() -> None:
     entries = [("kubectl-create", 5), ("kube-controller-manager", 9), ("helm", 7)]
     packed = b"".join(field(17, field(1, name.encode()) + field(4, field(1, at))) for name, at in entries)
     value = b"k8s\0" + field(1, field(1, b"v1")) + field(2, field(1, field(1, b"shop") + packed))
-    assert manager(value) == "kube-controller-manager"
-    assert manager(stored()) == manager(b"k8s:enc:secretbox:v1:key1:\xff\xfe") == manager(b"") == ""
+    assert last_manager(value) == "kube-controller-manager"
+    assert last_manager(stored()) == last_manager(b"k8s:enc:secretbox:v1:key1:\xff\xfe") == last_manager(b"") == ""
     said = [{"manager": name, "time": f"2026-01-01T00:00:0{at}Z"} for name, at in entries]
-    assert manager(json.dumps({"metadata": {"managedFields": said}}).encode()) == "kube-controller-manager"
+    assert last_manager(json.dumps({"metadata": {"managedFields": said}}).encode()) == "kube-controller-manager"
 
 
 def test_a_difference_is_told_value_by_value() -> None:
@@ -189,13 +194,13 @@ def test_values_of_secrets_are_not_shown() -> None:
 @pytest.mark.parametrize(("text", "ago"), [("30m", 1800), ("2h", 7200), ("90 s", 90), ("10 minutes ago", 600)])
 def test_since_takes_a_span_or_a_time(text: str, ago: int) -> None:
     now = datetime(2026, 12, 18, 10, 0, tzinfo=UTC)
-    assert since(text, now) == now.timestamp() - ago
+    assert parse_since(text, now) == now.timestamp() - ago
 
 
 def test_what_is_unclear_is_refused_with_what_is_accepted() -> None:
     with pytest.raises(RefusedError, match=r"SINCE=soon: accepted: .*30m"):
-        since("soon", datetime.now(UTC))
+        parse_since("soon", datetime.now(UTC))
     with pytest.raises(RefusedError, match="OBJECT=web: accepted: kind/namespace/name"):
-        parts(Asked("30m", object="web"))
-    assert parts(Asked("30m", namespace="shop", object="deploy/web")) == ("deploy", "shop", "web")
-    assert parts(Asked("30m", object="deploy/shop/web")) == ("deploy", "shop", "web")
+        parse_object(ChangesOptions("30m", object="web"))
+    assert parse_object(ChangesOptions("30m", namespace="shop", object="deploy/web")) == ("deploy", "shop", "web")
+    assert parse_object(ChangesOptions("30m", object="deploy/shop/web")) == ("deploy", "shop", "web")

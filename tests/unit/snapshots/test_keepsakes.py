@@ -13,7 +13,7 @@ import pytest
 from kube_ha.local.provider import objects
 from kube_ha.local.provider.objects import Bucket
 from kube_ha.node.agent.backup import cluster_inventory, recovery_keys
-from kube_ha.node.agent.backup.keepsakes import Keepsakes
+from kube_ha.node.agent.backup.recovery_data import RecoveryData
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.step import Context
 from kube_ha.node.etcd.snapshots import SnapshotKeys
@@ -60,22 +60,22 @@ def stored(context: Context, prefix: str) -> dict[str, bytes]:
 
 def test_recovery_keys_are_stored_wrapped_once_a_month_and_locked(context: Context) -> None:
     now = time.time()
-    assert recovery_keys.keep(context, now) is not None
-    assert recovery_keys.keep(context, now) is None
+    assert recovery_keys.store_recovery_keys(context, now) is not None
+    assert recovery_keys.store_recovery_keys(context, now) is None
     ((key, content),) = stored(context, KEYS.recovery).items()
     assert b"the kubernetes-ca" not in content
     assert b"the kubernetes-ca" in bytes(byte ^ 0xFF for byte in content.removeprefix(b"wrapped "))
     (entry,) = context.cloud.bucket.list(key)
     # For as long as the last snapshot of this month is kept.
     assert entry.retain_until >= now + 61 * DAY - 1
-    recovery_keys.keep(context, now + 32 * DAY)
+    recovery_keys.store_recovery_keys(context, now + 32 * DAY)
     assert len(stored(context, KEYS.recovery)) == 2
 
 
 def test_another_version_of_the_keys_is_stored_beside_the_old_one(context: Context) -> None:
-    recovery_keys.keep(context, NOW)
+    recovery_keys.store_recovery_keys(context, NOW)
     context.cloud.secrets["encryption-at-rest"] = b'{"key": "another"}'  # type: ignore[attr-defined]
-    assert recovery_keys.keep(context, NOW) is not None
+    assert recovery_keys.store_recovery_keys(context, NOW) is not None
     assert len(stored(context, KEYS.recovery)) == 2
 
 
@@ -83,13 +83,15 @@ def test_another_version_of_the_keys_is_stored_beside_the_old_one(context: Conte
 def test_a_master_whose_clock_is_wrong_dates_locks_and_deletes_nothing_by_it(
     context: Context, monkeypatch: pytest.MonkeyPatch, ahead: int
 ) -> None:
-    monkeypatch.setattr(cluster_inventory, "local", lambda context: FakeKubectl({}))
-    known = KEYS.inventory(cluster_inventory.day(NOW - DAY), "settings")
+    monkeypatch.setattr(cluster_inventory, "local_kubectl", lambda context: FakeKubectl({}))
+    known = KEYS.inventory(cluster_inventory.utc_date(NOW - DAY), "settings")
     context.cloud.put(known, b"yesterday's")
     monkeypatch.setattr(objects, "time", SimpleNamespace(time=lambda: NOW))
     monkeypatch.setattr(time, "time", lambda: NOW + ahead)
-    Keepsakes().round(context)
-    assert {known, KEYS.inventory(cluster_inventory.day(NOW), "settings")} <= stored(context, KEYS.inventories).keys()
+    RecoveryData().round(context)
+    assert {known, KEYS.inventory(cluster_inventory.utc_date(NOW), "settings")} <= stored(
+        context, KEYS.inventories
+    ).keys()
     (keys,) = context.cloud.bucket.list(KEYS.recovery)
     assert keys.key.removeprefix(KEYS.recovery).startswith("2026-11/")
     assert keys.retain_until == NOW + 61 * DAY
@@ -97,8 +99,8 @@ def test_a_master_whose_clock_is_wrong_dates_locks_and_deletes_nothing_by_it(
 
 def inventory(context: Context, monkeypatch: pytest.MonkeyPatch, crds: list[dict[str, Any]], now: float) -> bool:
     kubectl = FakeKubectl({"customresourcedefinitions": crds, "nodes": [NODE], "secrets": [{"secret": "never"}]})
-    monkeypatch.setattr(cluster_inventory, "local", lambda context: kubectl)
-    return cluster_inventory.keep(context, now)
+    monkeypatch.setattr(cluster_inventory, "local_kubectl", lambda context: kubectl)
+    return cluster_inventory.store_inventory(context, now)
 
 
 def test_two_days_differ_only_where_somebody_changed_something(

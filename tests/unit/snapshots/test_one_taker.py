@@ -15,7 +15,7 @@ from kube_ha.node.agent.backup import restore_drill, snapshots, take_snapshot
 from kube_ha.node.agent.backup.snapshot_file import Contents, TookTooLongError
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore
 from kube_ha.node.agent.backup.snapshots import Snapshots
-from kube_ha.node.agent.backup.take_snapshot import FRESH_SECONDS, before_change, lock_of, take
+from kube_ha.node.agent.backup.take_snapshot import FRESH_SECONDS, snapshot_before_change, snapshot_lock, take
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.cloud import CloudError, Instance
 from kube_ha.node.agent.etcd.defragmentation import Size
@@ -90,7 +90,7 @@ def names(context: Context) -> list[str]:
 
 def taken(context: Context) -> str:
     """One more."""
-    held = lock_of(context)
+    held = snapshot_lock(context)
     with held.hold("snapshot", 60):
         return take(context, held, context.machine.address, Reason.SCHEDULE).name
 
@@ -131,7 +131,7 @@ def test_a_request_that_another_member_served_meanwhile_is_not_served_again(
 
 
 def test_whoever_was_overtaken_while_saving_adds_nothing(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    streams(monkeypatch, meanwhile=lock_of(member))
+    streams(monkeypatch, meanwhile=snapshot_lock(member))
     with pytest.raises(LockLostError):
         taken(member)
     assert names(member) == []
@@ -158,9 +158,9 @@ def test_nobody_asks_for_the_deletion_of_what_is_locked(member: Context) -> None
     locked = known.metadata(old)
     member.cloud.put(KEYS.metadata(old), locked.model_copy(update={"retain_until": locked.time + DAY}).encode())
     newest = taken(member)
-    assert known.thin(PLAN, locked.time + DAY - 1) == []
+    assert known.prune(PLAN, locked.time + DAY - 1) == []
     assert member.cloud.deleted == []
-    assert known.thin(PLAN, locked.time + DAY + 1) == [old]
+    assert known.prune(PLAN, locked.time + DAY + 1) == [old]
     assert names(member) == [newest]
 
 
@@ -171,10 +171,10 @@ def test_a_deletion_that_is_cut_short_leaves_no_snapshot_without_content(member:
     now = known.metadata(newest).time
     member.cloud.deletions = 1
     with pytest.raises(CloudError):
-        known.thin(PLAN, now)
+        known.prune(PLAN, now)
     assert names(member) == [newest]
     member.cloud.deletions = 10**6
-    assert known.thin(PLAN, now) == [old], "what is left of it goes the next time"
+    assert known.prune(PLAN, now) == [old], "what is left of it goes the next time"
 
 
 def test_an_upload_that_may_still_go_on_is_not_deleted(member: Context) -> None:
@@ -182,19 +182,19 @@ def test_an_upload_that_may_still_go_on_is_not_deleted(member: Context) -> None:
     known = SnapshotStore(member.cloud, "u1")
     begun = known.metadata(name).time
     member.cloud.delete(KEYS.metadata(name))
-    assert known.thin(PLAN, begun + LEFTOVER_SECONDS - 5) == []
-    assert known.thin(PLAN, begun + LEFTOVER_SECONDS + 5) == [name]
+    assert known.prune(PLAN, begun + LEFTOVER_SECONDS - 5) == []
+    assert known.prune(PLAN, begun + LEFTOVER_SECONDS + 5) == [name]
 
 
 def test_a_change_does_not_wait_for_the_snapshot_of_a_large_database(
     member: Context, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    size = take_snapshot.CHEAP_BYTES
-    monkeypatch.setattr(take_snapshot, "size_at", lambda address: Size(size + 1, size, leader=False))
-    before_change(member, [member.machine.address])
+    size = take_snapshot.MAX_BYTES_BEFORE_CHANGE
+    monkeypatch.setattr(take_snapshot, "database_size", lambda address: Size(size + 1, size, leader=False))
+    snapshot_before_change(member, [member.machine.address])
     assert names(member) == []
-    monkeypatch.setattr(take_snapshot, "size_at", lambda address: Size(size, size, leader=False))
-    before_change(member, [member.machine.address])
+    monkeypatch.setattr(take_snapshot, "database_size", lambda address: Size(size, size, leader=False))
+    snapshot_before_change(member, [member.machine.address])
     assert len(names(member)) == 1
 
 
@@ -206,7 +206,7 @@ def test_a_clock_that_is_behind_makes_no_snapshot_fresh(
     here = time.time() - behind
     with monkeypatch.context() as patch:
         patch.setattr(take_snapshot, "time", SimpleNamespace(time=lambda: here, monotonic=time.monotonic))
-        before_change(member, [member.machine.address])
+        snapshot_before_change(member, [member.machine.address])
     taken_for_it = {SnapshotStore(member.cloud, "u1").metadata(name).reason for name in names(member)}
     assert (Reason.CHANGE in taken_for_it) is another
 
@@ -241,7 +241,7 @@ def test_what_is_dated_and_thinned_is_so_by_the_stores_clock(member: Context, st
     )
     (ahead,) = re.findall("^kube_ha_clock_offset_seconds (.*)$", member.metrics.render(), re.M)
     assert float(ahead) == pytest.approx(time.time() - store_clock[-1], abs=60)
-    assert "off the object store's" in member.concerns["clock"]
+    assert "off the object store's" in member.warnings["clock"]
 
 
 def test_each_is_locked_for_its_own_life(member: Context, store_clock: list[float]) -> None:
@@ -258,7 +258,7 @@ def test_each_is_locked_for_its_own_life(member: Context, store_clock: list[floa
 
 
 def test_a_leader_waits_anew_each_time(member: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshots, "size_at", lambda address: Size(1000, 1000, leader=True))
+    monkeypatch.setattr(snapshots, "database_size", lambda address: Size(1000, 1000, leader=True))
     age(member.cloud.bucket, taken(member), "u1", PLAN.interval_seconds)
     step = Snapshots()
     for _ in range(snapshots.LEADER_ROUNDS):
@@ -267,7 +267,7 @@ def test_a_leader_waits_anew_each_time(member: Context, monkeypatch: pytest.Monk
     step.round(member)
     age(member.cloud.bucket, another, "u1", PLAN.interval_seconds + 5)
     step._newest = None
-    step._look(member)
+    step._refresh_catalogue(member)
     for _ in range(snapshots.LEADER_ROUNDS):
         step.round(member)
         assert len(names(member)) == 2
@@ -293,7 +293,7 @@ def test_what_an_agent_left_when_it_crashed_is_removed(member: Context, monkeypa
 
 def test_a_change_does_not_wait_for_a_snapshot_that_another_takes(member: Context) -> None:
     another_takes_one(member)
-    before_change(member, [member.machine.address])
+    snapshot_before_change(member, [member.machine.address])
     assert names(member) == []
 
 
@@ -303,7 +303,7 @@ def test_a_drill_that_takes_too_long_says_nothing_of_the_snapshot(
     name = taken(member)
 
     late = TookTooLongError("etcdutl snapshot restore took longer than 600 s")
-    monkeypatch.setattr(restore_drill, "examine", Mock(side_effect=late))
+    monkeypatch.setattr(restore_drill, "compare_with_live", Mock(side_effect=late))
     with pytest.raises(NotYetError, match="says nothing of the snapshot"):
         restore_drill.drill(member, name)
     assert SnapshotStore(member.cloud, "u1").proof(name) is None

@@ -14,7 +14,7 @@ from kube_ha.node.etcd.snapshots import (
     catalogue,
     drill_due,
     due,
-    life_seconds,
+    retention_seconds,
     surplus,
 )
 
@@ -75,7 +75,7 @@ def test_a_snapshot_is_kept_for_as_long_as_it_is_locked(
     history: list[Snapshot], keep: tuple[Retention, ...], age: int, more: int
 ) -> None:
     new = max(history)
-    life = life_seconds(new, history, keep)
+    life = retention_seconds(new, history, keep)
     later = [*history, Snapshot(new.time + more, 1000)]
     if age < life:
         assert new not in surplus(later, keep, new.time + age)
@@ -87,7 +87,7 @@ def test_what_outlived_its_lock_is_removed_when_a_newer_one_is_there(
 ) -> None:
     *earlier, newest = sorted(history)
     oldest = earlier[0]
-    assert oldest in surplus(history, keep, oldest.time + life_seconds(oldest, earlier, keep))
+    assert oldest in surplus(history, keep, oldest.time + retention_seconds(oldest, earlier, keep))
     assert newest not in surplus(history, keep, NOW + 1000 * DAY)
 
 

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kube_ha.cli.undelete import Deleted
-from kube_ha.node.kubernetes.revival import changed, plan, released
+from kube_ha.cli.undelete import UndeleteOptions
+from kube_ha.node.kubernetes.object_recovery import changed, plan, released
 
 
 def made(kind: str, name: str, *, owner: bool | None = None, **more: Any) -> dict[str, Any]:
@@ -111,7 +111,7 @@ def test_only_what_differs_is_overwritten_and_keeps_its_finalizers() -> None:
     [("deployments/shop/web", ("shop", "deployments/web")), ("ns/shop", ("shop", "")), ("node/a", ("", "node/a"))],
 )
 def test_an_object_is_taken_as_make_changes_shows_it(typed: str, meant: tuple[str, str]) -> None:
-    assert Deleted(object=typed).plain() == Deleted(*meant)
+    assert UndeleteOptions(object=typed).normalized() == UndeleteOptions(*meant)
 
 
 def test_what_was_already_being_deleted_is_named_unless_it_is_there_or_comes_by_itself() -> None:

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kube_ha.node.etcd.changes import Packing, Segment, change, following, reached, unpacked
+from kube_ha.node.etcd.changes import Segment, SegmentWriter, change, following, last_reachable_revision, read_segment
 from kube_ha.node.etcd.protobuf import field, fields
 
 
@@ -17,13 +17,13 @@ def event(revision: int, key: bytes, value: bytes = b"", *, deleted: bool = Fals
 
 
 def test_what_is_packed_comes_out_with_its_times() -> None:
-    packing = Packing()
+    packing = SegmentWriter()
     packing.add(event(7, b"a", b"x" * 300), 7, 1000.5)
     packing.add(event(8, b"b", deleted=True), 8, 1000.5)
     packing.add(event(9, b"a"), 9, 1002)
     segment, content = packing.finish()
     assert segment == Segment(1002, 7, 9)
-    found = list(unpacked(content))
+    found = list(read_segment(content))
     assert [(one.revision, one.key, one.deleted, one.time) for one in found] == [
         (7, b"a", False, 1000.5), (8, b"b", True, 1000.5), (9, b"a", False, 1002),
     ]  # fmt: skip
@@ -53,7 +53,7 @@ def test_a_name_says_what_is_inside() -> None:
 )
 def test_segments_lead_as_far_as_no_revision_is_missing(ranges: list[tuple[int, int]], revision: int, end: int) -> None:
     segments = [Segment(0, *each) for each in ranges]
-    assert reached(segments, revision) == end
+    assert last_reachable_revision(segments, revision) == end
     assert all(one.last > revision for one in following(segments, revision))
 
 
@@ -71,4 +71,4 @@ def test_any_fields_are_read_as_they_were_written(written: list[tuple[int, int |
 def test_any_content_is_read_or_refused(content: bytes) -> None:
     for nested in (content, field(2, content), field(2, field(2, content))):
         with suppress(ValueError):
-            list(unpacked(gzip.compress(nested)))
+            list(read_segment(gzip.compress(nested)))

@@ -8,9 +8,9 @@ from typing import Any
 import grpc
 import pytest
 
-from kube_ha.offline.plugins.ledger import FOLDER_VARIABLE, Ledger, LedgerError
-from kube_ha.offline.plugins.messages import struct
-from kube_ha.offline.plugins.published import Kind, Package, Problem, PublishedStandIn
+from kube_ha.offline.plugins.messages import to_struct
+from tests.emulation.providers.ledger import FOLDER_VARIABLE, Ledger, LedgerError
+from tests.emulation.providers.published import Kind, Package, Problem, SpecMockProvider
 
 NETWORK = "moon:net:Network"
 
@@ -53,13 +53,13 @@ PACKAGE = Package(
 def ask(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Any]:
     """Call the servicer as the engine does; the answer."""
     monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path))
-    stand_in: Any = PublishedStandIn(PACKAGE)
+    stand_in: Any = SpecMockProvider(PACKAGE)
     stand_in.Configure(SimpleNamespace(variables={"moon:config:base": "sea"}), Context())
     usual = {"type": NETWORK, "urn": "urn:pulumi:s::p::t::net", "preview": False, "ignoreChanges": []}
 
     def call(method: str, **fields: Any) -> Any:
-        messages = {name: struct(value) if isinstance(value, dict) else value for name, value in fields.items()}
-        return getattr(stand_in, method)(SimpleNamespace(**{**usual, "olds": struct({}), **messages}), Context())
+        messages = {name: to_struct(value) if isinstance(value, dict) else value for name, value in fields.items()}
+        return getattr(stand_in, method)(SimpleNamespace(**{**usual, "olds": to_struct({}), **messages}), Context())
 
     return call
 
@@ -139,4 +139,4 @@ def test_functions_answer_and_others_are_refused(ask: Callable[..., Any]) -> Non
 def test_without_a_folder_nothing_is_pretended(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv(FOLDER_VARIABLE, raising=False)
     with pytest.raises(LedgerError, match="is a mock provider"):
-        Ledger.here()
+        Ledger.from_environment()

@@ -71,8 +71,8 @@ def test_a_signed_certificate_is_of_its_authority_and_for_its_use(authority: dic
 
 def test_a_certificate_is_due_in_its_early_renewal_period() -> None:
     end = datetime.now(UTC) + timedelta(hours=5)
-    assert not tls_kinds.due({"validityEndTime": end.isoformat(), "earlyRenewalHours": 4})
-    assert tls_kinds.due({"validityEndTime": end.isoformat(), "earlyRenewalHours": 6})
+    assert not tls_kinds.needs_renewal({"validityEndTime": end.isoformat(), "earlyRenewalHours": 4})
+    assert tls_kinds.needs_renewal({"validityEndTime": end.isoformat(), "earlyRenewalHours": 6})
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 
 from kube_ha.components.aws.self_managed import user_data
-from kube_ha.control_plane import getting
+from kube_ha.control_plane import downloads
 from kube_ha.node.kubernetes import autoscaler, ebs
 from kube_ha.offline.images import cloud_controller, container_images, plain_images
 from kube_ha.releases import NEWEST, NEWEST_ETCD, RELEASES, Release
@@ -16,16 +16,16 @@ from kube_ha.toolchain import cloud_artifacts, cloud_images, versions
 from kube_ha.toolchain.fetcher import Fetcher
 from kube_ha.toolchain.image import catalogue
 from kube_ha.toolchain.install import Installer
-from kube_ha.toolchain.platforms import Platform, here
+from kube_ha.toolchain.install_method import InstallMethodError
+from kube_ha.toolchain.platforms import Platform, host_platform
 from kube_ha.toolchain.registry import Registry
 from kube_ha.toolchain.substitutes import Substitutes
 from kube_ha.toolchain.tool import Tool
-from kube_ha.toolchain.way_error import WayError
 from tests.support.toolchain.cloud_artifacts import got
 
 __all__ = ["got"]
 
-OTHER = "arm64" if here().architecture == "amd64" else "amd64"
+OTHER = "arm64" if host_platform().architecture == "amd64" else "amd64"
 
 
 def online() -> Installer:
@@ -62,7 +62,7 @@ def test_a_new_version_is_got(got: Callable[[], int]) -> None:
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.kubernetes)
 def test_every_image_that_is_made_here_has_an_official_one_of_its_version(release: Release) -> None:
-    asked = {reference.rpartition("/")[2] for reference in cloud_images.of_release(release)}
+    asked = {reference.rpartition("/")[2] for reference in cloud_images.release_images(release)}
     assert asked == {
         *(f"{name}:v{release.kubernetes}" for name in (*container_images.CONTROL_PLANE, "kube-proxy")),
         f"coredns:v{release.coredns}",
@@ -95,19 +95,19 @@ def test_without_a_registry_the_images_of_add_ons_are_left_out_and_not_built(mon
 def test_a_failed_pull_stops_the_run_even_where_substitutes_are_allowed(image) -> None:
     def pull(registry: Registry, reference: str, digest: str, architecture: str, archive: Path) -> None:
         if image in reference:
-            raise WayError("answered 503")
+            raise InstallMethodError("answered 503")
         archive.touch()
 
-    with mock.patch.object(Registry, "pull", pull), pytest.raises(WayError, match="answered 503"):
+    with mock.patch.object(Registry, "pull", pull), pytest.raises(InstallMethodError, match="answered 503"):
         cloud_images.build(OTHER, online())
 
 
 def test_a_cloud_stack_gets_no_home_made_image(monkeypatch) -> None:
     monkeypatch.setenv("KUBE_HA_OFFLINE", "1")
     strict = Installer(substitutes=Substitutes(allowed=False))
-    with pytest.raises(WayError, match=r"cannot download the control plane's images.*allowSubstitutes"):
+    with pytest.raises(InstallMethodError, match=r"cannot download the control plane's images.*allowSubstitutes"):
         cloud_images.build(OTHER, strict)
-    with pytest.raises(WayError, match=r"cannot download the image .*cloud-controller-manager"):
+    with pytest.raises(InstallMethodError, match=r"cannot download the image .*cloud-controller-manager"):
         cloud_controller.build("aws", OTHER, strict)
 
 
@@ -128,13 +128,15 @@ def test_machines_of_another_kind_get_binaries_of_their_own_and_the_desk_keeps_i
 
 
 def test_what_can_be_had_in_no_way_is_said_with_every_way(capsys: pytest.CaptureFixture[str]) -> None:
-    with mock.patch.object(cloud_artifacts, "get", side_effect=WayError("runc 1.5.2: no way to get it worked")):
+    with mock.patch.object(
+        cloud_artifacts, "fetch_all", side_effect=InstallMethodError("runc 1.5.2: no way to get it worked")
+    ):
         assert cloud_artifacts.main(["aws", "--architecture", "arm64"]) == 1
     assert "runc 1.5.2: no way" in capsys.readouterr().err
 
 
 def test_a_preview_downloads_nothing_and_takes_checksums_from_the_last_update_on_aws(got, monkeypatch):
-    monkeypatch.setattr(getting, "needs_files", lambda: False)
+    monkeypatch.setattr(downloads, "needs_files", lambda: False)
     versions = (NEWEST.kubernetes, NEWEST_ETCD, "amd64")
     first = user_data.provisions(*versions)
     saved = {fingerprint: dict.fromkeys(files, "a" * 64) for fingerprint, files in first.checksums.items()}

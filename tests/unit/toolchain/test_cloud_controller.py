@@ -7,7 +7,7 @@ from kube_ha.toolchain.versions import TOOLS
 
 
 def test_nobody_builds_it_who_has_no_such_cloud() -> None:
-    wanted = {cloud_controller.wanted(cloud).name for cloud in cloud_controller.TOOLS}
+    wanted = {cloud_controller.controller_tool(cloud).name for cloud in cloud_controller.TOOLS}
     assert wanted <= {tool.name for tool in TOOLS if tool.on_demand}
 
 

@@ -10,7 +10,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from kube_ha.toolchain import deb, debian_lock, debian_packages
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 from tests.support.toolchain.debian_packages import entry, package
 from tests.unit.toolchain.test_download import Site
 
@@ -20,13 +20,15 @@ MIRRORS = (HERE, OFFICIAL, EVER)
 
 def test_mirrors_are_asked_in_order_and_one_with_other_content_stops_the_run(tmp_path: Path) -> None:
     right, mirrors = package("t"), Site({})
-    with pytest.raises(WayError, match=r"t_1_all\.deb: http://own.*404.*; https://now.*404.*; https://ever.*404"):
+    with pytest.raises(
+        InstallMethodError, match=r"t_1_all\.deb: http://own.*404.*; https://now.*404.*; https://ever.*404"
+    ):
         debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
     mirrors.files["https://ever.example/2026/pool/main/t/t_1_all.deb"] = right
     (found,) = debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
     assert found.read_bytes() == right
     mirrors.files["http://own.example/debian/pool/main/t/t_1_all.deb"] = b"changed"
-    with pytest.raises(WayError, match=r"http://own.*sha256 is"):
+    with pytest.raises(InstallMethodError, match=r"http://own.*sha256 is"):
         debian_packages.download([entry(right)], tmp_path, MIRRORS, "2026", mirrors)
 
 
@@ -57,8 +59,8 @@ def test_a_package_is_unpacked_without_dpkg_as_a_merged_usr_has_it(tmp_path: Pat
 
 def test_what_is_no_package_is_said_so(tmp_path: Path) -> None:
     (tmp_path / "t.deb").write_bytes(b"<html>sign in to this network</html>")
-    with pytest.raises(WayError, match=r"t\.deb is no Debian package"):
-        deb.description(tmp_path / "t.deb")
+    with pytest.raises(InstallMethodError, match=r"t\.deb is no Debian package"):
+        deb.control_fields(tmp_path / "t.deb")
 
 
 @pytest.mark.parametrize("architecture", ["amd64", "arm64"])
@@ -86,7 +88,7 @@ def test_a_damaged_package_is_read_or_named(cut: int, rest: bytes, tmp_path_fact
     file = tmp_path_factory.getbasetemp() / "damaged.deb"
     file.write_bytes(package("tool")[:cut] + rest)
     try:
-        said = deb.description(file)
-    except WayError as error:
+        said = deb.control_fields(file)
+    except InstallMethodError as error:
         said = str(error)
     assert "Package: tool" in said or said.startswith("damaged.deb")

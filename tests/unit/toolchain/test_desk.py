@@ -8,7 +8,7 @@ import pytest
 from kube_ha.local.host_check import facts
 from kube_ha.offline.plugins import python_host
 from kube_ha.toolchain import __main__ as command_line
-from kube_ha.toolchain import desk, plugins, store
+from kube_ha.toolchain import plugins, store, workstation
 from kube_ha.toolchain.image import build
 from kube_ha.toolchain.install import Installed, Installer
 from kube_ha.toolchain.tool import Tool
@@ -18,8 +18,8 @@ from kube_ha.toolchain.tool import Tool
     ("stack", "local"), [("local", True), ("local-critical", True), ("prod-aws", False), ("small-eks", False)]
 )
 def test_stacks_are_told_apart_by_their_file(stack: str, local: bool) -> None:
-    assert desk.is_local(stack) is local
-    names = {tool.name for tool in desk.tools(stack)}
+    assert workstation.is_local(stack) is local
+    names = {tool.name for tool in workstation.tools(stack)}
     assert ("mmdebstrap" in names) is local
     assert {"pulumi", "kubectl"} <= names
 
@@ -27,12 +27,12 @@ def test_stacks_are_told_apart_by_their_file(stack: str, local: bool) -> None:
 def test_a_file_as_people_save_it_is_read_and_a_missing_one_left_to_the_next_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(desk, "STACKS", tmp_path)
+    monkeypatch.setattr(workstation, "STACKS", tmp_path)
     (tmp_path / "Pulumi.mine.yaml").write_text("\ufeffconfig:\r\n  kube-ha:cloud: local\r\n")
     (tmp_path / "Pulumi.broken.yaml").write_text("config: [")
-    assert desk.is_local("mine")
-    assert not desk.is_local("broken")
-    assert not desk.is_local("absent")
+    assert workstation.is_local("mine")
+    assert not workstation.is_local("broken")
+    assert not workstation.is_local("absent")
 
 
 @pytest.fixture
@@ -45,8 +45,8 @@ def all_there(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         return Installed(tool=tool, version="1", source="cache", binaries={}, new=False)
 
     monkeypatch.setattr(Installer, "present", present)
-    monkeypatch.setattr(python_host, "ready", lambda: True)
-    monkeypatch.setattr(plugins, "wants_mocks", lambda *_: False)
+    monkeypatch.setattr(python_host, "is_ready", lambda: True)
+    monkeypatch.setattr(plugins, "should_use_mocks", lambda *_: False)
     monkeypatch.setattr(plugins, "ensure", lambda *_, mocks: [])
     monkeypatch.setattr(store, "lock", lambda _: pytest.fail("waits for whoever installs"))
     return asked
@@ -64,7 +64,7 @@ def test_a_local_stack_whose_machines_are_made_waits_for_nobody(
     all_there: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made = SimpleNamespace(image="there")
-    monkeypatch.setattr(build, "stages", lambda: made)
+    monkeypatch.setattr(build, "run_stages", lambda: made)
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts())
     assert command_line.main(["ready", "local"]) == 0
     assert "etcd" in all_there
@@ -79,8 +79,8 @@ def test_a_cloud_stack_allows_substitutes_only_if_it_asks_or_is_emulated(
     setting, words, allowed, tmp_path, monkeypatch
 ):
     asked = []
-    monkeypatch.setattr(desk, "STACKS", tmp_path)
-    monkeypatch.setattr(command_line, "provide", lambda _, quiet, substitutes: asked.append(substitutes))
+    monkeypatch.setattr(workstation, "STACKS", tmp_path)
+    monkeypatch.setattr(command_line, "install_tools", lambda _, quiet, substitutes: asked.append(substitutes))
     line = f"  kube-ha:allowSubstitutes: {setting}\n" if setting else ""
     (tmp_path / "Pulumi.mine.yaml").write_text(f"config:\n  kube-ha:cloud: aws\n{line}")
     assert command_line.main(["ready", "mine", *words]) == 0
@@ -93,7 +93,7 @@ def test_what_needs_root_says_so_before_any_tool_is_built(
     said = []
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     monkeypatch.setattr("signal.signal", lambda *_: None)
-    monkeypatch.setattr(command_line, "provide", lambda *_, **__: said.append(capsys.readouterr().err))
+    monkeypatch.setattr(command_line, "install_tools", lambda *_, **__: said.append(capsys.readouterr().err))
     monkeypatch.setattr(facts, "collect", lambda _: facts.Facts(is_root=False))
     assert command_line.main(["ready", "local"]) == 1
     assert "fix: sudo make up" in capsys.readouterr().err

@@ -11,12 +11,12 @@ import pytest
 
 from kube_ha.toolchain import checksums, download, versions
 from kube_ha.toolchain.fetcher import Fetcher
+from kube_ha.toolchain.install_method import InstallMethodError
 from kube_ha.toolchain.tool import Download, Match, Tool
-from kube_ha.toolchain.way_error import WayError
 
 URL = "https://example.org/1.0.0/t.tar.gz"
 WAY = Download(url="https://example.org/{version}/t.tar.gz", members=("*/t",), strip=1)
-TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.NEVER, ways=(WAY,))
+TOOL = Tool(name="t", version="1.0.0", binaries={"t": "t"}, match=Match.NEVER, install_methods=(WAY,))
 
 
 class Site(Fetcher):
@@ -28,7 +28,7 @@ class Site(Fetcher):
 
     def open(self, url: str, headers: Mapping[str, str] | None = None) -> BinaryIO:
         if url not in self.files:
-            raise WayError(f"{url} answered 404 Not Found")
+            raise InstallMethodError(f"{url} answered 404 Not Found")
         return io.BytesIO(self.files[url])
 
 
@@ -62,24 +62,26 @@ def test_what_matches_the_pinned_checksum_is_unpacked_and_executable(tmp_path: P
 
 
 def test_a_wrong_checksum_is_refused_before_anything_is_unpacked(tmp_path: Path, site: Callable[..., Site]) -> None:
-    with pytest.raises(WayError, match=r"refused: its sha256 is [0-9a-f]{64}, and 0{64} is pinned"):
+    with pytest.raises(InstallMethodError, match=r"refused: its sha256 is [0-9a-f]{64}, and 0{64} is pinned"):
         download.obtain(WAY, TOOL, tmp_path, site(archive(("t-1.0.0/t", b"evil")), "0" * 64))
     assert not (tmp_path / "t").exists()
 
 
 def test_what_nobody_pinned_is_not_even_fetched(tmp_path: Path) -> None:
-    with pytest.raises(WayError, match=r"toolchain/checksums\.py has no sha256 of https://example\.org/1\.0\.0/t"):
+    with pytest.raises(
+        InstallMethodError, match=r"toolchain/checksums\.py has no sha256 of https://example\.org/1\.0\.0/t"
+    ):
         download.obtain(WAY, TOOL, tmp_path, Site({}))
 
 
 def test_an_archive_cannot_write_outside_its_folder(tmp_path: Path, site: Callable[..., Site]) -> None:
     (tmp_path / "in").mkdir()
-    with pytest.raises(WayError, match="unsafe path"):
+    with pytest.raises(InstallMethodError, match="unsafe path"):
         download.obtain(WAY, TOOL, tmp_path / "in", site(archive(("a/../../t", b"evil"))))
 
 
 def test_pulumis_archive_is_unpacked_with_all_its_language_hosts(tmp_path: Path) -> None:
     names = ["pulumi", "pulumi-language-go", "pulumi-language-nodejs", "pulumi-language-python", "pulumi-language-yaml"]
     with tarfile.open(fileobj=io.BytesIO(archive(*((f"pulumi/{name}", b"") for name in names)))) as opened:
-        download.unpack(opened, versions.tool("pulumi").ways[0], tmp_path)
+        download.unpack(opened, versions.tool("pulumi").install_methods[0], tmp_path)
     assert sorted(path.name for path in tmp_path.iterdir()) == names

@@ -36,13 +36,13 @@ def test_plugins_are_acquired_by_the_engine_only_where_no_stand_ins_are(tmp_path
     before = environment.variables({}, tmp_path)
     assert name not in before
     assert before["PULUMI_HOME"] == str(cache.root() / "pulumi")
-    plugins.stand_in(tmp_path, "tls", "5.2.0")
+    plugins.install_mock(tmp_path, "tls", "5.2.0")
     after = environment.variables({}, tmp_path)
-    assert (after[name], after["PULUMI_HOME"]) == ("true", str(plugins.own_home(tmp_path)))
+    assert (after[name], after["PULUMI_HOME"]) == ("true", str(plugins.mock_home(tmp_path)))
 
 
 def test_a_cloud_stack_gets_the_official_plugins_also_in_a_shell_that_ran_make_env(tmp_path: Path) -> None:
-    plugins.stand_in(tmp_path, "tls", "5.2.0")
+    plugins.install_mock(tmp_path, "tls", "5.2.0")
     shell = environment.variables({}, tmp_path)
     cloud = shell | environment.variables(shell, tmp_path, mocks=False)
     assert (cloud["PULUMI_HOME"], cloud[environment.NO_DOWNLOADS]) == (str(plugins.shared_home()), "false")

@@ -7,21 +7,21 @@ from unittest import mock
 import pytest
 
 from kube_ha.toolchain import checksums, envoy, versions
-from kube_ha.toolchain.download import expanded
+from kube_ha.toolchain.download import expand_url
 from kube_ha.toolchain.fetcher import Fetcher
-from kube_ha.toolchain.way_error import WayError
+from kube_ha.toolchain.install_method import InstallMethodError
 
-URL = expanded(versions.ENVOY_RELEASE.url, versions.tool("envoy"))
+URL = expand_url(versions.ENVOY_RELEASE.url, versions.tool("envoy"))
 
 
 def test_the_release_is_fetched_once_and_no_other_binary_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(checksums.PINNED, URL, hashlib.sha256(b"release").hexdigest())
-    monkeypatch.setattr("kube_ha.toolchain.packages.run", mock.Mock(side_effect=WayError("no index")))
+    monkeypatch.setattr("kube_ha.toolchain.packages.run", mock.Mock(side_effect=InstallMethodError("no index")))
     monkeypatch.setattr(Fetcher, "reach", lambda *_: None)
     with mock.patch.object(Fetcher, "open", side_effect=[io.BytesIO(b"release")]):
         (program,) = envoy.build()
         assert envoy.build() == (program,)
         assert program.source.read_bytes() == b"release"
         program.source.write_bytes(b"another")
-        with pytest.raises(WayError, match="refused: its sha256"):
+        with pytest.raises(InstallMethodError, match="refused: its sha256"):
             envoy.build()

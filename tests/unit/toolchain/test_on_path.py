@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kube_ha.toolchain import cache, on_path, store, versions
-from kube_ha.toolchain.tool import Match, Tool, good_enough, version_in
+from kube_ha.toolchain.tool import Match, Tool, extract_version, is_acceptable_version
 
 AT_LEAST = Tool(name="t", version="1.37.2", binaries={"t": "t"}, match=Match.AT_LEAST)
 ANY = Tool(name="t", version="any", binaries={"t": "t"}, match=Match.ANY)
@@ -48,43 +48,43 @@ def program(folder: Path, name: str = "t", content: bytes = b"") -> Path:
     ],
 )
 def test_the_version_is_read_from_what_each_tool_really_prints(printed: str, version: str | None) -> None:
-    assert version_in(printed) == version
+    assert extract_version(printed) == version
 
 
 @given(VERSIONS)
 def test_at_least_takes_newer_ones_of_the_same_major_version_only(found: tuple[int, ...]) -> None:
-    assert good_enough(AT_LEAST, ".".join(map(str, found))) == (found[0] == 1 and found >= (1, 37, 2))
+    assert is_acceptable_version(AT_LEAST, ".".join(map(str, found))) == (found[0] == 1 and found >= (1, 37, 2))
 
 
 def test_a_tool_that_prints_no_version_is_not_good_enough_where_the_version_matters() -> None:
-    assert not good_enough(AT_LEAST, None)
-    assert good_enough(ANY, None)
+    assert not is_acceptable_version(AT_LEAST, None)
+    assert is_acceptable_version(ANY, None)
 
 
 def test_a_good_one_is_found_where_it_is(path: Path) -> None:
     there = program(path)
-    assert on_path.find(AT_LEAST, ask=lambda _: "1.37.2") == on_path.Found({"t": there}, "1.37.2")
+    assert on_path.find(AT_LEAST, get_version=lambda _: "1.37.2") == on_path.FoundTool({"t": there}, "1.37.2")
 
 
 def test_one_that_is_too_old_is_refused_with_both_versions(path: Path) -> None:
     program(path)
-    with pytest.raises(on_path.NotGoodEnoughError, match=r"1\.32\.3, want at least.* 1\.37\.2"):
-        on_path.find(AT_LEAST, ask=lambda _: "1.32.3")
+    with pytest.raises(on_path.UnsuitableToolError, match=r"1\.32\.3, want at least.* 1\.37\.2"):
+        on_path.find(AT_LEAST, get_version=lambda _: "1.32.3")
 
 
 def test_our_own_links_are_not_taken_for_the_systems(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program(cache.bin_dir())
     monkeypatch.setenv("PATH", f"{cache.bin_dir()}:{path}")
-    with pytest.raises(on_path.NotGoodEnoughError, match="no t"):
-        on_path.find(AT_LEAST, ask=lambda _: "1.37.2")
+    with pytest.raises(on_path.UnsuitableToolError, match="no t"):
+        on_path.find(AT_LEAST, get_version=lambda _: "1.37.2")
 
 
 def test_dockers_containerd_of_the_pinned_version_is_not_put_into_machines(path: Path) -> None:
     containerd = versions.tool("containerd")
     for name in containerd.binaries:
         program(path, name)
-    with pytest.raises(on_path.NotGoodEnoughError, match="only the pinned build"):
-        on_path.find(containerd, ask=lambda _: containerd.version)
+    with pytest.raises(on_path.UnsuitableToolError, match="only the pinned build"):
+        on_path.find(containerd, get_version=lambda _: containerd.version)
 
 
 def test_the_users_own_kubectl_serves_the_workstation_but_not_the_machines(path: Path) -> None:
@@ -96,20 +96,24 @@ def test_the_users_own_kubectl_serves_the_workstation_but_not_the_machines(path:
 
 def test_haproxy_3_will_do(path: Path) -> None:
     there = program(path, "haproxy")
-    assert on_path.find(versions.tool("haproxy"), ask=lambda _: "3.0.11").binaries == {"haproxy": there}
+    assert on_path.find(versions.tool("haproxy"), get_version=lambda _: "3.0.11").binaries == {"haproxy": there}
 
 
 def test_pulumi_without_its_python_host_beside_it_will_not_do(path: Path) -> None:
-    tool = Tool(name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, beside=("p-language-python",))
+    tool = Tool(
+        name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
+    )
     program(path, "p")
-    with pytest.raises(on_path.NotGoodEnoughError, match="no p-language-python beside it"):
-        on_path.find(tool, ask=lambda _: "3.0.1")
+    with pytest.raises(on_path.UnsuitableToolError, match="no p-language-python beside it"):
+        on_path.find(tool, get_version=lambda _: "3.0.1")
     program(path, "p-language-python")
-    assert on_path.find(tool, ask=lambda _: "3.0.1").binaries == {"p": path / "p"}
+    assert on_path.find(tool, get_version=lambda _: "3.0.1").binaries == {"p": path / "p"}
 
 
 def test_the_host_beside_what_a_link_points_to_counts(path: Path, tmp_path: Path) -> None:
-    tool = Tool(name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, beside=("p-language-python",))
+    tool = Tool(
+        name="p", version="3.0.0", binaries={"p": "p"}, match=Match.AT_LEAST, required_siblings=("p-language-python",)
+    )
     (path / "p").symlink_to(program(tmp_path / "opt", "p"))
     program(tmp_path / "opt", "p-language-python")
-    assert on_path.find(tool, ask=lambda _: "3.0.1").version == "3.0.1"
+    assert on_path.find(tool, get_version=lambda _: "3.0.1").version == "3.0.1"

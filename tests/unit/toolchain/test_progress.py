@@ -2,12 +2,12 @@
 
 import pytest
 
-from kube_ha.toolchain.progress import complain, console
+from kube_ha.toolchain.progress import console, print_error
 
 SAID = "such as [zone-a], trusted [1, 2], [urn=urn:pulumi:s::p], in [/var/lib]"
 
 
 def test_what_is_in_brackets_is_no_markup(capsys: pytest.CaptureFixture[str]) -> None:
-    complain(SAID)
+    print_error(SAID)
     console.print(SAID, soft_wrap=True)
     assert capsys.readouterr().err.splitlines() == [f"error: {SAID}", SAID]

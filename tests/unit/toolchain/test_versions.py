@@ -7,15 +7,15 @@ from pathlib import Path
 import pytest
 
 from kube_ha.releases import ETCD, NEWEST, NEWEST_ETCD, RELEASES, release
-from kube_ha.toolchain import checksums, desk, download, versions
+from kube_ha.toolchain import checksums, download, versions, workstation
 from kube_ha.toolchain.platforms import Platform
-from kube_ha.toolchain.release_tools import of_release
+from kube_ha.toolchain.release_tools import tools_for_release
 from kube_ha.toolchain.tool import DebianPackage, Download, GoModules, ImageFiles, Match, PythonPackage, Tool
 from kube_ha.toolchain.versions import TOOLS, tool
 
 REPOSITORY = Path(__file__).parents[3]
 OTHERS = [*RELEASES[1:], *(release(NEWEST.kubernetes, etcd) for etcd in ETCD if etcd != NEWEST_ETCD)]
-EVERY = [*TOOLS, *(tool for one in OTHERS for tool in of_release(one) if tool not in TOOLS)]
+EVERY = [*TOOLS, *(tool for one in OTHERS for tool in tools_for_release(one) if tool not in TOOLS)]
 EVERY_TOOL = pytest.mark.parametrize("each", EVERY, ids=lambda tool: f"{tool.name}-{tool.version}")
 NEEDED = {
     *("pulumi", "kubectl", "kubeadm", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
@@ -36,12 +36,12 @@ def test_no_two_tools_bring_the_same_binary() -> None:
 
 @EVERY_TOOL
 def test_every_tool_has_a_last_way_that_needs_no_official_download(each: Tool) -> None:
-    assert isinstance(each.ways[-1], GoModules | PythonPackage | DebianPackage)
+    assert isinstance(each.install_methods[-1], GoModules | PythonPackage | DebianPackage)
 
 
 @EVERY_TOOL
 def test_the_official_download_is_tried_first(each: Tool) -> None:
-    downloads = [index for index, way in enumerate(each.ways) if isinstance(way, Download | ImageFiles)]
+    downloads = [index for index, way in enumerate(each.install_methods) if isinstance(way, Download | ImageFiles)]
     assert downloads in ([], [0])
 
 
@@ -49,17 +49,17 @@ def test_the_official_download_is_tried_first(each: Tool) -> None:
 @pytest.mark.parametrize("architecture", ["amd64", "arm64"])
 @pytest.mark.parametrize("system", ["linux", "darwin"])
 def test_every_download_is_over_https_and_pinned_by_hash(each: Tool, system: str, architecture: str) -> None:
-    for way in each.ways:
+    for way in each.install_methods:
         # Desks are of two systems, machines of one.
-        if isinstance(way, Download) and (system == "linux" or each.name in {"go", *desk.OF_CLOUDS}):
-            url = download.expanded(way.url, replace(each, machines=Platform(system, architecture)))
+        if isinstance(way, Download) and (system == "linux" or each.name in {"go", *workstation.CLOUD_TOOLS}):
+            url = download.expand_url(way.url, replace(each, machines=Platform(system, architecture)))
             assert url.startswith("https://")
             assert url in checksums.PINNED, f"kube_ha/toolchain/checksums.py lacks {url}"
 
 
 @EVERY_TOOL
 def test_a_build_makes_every_binary_of_its_tool_from_a_module_pinned_at_the_tables_version(each: Tool) -> None:
-    for way in each.ways:
+    for way in each.install_methods:
         if isinstance(way, GoModules):
             assert set(way.packages) == set(each.binaries)
             folder = REPOSITORY / "kube_ha/offline/tools/go" / way.module
@@ -76,16 +76,16 @@ def test_a_build_makes_every_binary_of_its_tool_from_a_module_pinned_at_the_tabl
 
 @EVERY_TOOL
 def test_a_python_package_is_pinned_by_hash_and_brings_every_binary(each: Tool) -> None:
-    for way in each.ways:
+    for way in each.install_methods:
         if isinstance(way, PythonPackage):
             assert re.fullmatch(r"[\w-]+==[\d.]+", way.requirement)
             assert all(re.fullmatch(r"[0-9a-f]{64}", digest) for digest in way.sha256)
             assert set(way.files) == set(each.binaries)
 
 
-@pytest.mark.parametrize("each", desk.tools("local"), ids=lambda tool: tool.name)
+@pytest.mark.parametrize("each", workstation.tools("local"), ids=lambda tool: tool.name)
 def test_with_internet_a_local_stack_compiles_nothing(each: Tool) -> None:
-    assert isinstance(each.ways[0], Download | ImageFiles | DebianPackage)
+    assert isinstance(each.install_methods[0], Download | ImageFiles | DebianPackage)
 
 
 def test_only_workstation_tools_are_taken_from_path() -> None:
@@ -110,7 +110,7 @@ def test_an_unknown_tool_is_named_with_what_the_table_has() -> None:
 def test_another_version_of_kubernetes_brings_its_own_tools_and_never_the_desks() -> None:
     newest = {each.name: each.version for each in TOOLS}
     for other in RELEASES[1:]:
-        with versions.of(other.kubernetes):
+        with versions.use_release(other.kubernetes):
             changed = {each.name for each in versions.tools() if each.version != newest[each.name]}
             assert {"kubelet", "kubeadm", "kube-apiserver", "kube-proxy", "coredns"} <= changed
             assert all(tool(name).machines is not None for name in changed), "PATH is the desk's"
@@ -120,7 +120,7 @@ def test_another_version_of_kubernetes_brings_its_own_tools_and_never_the_desks(
 def test_another_etcd_is_for_machines_alone_and_changes_no_other_tool() -> None:
     desks = {each.name: each for each in versions.tools()}
     for etcd in list(ETCD)[1:]:
-        with versions.of(NEWEST.kubernetes, etcd):
+        with versions.use_release(NEWEST.kubernetes, etcd):
             (own,) = (each for each in versions.tools() if each != desks[each.name])
             assert (own.name, own.version) == ("etcd", ETCD[etcd])
             assert own.machines is not None, "PATH is the desk's"

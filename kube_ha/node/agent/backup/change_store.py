@@ -8,9 +8,9 @@ from typing import Final
 
 from kube_ha.node.agent.backup.snapshot_store import Objects
 from kube_ha.node.agent.cloud import NotFoundError
-from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, unpacked
+from kube_ha.node.etcd.changes import Change, ChangeKeys, Segment, read_segment
 
-TOGETHER: Final = 16
+PARALLEL_DOWNLOADS: Final = 16
 """Number of segments to download in parallel. One day has thousands, and each needs a round trip."""
 
 
@@ -36,11 +36,11 @@ class ChangeStore:
             BrokenSegmentError: A segment is corrupt. All changes before that segment have been yielded.
         """
         remaining = iter(segments)
-        with ThreadPoolExecutor(TOGETHER) as pool:
-            while batch := list(islice(remaining, TOGETHER)):
+        with ThreadPoolExecutor(PARALLEL_DOWNLOADS) as pool:
+            while batch := list(islice(remaining, PARALLEL_DOWNLOADS)):
                 for segment, content in zip(batch, pool.map(self._content, batch), strict=True):
                     try:
-                        changes = [change for change in unpacked(content) if change.revision > after]
+                        changes = [change for change in read_segment(content) if change.revision > after]
                     except (ValueError, zlib.error):
                         raise BrokenSegmentError(f"change log segment {segment.name} is damaged") from None
                     yield from changes

@@ -12,16 +12,16 @@ from threading import Event
 from typing import Final, NamedTuple
 
 from kube_ha.node.agent.base.other_agent import gauge
-from kube_ha.node.agent.base.parallel import at_once
+from kube_ha.node.agent.base.parallel import parallel_map
 from kube_ha.node.agent.base.store_clock import store_time
 from kube_ha.node.agent.cloud import ConflictError
 from kube_ha.node.agent.etcd.grpc import GrpcError
 from kube_ha.node.agent.etcd.watch import Watch
 from kube_ha.node.agent.step import Context
-from kube_ha.node.etcd.changes import ChangeKeys, Packing, change, life_seconds
+from kube_ha.node.etcd.changes import ChangeKeys, SegmentWriter, change, retention_seconds
 
 SUBJECT: Final = "changes"
-UPLOADED: Final = "changes_revision"
+UPLOADED_REVISION_GAUGE: Final = "changes_revision"
 """Gauge with the last revision that a member has uploaded."""
 
 SEGMENT_SECONDS: Final = 4.2
@@ -32,14 +32,14 @@ SEGMENT_BYTES: Final = 8 * 1024**2
 """Size at which a segment is uploaded early, to limit the memory use of writers and readers. A single revision can
 exceed it.
 """
-TURN: Final = 0.1
+STAGGER_FRACTION: Final = 0.1
 """Fraction by which the delay and the size limit grow from one member to the next. A slower upload is duplicated."""
-ASK_SECONDS: Final = 0.2
+PEER_TIMEOUT_SECONDS: Final = 0.2
 CLOCK_SECONDS: Final = 3600.0
 """Interval between comparisons of the local clock with the object store's clock."""
 
 
-class Heard(NamedTuple):
+class PendingEvent(NamedTuple):
     """A watch event that may not be uploaded yet."""
 
     event: bytes
@@ -53,8 +53,10 @@ class Writer:
         self._context, self._watch = context, watch
         members, own_name = context.machine.etcd.members, context.machine.name
         self._others = [member.address for member in members if member.name != own_name]
-        self._patience = 1 + TURN * (sum(member.name < own_name for member in members) - len(members) // 2)
-        self._waiting: deque[Heard] = deque()
+        self._stagger_factor = 1 + STAGGER_FRACTION * (
+            sum(member.name < own_name for member in members) - len(members) // 2
+        )
+        self._pending: deque[PendingEvent] = deque()
         self._bytes = 0
         self._compare_clocks()
         self.uploaded_at = float("-inf")
@@ -63,55 +65,60 @@ class Writer:
         """Upload events until `until` is set. Errors from the watch and the object store propagate."""
         while not until.is_set():
             try:
-                events = self._watch.events(timeout=min(max(self._left(), 0.01), 1))
+                events = self._watch.events(timeout=min(max(self._seconds_until_turn(), 0.01), 1))
             except (GrpcError, OSError):
                 # etcd may have lost its disk, so these events could be the only copy.
-                self._finish()
+                self._flush()
                 raise
             for event in events:
-                self._add(Heard(event, change(event).revision, time.monotonic()))
+                self._add(PendingEvent(event, change(event).revision, time.monotonic()))
             if not self._watch.within_revision:
-                self._take_turn()
-        self._finish()
+                self._upload_if_due()
+        self._flush()
 
-    def _add(self, heard: Heard) -> None:
-        if self._waiting and heard.revision > self._waiting[-1].revision:
-            self._take_turn()
-        self._waiting.append(heard)
-        self._bytes += len(heard.event)
+    def _add(self, pending: PendingEvent) -> None:
+        if self._pending and pending.revision > self._pending[-1].revision:
+            self._upload_if_due()
+        self._pending.append(pending)
+        self._bytes += len(pending.event)
 
-    def _left(self) -> float:
-        if not self._waiting:
+    def _seconds_until_turn(self) -> float:
+        if not self._pending:
             return float("inf")
-        if self._bytes >= SEGMENT_BYTES * self._patience:
+        if self._bytes >= SEGMENT_BYTES * self._stagger_factor:
             return 0
-        return self._waiting[0].at + SEGMENT_SECONDS * self._patience - time.monotonic()
+        return self._pending[0].at + SEGMENT_SECONDS * self._stagger_factor - time.monotonic()
 
-    def _take_turn(self) -> None:
-        if self._left() > 0:
+    def _upload_if_due(self) -> None:
+        if self._seconds_until_turn() > 0:
             return
-        self._forget(self._uploaded_by_others())
-        if self._left() <= 0:
+        self._discard_through(self._uploaded_by_others())
+        if self._seconds_until_turn() <= 0:
             self._upload()
-        self._context.concerns.pop(SUBJECT, None)
-        if time.monotonic() - self._compared > CLOCK_SECONDS:
+        self._context.warnings.pop(SUBJECT, None)
+        if time.monotonic() - self._clock_compared_at > CLOCK_SECONDS:
             self._compare_clocks()
 
-    def _finish(self) -> None:
-        if self._waiting and not self._watch.within_revision:
+    def _flush(self) -> None:
+        if self._pending and not self._watch.within_revision:
             self._upload()
 
     def _uploaded_by_others(self) -> float:
-        return max(at_once(lambda address: gauge(address, UPLOADED, ASK_SECONDS) or 0, self._others), default=0)
+        return max(
+            parallel_map(
+                lambda address: gauge(address, UPLOADED_REVISION_GAUGE, PEER_TIMEOUT_SECONDS) or 0, self._others
+            ),
+            default=0,
+        )
 
-    def _forget(self, revision: float) -> None:
-        while self._waiting and self._waiting[0].revision <= revision:
-            self._bytes -= len(self._waiting.popleft().event)
+    def _discard_through(self, revision: float) -> None:
+        while self._pending and self._pending[0].revision <= revision:
+            self._bytes -= len(self._pending.popleft().event)
 
     def _upload(self) -> None:
-        context, packing = self._context, Packing()
+        context, packing = self._context, SegmentWriter()
         epoch = time.time() + self._clock_offset - time.monotonic()
-        for pending in self._waiting:
+        for pending in self._pending:
             packing.add(pending.event, pending.revision, epoch + pending.at)
         segment, content = packing.finish()
         plan = context.machine.snapshots
@@ -119,13 +126,13 @@ class Writer:
         with suppress(ConflictError):
             context.cloud.put(
                 ChangeKeys(context.machine.uid).segment(segment), content, if_absent=True,
-                retain_until=segment.time + life_seconds(plan) if plan.locked else None,
+                retain_until=segment.time + retention_seconds(plan) if plan.locked else None,
             )  # fmt: skip
-        context.metrics.set(UPLOADED, segment.last)
+        context.metrics.set(UPLOADED_REVISION_GAUGE, segment.last)
         context.metrics.set("changes_timestamp_seconds", segment.time)
         self.uploaded_at = time.monotonic()
-        self._forget(segment.last)
+        self._discard_through(segment.last)
 
     def _compare_clocks(self) -> None:
         self._clock_offset = store_time(self._context) - time.time()
-        self._compared = time.monotonic()
+        self._clock_compared_at = time.monotonic()

@@ -11,7 +11,7 @@ from typing import Final
 
 from kube_ha.node.agent.backup.change_writer import SUBJECT, Writer
 from kube_ha.node.agent.backup.take_snapshot import PURPOSE as SNAPSHOT
-from kube_ha.node.agent.backup.take_snapshot import lock_of, lock_seconds, serves, store, take
+from kube_ha.node.agent.backup.take_snapshot import is_serving, lock_seconds, snapshot_lock, store, take
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.common_objects import read_order
 from kube_ha.node.agent.base.store_clock import store_time
@@ -19,7 +19,7 @@ from kube_ha.node.agent.cloud import AccessDeniedError
 from kube_ha.node.agent.etcd.watch import CompactedError, Watch, connected
 from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Machine
-from kube_ha.node.etcd.changes import ChangeKeys, life_seconds, reached
+from kube_ha.node.etcd.changes import ChangeKeys, last_reachable_revision, retention_seconds
 from kube_ha.node.etcd.etcd import Files
 from kube_ha.node.etcd.record import REVISIONS
 from kube_ha.node.etcd.snapshots import Reason, SnapshotKeys
@@ -27,7 +27,7 @@ from kube_ha.node.etcd.snapshots import Reason, SnapshotKeys
 ROUND_SECONDS: Final = 10.0
 """Delay before retrying after an etcd or object store failure."""
 
-TIDY_SECONDS: Final = 3600.0
+CLEANUP_SECONDS: Final = 3600.0
 ACTIVE_SECONDS: Final = 60.0
 """A member deletes old segments only if it has uploaded a segment within this time."""
 
@@ -38,23 +38,23 @@ class Changes(Step):
     def __init__(self) -> None:
         self._backgrounds: tuple[Background, ...] = ()
         self._writer: Writer | None = None
-        self._leaves = Event()
+        self._stopping = Event()
 
     def applies(self, machine: Machine) -> bool:
         return machine.carries_member and machine.snapshots.changes
 
     def run(self, context: Context) -> None:
-        self._leaves.clear()
+        self._stopping.clear()
         self._backgrounds = self._backgrounds or (
             Background(context, self.name, lambda: self.round(context), ROUND_SECONDS),
             # Use a separate thread, because deleting an hour of segments takes longer than an upload may be delayed.
-            Background(context, f"old-{self.name}", lambda: self.tidy(context), TIDY_SECONDS),
+            Background(context, f"old-{self.name}", lambda: self.clean_up(context), CLEANUP_SECONDS),
         )
         for task in self._backgrounds:
             task.start()
 
     def leave(self, context: Context) -> None:
-        self._leaves.set()
+        self._stopping.set()
 
     def round(self, context: Context) -> None:
         """Upload changes while this member's etcd is serving. Do nothing until the first snapshot exists.
@@ -63,8 +63,8 @@ class Changes(Step):
             StepError: The change log has a gap, and taking a new snapshot failed.
         """
         oldest = 0
-        while not self._leaves.is_set() and serves(context.machine.address):
-            if not (candidates := beginnings(context)):
+        while not self._stopping.is_set() and is_serving(context.machine.address):
+            if not (candidates := start_revisions(context)):
                 return
             begin = next((revision for revision in candidates if revision >= oldest), None)
             if begin is None:
@@ -73,18 +73,18 @@ class Changes(Step):
             with connected(context.machine.address, Files(context.paths.etcd_configuration)) as connection:
                 try:
                     self._writer = Writer(context, Watch(connection, begin))
-                    self._writer.write(self._leaves)
+                    self._writer.write(self._stopping)
                 except CompactedError as error:
                     # This is not a gap yet: other members may have uploaded while this member was disconnected.
                     oldest = max(error.oldest, begin + 1)
 
-    def tidy(self, context: Context) -> None:
+    def clean_up(self, context: Context) -> None:
         """Delete old segments if this member is the active uploader."""
         if self._writer is not None and time.monotonic() - self._writer.uploaded_at < ACTIVE_SECONDS:
             delete_old(context)
 
 
-def beginnings(context: Context) -> list[int]:
+def start_revisions(context: Context) -> list[int]:
     """Return the revisions at which the watch can start, in order of preference.
 
     The first follows the last segment. The second follows the last revision that is reachable from the newest snapshot.
@@ -96,7 +96,7 @@ def beginnings(context: Context) -> list[int]:
         return []
     keys = ChangeKeys(context.machine.uid)
     segments = keys.segments(entry.key for entry in context.cloud.list(keys.prefix))
-    needed = reached(segments, covered)
+    needed = last_reachable_revision(segments, covered)
     return [min(needed, max((item.last for item in segments), default=needed)) + 1, needed + 1]
 
 
@@ -109,8 +109,8 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
     gap = f"revisions {begin} to {oldest - 1} are missing from the snapshots and the change log"
     if oldest - begin >= REVISIONS // 2:
         gap = "the cluster was restored and has no snapshot of its new state"
-    context.concerns[SUBJECT] = f"{SUBJECT}: {gap}"
-    lock, address = lock_of(context), context.machine.address
+    context.warnings[SUBJECT] = f"{SUBJECT}: {gap}"
+    lock, address = snapshot_lock(context), context.machine.address
     try:
         with lock.hold(SNAPSHOT, lock_seconds(address)):
             name = take(context, lock, address, Reason.SCHEDULE).name
@@ -122,7 +122,7 @@ def close_gap(context: Context, begin: int, oldest: int) -> None:
 def delete_old(context: Context) -> None:
     """Delete segments, and temporary snapshots made for restores, that are older than the change log's retention."""
     keys, imported_prefix = ChangeKeys(context.machine.uid), SnapshotKeys(context.machine.uid).all_brought
-    oldest = store_time(context) - life_seconds(context.machine.snapshots)
+    oldest = store_time(context) - retention_seconds(context.machine.snapshots)
     segments = keys.segments(entry.key for entry in context.cloud.list(keys.prefix))
     old = [keys.segment(segment) for segment in segments if segment.time < oldest]
     old += [entry.key for entry in context.cloud.list(imported_prefix) if entry.modified < oldest]

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kube_ha.node.agent.backup.discovery import all_definitions
-from kube_ha.node.agent.base.kubectl import Kubectl, local
+from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
 from kube_ha.node.agent.cloud import ConflictError
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
@@ -22,12 +22,12 @@ KINDS: Final = ("storageclasses", "csidrivers", "ingressclasses", "priorityclass
 
 VOLATILE: Final = ("creationTimestamp", "generation", "managedFields", "resourceVersion", "uid")
 
-OF_A_MACHINE: Final = ("role", "name", "zone", "address", "artifacts", "balancing")
+PER_MACHINE_FIELDS: Final = ("role", "name", "zone", "address", "artifacts", "balancing")
 
 DAY_SECONDS: Final = 86400.0
 
 
-def keep(context: Context, now: float) -> bool:
+def store_inventory(context: Context, now: float) -> bool:
     """Store today's inventory if it is missing, and delete inventories older than the snapshot retention.
 
     Returns:
@@ -38,14 +38,14 @@ def keep(context: Context, now: float) -> bool:
     """
     keys = SnapshotKeys(context.machine.uid)
     # This file is written last, so its presence means that the day's inventory is complete.
-    if any(context.cloud.list(keys.inventory(day(now), "settings"))):
+    if any(context.cloud.list(keys.inventory(utc_date(now), "settings"))):
         return False
-    for name, content in gather(local(context), context.machine).items():
+    for name, content in gather(local_kubectl(context), context.machine).items():
         try:
-            context.cloud.put(keys.inventory(day(now), name), render(content).encode(), if_absent=True)
+            context.cloud.put(keys.inventory(utc_date(now), name), render(content).encode(), if_absent=True)
         except ConflictError:
             continue
-    oldest = day(now - max((tier.for_seconds for tier in context.machine.snapshots.keep), default=DAY_SECONDS))
+    oldest = utc_date(now - max((tier.for_seconds for tier in context.machine.snapshots.keep), default=DAY_SECONDS))
     for entry in context.cloud.list(keys.inventories):
         if entry.key.removeprefix(keys.inventories) < oldest:
             context.cloud.delete(entry.key)
@@ -54,14 +54,14 @@ def keep(context: Context, now: float) -> bool:
 
 def gather(kubectl: Kubectl, machine: Machine) -> Mapping[str, Any]:
     """Return the content of each inventory file by name, in the order in which to write them."""
-    files = {"customresourcedefinitions": [stable(obj) for obj in all_definitions(kubectl)]}
-    files |= {kind: [stable(obj) for obj in kubectl.items(kind)] for kind in KINDS}
+    files = {"customresourcedefinitions": [without_volatile_fields(obj) for obj in all_definitions(kubectl)]}
+    files |= {kind: [without_volatile_fields(obj) for obj in kubectl.items(kind)] for kind in KINDS}
     return {**files, "network": network(kubectl, machine), "settings": settings(machine)}
 
 
-def stable(one: Mapping[str, Any]) -> dict[str, Any]:
-    metadata = {name: value for name, value in one["metadata"].items() if name not in VOLATILE}
-    return {**{name: value for name, value in one.items() if name != "status"}, "metadata": metadata}
+def without_volatile_fields(obj: Mapping[str, Any]) -> dict[str, Any]:
+    metadata = {name: value for name, value in obj["metadata"].items() if name not in VOLATILE}
+    return {**{name: value for name, value in obj.items() if name != "status"}, "metadata": metadata}
 
 
 def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
@@ -76,7 +76,7 @@ def network(kubectl: Kubectl, machine: Machine) -> dict[str, Any]:
 
 def settings(machine: Machine) -> dict[str, Any]:
     """Return the settings that all machines share. The machine document contains no secrets."""
-    return machine.model_dump(mode="json", exclude=set(OF_A_MACHINE))
+    return machine.model_dump(mode="json", exclude=set(PER_MACHINE_FIELDS))
 
 
 def render(content: Any) -> str:
@@ -84,5 +84,5 @@ def render(content: Any) -> str:
     return json.dumps(content, sort_keys=True, indent=2, ensure_ascii=False) + "\n"
 
 
-def day(now: float) -> str:
+def utc_date(now: float) -> str:
     return time.strftime("%Y-%m-%d", time.gmtime(now))

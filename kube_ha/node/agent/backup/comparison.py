@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from kube_ha.node.kubernetes.revival import Object, identity
+from kube_ha.node.kubernetes.object_recovery import Object, identity
 
 PATHS: Final = (
     "/api/v1/namespaces",
@@ -22,16 +22,16 @@ PATHS: Final = (
 LIMIT: Final = 500
 """Maximum number of objects to compare per resource."""
 
-IDENTITY: Final = "kube-system"
+IDENTITY_NAMESPACE: Final = "kube-system"
 """The Namespace whose UID is commonly used as the cluster's identity."""
 
-LISTS: Final = (
+LIST_PATHS: Final = (
     # Select it by name, because it may not be on the first page of Namespaces.
-    f"/api/v1/namespaces?fieldSelector=metadata.name%3D{IDENTITY}",
+    f"/api/v1/namespaces?fieldSelector=metadata.name%3D{IDENTITY_NAMESPACE}",
     *(f"{path}?limit={LIMIT}" for path in PATHS),
 )
 
-SHOWN: Final = 3
+MAX_NAMES_SHOWN: Final = 3
 
 
 @dataclass(frozen=True)
@@ -41,22 +41,23 @@ class Comparison:
     """Number of objects that were changed or deleted after the snapshot. This is normal."""
     different: Sequence[str]
     """Objects with the same resourceVersion but different content, which indicates corruption."""
-    stranger: bool
+    from_other_cluster: bool
 
     @property
-    def good(self) -> bool:
-        return self.equal > 0 and not self.different and not self.stranger
+    def passed(self) -> bool:
+        return self.equal > 0 and not self.different and not self.from_other_cluster
 
     @property
     def message(self) -> str:
-        if self.stranger:
+        if self.from_other_cluster:
             return (
-                f"the snapshot is empty or from another cluster: its {IDENTITY} Namespace does not match the live"
+                f"the snapshot is empty or from another cluster: its {IDENTITY_NAMESPACE} Namespace does not"
+                " match the live"
                 " cluster"
             )
         if self.different:
-            remaining = len(self.different) - SHOWN
-            names = ", ".join(self.different[:SHOWN]) + (f" and {remaining} more" if remaining > 0 else "")
+            remaining = len(self.different) - MAX_NAMES_SHOWN
+            names = ", ".join(self.different[:MAX_NAMES_SHOWN]) + (f" and {remaining} more" if remaining > 0 else "")
             return f"{names}: content differs from the live object with the same resourceVersion"
         if not self.equal:
             return "no object in the snapshot matches a live object"
@@ -74,7 +75,7 @@ def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -
     for obj in {identity(obj): obj for obj in restored}.values():
         live_object, version = live_by_identity.get(identity(obj)), obj["metadata"]["resourceVersion"]
         same_uid = live_object is not None and live_object["metadata"]["uid"] == obj["metadata"]["uid"]
-        if same_uid and identity(obj) == ("Namespace", "", IDENTITY):
+        if same_uid and identity(obj) == ("Namespace", "", IDENTITY_NAMESPACE):
             foreign = False
         if (
             live_object is None
@@ -90,7 +91,7 @@ def compare(restored: Iterable[Object], live: Iterable[Object], revision: int) -
     return Comparison(equal, later, tuple(different), foreign)
 
 
-def objects(listing: Mapping[str, Any]) -> list[Object]:
+def list_items(listing: Mapping[str, Any]) -> list[Object]:
     """Return the items of an API list response, adding the `kind` field that the API server omits."""
     kind = listing["kind"].removesuffix("List")
     return [{**item, "kind": kind} for item in listing.get("items") or ()]

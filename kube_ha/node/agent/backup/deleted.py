@@ -6,18 +6,18 @@ from contextlib import contextmanager
 from itertools import groupby
 from typing import Final
 
-from kube_ha.node.agent.backup.discovery import as_stored, await_served, definitions, resources
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, listed
+from kube_ha.node.agent.backup.discovery import definitions, resources, storage_resource_name, wait_until_served
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, as_json_list
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.snapshots import Request
-from kube_ha.node.kubernetes import revival
-from kube_ha.node.kubernetes.revival import DEFINITION, VOLUME, Object, Revival, kind
+from kube_ha.node.kubernetes import object_recovery
+from kube_ha.node.kubernetes.object_recovery import DEFINITION, VOLUME, Object, Revival, kind
 
-TOGETHER: Final = 100
-KINDS_TOGETHER: Final = 20
-ENDING_SECONDS: Final = 60.0
+OBJECTS_PER_COMMAND: Final = 100
+KINDS_PER_COMMAND: Final = 20
+DELETION_TIMEOUT_SECONDS: Final = 60.0
 """How long to wait for a deletion in progress. Pods have a default grace period of 30 s."""
-HARMLESS: Final = ("(AlreadyExists)", "Warning: ")
+IGNORED_ERRORS: Final = ("(AlreadyExists)", "Warning: ")
 
 
 def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]]:
@@ -29,35 +29,38 @@ def read(kubectl: Kubectl, request: Request) -> tuple[list[Object], list[Object]
         return [], []
     objects: list[Object] = [target]
     if kind(target) == DEFINITION:
-        objects += kubectl.items(as_stored(target), *(scope or ["--all-namespaces"]))
+        objects += kubectl.items(storage_resource_name(target), *(scope or ["--all-namespaces"]))
     elif kind(target) == "Namespace":
-        objects += content(kubectl, target["metadata"]["name"], crds)
-    kinds, volumes = {(revival.group(obj), obj["kind"]) for obj in objects}, set(map(revival.volume_of, objects))
+        objects += namespace_objects(kubectl, target["metadata"]["name"], crds)
+    kinds, volumes = (
+        {(object_recovery.group(obj), obj["kind"]) for obj in objects},
+        set(map(object_recovery.volume_of, objects)),
+    )
     used = [obj for obj in crds if (obj["spec"]["group"], obj["spec"]["names"]["kind"]) in kinds]
     needed: list[Object] = [
         definition for obj in used if (definition := kubectl.get(DEFINITION, obj["metadata"]["name"]))
     ]
-    retained = filter(revival.is_retained, kubectl.items("persistentvolumes"))
+    retained = filter(object_recovery.is_retained, kubectl.items("persistentvolumes"))
     needed += [obj for obj in retained if obj["metadata"]["name"] in volumes]
-    return objects, [obj for obj in needed if revival.identity(obj) != revival.identity(target)]
+    return objects, [obj for obj in needed if object_recovery.identity(obj) != object_recovery.identity(target)]
 
 
-def content(kubectl: Kubectl, namespace: str, defined: Sequence[Object]) -> Iterator[Object]:
+def namespace_objects(kubectl: Kubectl, namespace: str, crds: Sequence[Object]) -> Iterator[Object]:
     """Yield the objects in a namespace that can be recreated."""
-    stored = {obj["metadata"]["name"]: as_stored(obj) for obj in defined}
+    stored = {obj["metadata"]["name"]: storage_resource_name(obj) for obj in crds}
     resource_names = resources(kubectl, "--namespaced", "--verbs=list,create", "--output=name")
     kinds = [stored.get(name, name) for name in resource_names if name not in ("events", "events.events.k8s.io")]
-    for begin in range(0, len(kinds), KINDS_TOGETHER):
-        yield from kubectl.items(",".join(kinds[begin : begin + KINDS_TOGETHER]), f"--namespace={namespace}")
+    for begin in range(0, len(kinds), KINDS_PER_COMMAND):
+        yield from kubectl.items(",".join(kinds[begin : begin + KINDS_PER_COMMAND]), f"--namespace={namespace}")
 
 
-def resource(one: Object) -> str:
+def resource(obj: Object) -> str:
     """Return the object's type in kubectl's `Kind.version.group` format."""
-    return f"{one['kind']}.{one['apiVersion'].rpartition('/')[2]}.{revival.group(one)}"
+    return f"{obj['kind']}.{obj['apiVersion'].rpartition('/')[2]}.{object_recovery.group(obj)}"
 
 
 @contextmanager
-def unless_kind_is_gone() -> Iterator[None]:
+def ignore_unknown_kind() -> Iterator[None]:
     """Ignore kubectl's error for an unknown resource type. A type whose CRD was deleted has no objects."""
     try:
         yield
@@ -66,36 +69,36 @@ def unless_kind_is_gone() -> Iterator[None]:
             raise
 
 
-def counterpart(kubectl: Kubectl, one: Object) -> Object | None:
-    _, namespace, name = revival.identity(one)
-    with unless_kind_is_gone():
-        return kubectl.get(f"{resource(one)}/{name}", f"--namespace={namespace}")
+def live_object(kubectl: Kubectl, obj: Object) -> Object | None:
+    _, namespace, name = object_recovery.identity(obj)
+    with ignore_unknown_kind():
+        return kubectl.get(f"{resource(obj)}/{name}", f"--namespace={namespace}")
     return None
 
 
-def counterparts(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
+def live_objects(kubectl: Kubectl, old: Sequence[Object]) -> Iterator[Object]:
     """Yield live objects with the same kinds and namespaces as `old`, plus all volumes. CRDs are matched by name."""
     namespaces_by_type: dict[str, set[str]] = {resource({"apiVersion": "v1", "kind": VOLUME}): {""}}
     for obj in old:
         if kind(obj) != DEFINITION:
             namespaces_by_type.setdefault(resource(obj), set()).add(obj["metadata"].get("namespace", ""))
-        elif live := counterpart(kubectl, obj):
+        elif live := live_object(kubectl, obj):
             yield live
     # Refresh kubectl's discovery cache, which may still list deleted CRDs.
     resources(kubectl)
     for name, (namespace, *more) in namespaces_by_type.items():
-        with unless_kind_is_gone():
+        with ignore_unknown_kind():
             yield from kubectl.items(name, "--all-namespaces" if more else f"--namespace={namespace}")
 
 
-def await_end(kubectl: Kubectl, one: Object) -> None:
+def wait_for_deletion(kubectl: Kubectl, obj: Object) -> None:
     """Wait until the object's deletion finishes. Objects restored before then would be deleted with it.
 
     Raises:
         NotYetError: The deletion did not finish in time.
     """
-    deadline = time.monotonic() + ENDING_SECONDS
-    while (live := counterpart(kubectl, one)) and revival.is_ending(live):
+    deadline = time.monotonic() + DELETION_TIMEOUT_SECONDS
+    while (live := live_object(kubectl, obj)) and object_recovery.is_terminating(live):
         if time.monotonic() > deadline:
             conditions = live.get("status", {}).get("conditions") or ()
             messages = [
@@ -105,32 +108,40 @@ def await_end(kubectl: Kubectl, one: Object) -> None:
             ]
             blockers = "; ".join(messages or live["metadata"].get("finalizers", ())) or "its grace period"
             raise NotYetError(
-                f"{revival.title(one)} is still being deleted ({blockers}). Try again when the deletion has finished"
+                f"{object_recovery.title(obj)} is still being deleted ({blockers}). Try again when the deletion"
+                " has finished"
             )
         time.sleep(1)
 
 
-def write(kubectl: Kubectl, found: Revival) -> Iterator[str]:
+def write(kubectl: Kubectl, plan: Revival) -> Iterator[str]:
     """Create missing objects and overwrite changed objects. Yield the API server's errors and continue."""
-    for name in found.released:
+    for name in plan.released:
         kubectl("patch", "persistentvolume", name, "--type=merge", '--patch={"spec":{"claimRef":{"uid":null}}}')
-    for name, group in groupby(found.objects, key=kind):
+    for name, group in groupby(plan.objects, key=kind):
         batch = list(group)
-        yield from refusals(kubectl, "create", batch)
+        yield from run_in_batches(kubectl, "create", batch)
         if name == DEFINITION:
-            await_served(kubectl, batch)
+            wait_until_served(kubectl, batch)
         if name == "ServiceAccount":
             # Kubernetes creates the default ServiceAccount itself, without its pull secrets and annotations.
-            yield from refusals(kubectl, "replace", [obj for obj in batch if obj["metadata"]["name"] == "default"])
-    yield from refusals(kubectl, "replace", found.changed)
+            yield from run_in_batches(
+                kubectl, "replace", [obj for obj in batch if obj["metadata"]["name"] == "default"]
+            )
+    yield from run_in_batches(kubectl, "replace", plan.changed)
 
 
-def refusals(kubectl: Kubectl, verb: str, objects: Sequence[Object]) -> Iterator[str]:
+def run_in_batches(kubectl: Kubectl, verb: str, objects: Sequence[Object]) -> Iterator[str]:
     """Run `kubectl <verb>` on the objects in batches, and yield the error lines."""
-    for begin in range(0, len(objects), TOGETHER):
+    for begin in range(0, len(objects), OBJECTS_PER_COMMAND):
         try:
             kubectl(
-                verb, "--validate=false", "--filename=-", stdin=listed(map(dict, objects[begin : begin + TOGETHER]))
+                verb,
+                "--validate=false",
+                "--filename=-",
+                stdin=as_json_list(map(dict, objects[begin : begin + OBJECTS_PER_COMMAND])),
             )
         except KubectlError as error:
-            yield from (line for line in str(error).splitlines() if not any(pattern in line for pattern in HARMLESS))
+            yield from (
+                line for line in str(error).splitlines() if not any(pattern in line for pattern in IGNORED_ERRORS)
+            )

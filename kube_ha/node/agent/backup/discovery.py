@@ -6,12 +6,12 @@ from typing import Final
 
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
 from kube_ha.node.agent.step import NotYetError
-from kube_ha.node.kubernetes.revival import Object, without
+from kube_ha.node.kubernetes.object_recovery import Object, without
 
 INCOMPLETE: Final = "unable to retrieve the complete list of server APIs"
 """kubectl's error text when an aggregated API does not respond."""
 SERVED_SECONDS: Final = 60.0
-DEFINITIONS_TOGETHER: Final = 25
+CRDS_PER_PAGE: Final = 25
 """Number of CRDs per page. The schemas of one CRD can be a megabyte in size."""
 
 
@@ -27,10 +27,10 @@ def resources(kubectl: Kubectl, *options: str) -> list[str]:
 
 def all_definitions(kubectl: Kubectl) -> Iterator[Object]:
     """Yield all CRDs, page by page, because a cluster may have thousands."""
-    return kubectl.paged("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", DEFINITIONS_TOGETHER)
+    return kubectl.paged("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", CRDS_PER_PAGE)
 
 
-def outline(definition: Object) -> Object:
+def without_schemas(definition: Object) -> Object:
     """Return a CRD's names and versions, without its large schemas."""
     versions = [without(version, "schema") for version in definition["spec"]["versions"]]
     return {"metadata": {"name": definition["metadata"]["name"]}, "spec": {**definition["spec"], "versions": versions}}
@@ -39,7 +39,7 @@ def outline(definition: Object) -> Object:
 def definitions(kubectl: Kubectl) -> list[Object]:
     """Wait until the API server serves all established CRDs, and return them without schemas."""
     established = [
-        outline(crd)
+        without_schemas(crd)
         for crd in all_definitions(kubectl)
         if any(version["served"] for version in crd["spec"]["versions"])
         and any(
@@ -47,17 +47,17 @@ def definitions(kubectl: Kubectl) -> list[Object]:
             for condition in crd["status"]["conditions"] or ()
         )
     ]
-    await_served(kubectl, established)
+    wait_until_served(kubectl, established)
     return established
 
 
-def await_served(kubectl: Kubectl, defined: Iterable[Object]) -> None:
+def wait_until_served(kubectl: Kubectl, crds: Iterable[Object]) -> None:
     """Wait until the API server serves the CRDs, which takes a moment after startup or CRD creation.
 
     Raises:
         NotYetError: A CRD is not served in time.
     """
-    missing, deadline = {crd["metadata"]["name"] for crd in defined}, time.monotonic() + SERVED_SECONDS
+    missing, deadline = {crd["metadata"]["name"] for crd in crds}, time.monotonic() + SERVED_SECONDS
     while missing and (missing := missing - set(resources(kubectl, "--output=name"))):
         if time.monotonic() > deadline:
             raise NotYetError(
@@ -66,7 +66,7 @@ def await_served(kubectl: Kubectl, defined: Iterable[Object]) -> None:
         time.sleep(0.5)
 
 
-def as_stored(definition: Object) -> str:
+def storage_resource_name(definition: Object) -> str:
     """Return the CRD's resource name for kubectl, in its storage version.
 
     Other versions may need a conversion webhook, which may also have been deleted.

@@ -19,7 +19,7 @@ SECRETS: Final = ("encryption-at-rest", "front-proxy-ca", "kubernetes-ca", "serv
 MONTH_SECONDS: Final = 31 * 86400.0
 
 
-def keep(context: Context, now: float) -> str | None:
+def store_recovery_keys(context: Context, now: float) -> str | None:
     """Store this month's copy and return its object key. Return None if the copy already exists."""
     bundle = json.dumps({name: json.loads(context.cloud.secret(name)) for name in SECRETS}, sort_keys=True).encode()
     fingerprint = hashlib.sha256(bundle).hexdigest()[:16]

@@ -19,8 +19,8 @@ from itertools import groupby
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.backup.snapshot_file import patience, seal
-from kube_ha.node.agent.backup.throwaway import ThrowawayError, last_words, restore
+from kube_ha.node.agent.backup.snapshot_file import append_checksum, timeout_for_size
+from kube_ha.node.agent.backup.throwaway import ThrowawayError, log_tail, restore
 from kube_ha.node.agent.etcd.grpc import Connection, GrpcError, RefusedCallError
 from kube_ha.node.etcd.changes import EMPTY, Change
 from kube_ha.node.etcd.protobuf import field, fields
@@ -29,7 +29,7 @@ SOCKET: Final = "client:1"
 """Unix socket in etcd's private working directory. Other users cannot reach it, so it needs no TLS."""
 
 QUOTA_BYTES: Final = 16 * 1024**3
-TOGETHER: Final = 1_000_000
+MAX_TXN_OPS: Final = 1_000_000
 """Maximum number of keys in one revision. An expiring lease deletes any number of keys in one revision."""
 REQUEST_BYTES: Final = 64 * 1024**2
 
@@ -77,10 +77,10 @@ def replay(
         ThrowawayError: etcd failed to start or rejected a change.
     """
     # Use the system's temporary directory, because Unix socket paths must be short.
-    with tempfile.TemporaryDirectory(prefix="kube-ha-") as work_dir, _data(result) as data:
+    with tempfile.TemporaryDirectory(prefix="kube-ha-") as work_dir, _data_directory(result) as data:
         restore(tools.etcdutl, snapshot, data, tools.prefix)
-        with running(tools, data, Path(work_dir), snapshot.stat().st_size) as connection:
-            replayer = Replaying(connection)
+        with run_etcd(tools, data, Path(work_dir), snapshot.stat().st_size) as connection:
+            replayer = Replayer(connection)
             if replayer.revision != max(revision, EMPTY):
                 raise ReplayError(f"{snapshot.name} is at revision {replayer.revision}, expected {revision}")
             for number, group in groupby(changes, key=lambda change: change.revision):
@@ -91,11 +91,11 @@ def replay(
                     connection.call("etcdserverpb.KV/Compact", field(1, compact) + field(2, 1))
             replayer.check()
         shutil.move(data / "member" / "snap" / "db", result)
-    seal(result)
+    append_checksum(result)
     return replayer.revision
 
 
-class Replaying:
+class Replayer:
     """A client that replays recorded writes into an etcd server."""
 
     def __init__(self, connection: Connection) -> None:
@@ -139,28 +139,28 @@ class Replaying:
         return _revision(response), {lease for lease in leases if isinstance(lease, int)}
 
 
-def _operation(one: Change) -> bytes:
+def _operation(change: Change) -> bytes:
     """Encode a change as an `etcdserverpb.RequestOp`."""
-    if one.deleted:
-        return field(3, field(1, one.key))
-    return field(2, field(1, one.key) + field(2, one.value) + field(3, one.lease))
+    if change.deleted:
+        return field(3, field(1, change.key))
+    return field(2, field(1, change.key) + field(2, change.value) + field(3, change.lease))
 
 
-def _revision(answer: bytes) -> int:
-    header = dict(fields(answer)).get(1)
+def _revision(response: bytes) -> int:
+    header = dict(fields(response)).get(1)
     revision = dict(fields(header)).get(3) if isinstance(header, bytes) else None
     return revision if isinstance(revision, int) else 0
 
 
 @contextmanager
-def _data(result: Path) -> Iterator[Path]:
+def _data_directory(result: Path) -> Iterator[Path]:
     """Yield a temporary etcd data directory on the same disk as `result`, so that the database moves without a copy."""
     with tempfile.TemporaryDirectory(dir=result.parent) as folder:
         yield Path(folder) / "data"
 
 
 @contextmanager
-def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connection]:
+def run_etcd(tools: Tools, data: Path, work_dir: Path, size: int) -> Iterator[Connection]:
     """Start etcd on `data` and yield a connection. On a normal exit, wait for etcd to flush its data and stop."""
     command = [
         *tools.prefix,
@@ -171,20 +171,22 @@ def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connec
         f"--advertise-client-urls=unix://{SOCKET}",
         "--listen-peer-urls=unix://peer:1",
         f"--quota-backend-bytes={QUOTA_BYTES}",
-        f"--max-txn-ops={TOGETHER}",
+        f"--max-txn-ops={MAX_TXN_OPS}",
         f"--max-request-bytes={REQUEST_BYTES}",
         "--log-level=error",
     ]
-    log = place / "etcd.log"
+    log = work_dir / "etcd.log"
     with log.open("wb") as output:
-        etcd = subprocess.Popen(command, stdout=output, stderr=output, cwd=place, env={**os.environ, "GOMAXPROCS": "2"})
+        etcd = subprocess.Popen(
+            command, stdout=output, stderr=output, cwd=work_dir, env={**os.environ, "GOMAXPROCS": "2"}
+        )
     try:
-        with _connected(etcd, place, log, patience(size, START_SECONDS)) as connection:
+        with _wait_for_connection(etcd, work_dir, log, timeout_for_size(size, START_SECONDS)) as connection:
             yield connection
         etcd.send_signal(signal.SIGTERM)
-        etcd.wait(patience(size, STOP_SECONDS))
+        etcd.wait(timeout_for_size(size, STOP_SECONDS))
     except (GrpcError, ConnectionError) as error:
-        raise ThrowawayError(f"etcd: {error}: {last_words(log)}") from None
+        raise ThrowawayError(f"etcd: {error}: {log_tail(log)}") from None
     except subprocess.TimeoutExpired:
         raise ThrowawayError("the temporary etcd did not stop in time") from None
     finally:
@@ -192,16 +194,16 @@ def running(tools: Tools, data: Path, place: Path, size: int) -> Iterator[Connec
         etcd.wait()
 
 
-def _connected(etcd: "subprocess.Popen[bytes]", place: Path, log: Path, seconds: float) -> Connection:
+def _wait_for_connection(etcd: "subprocess.Popen[bytes]", work_dir: Path, log: Path, seconds: float) -> Connection:
     deadline = time.monotonic() + seconds
     while True:
         unix_socket = socket.socket(socket.AF_UNIX)
         try:
-            unix_socket.connect(str(place / SOCKET))
+            unix_socket.connect(str(work_dir / SOCKET))
         except OSError as error:
             unix_socket.close()
             if etcd.poll() is not None or time.monotonic() > deadline:
-                raise ThrowawayError(f"the temporary etcd did not start: {last_words(log) or error}") from None
+                raise ThrowawayError(f"the temporary etcd did not start: {log_tail(log) or error}") from None
             time.sleep(0.05)
         else:
             return Connection(unix_socket)
@@ -211,7 +213,7 @@ def hash_of(tools: Tools, snapshot: Path, revision: int) -> tuple[int, int]:
     """Return etcd's hash of a snapshot up to `revision`, and the compaction revision, which affects the hash."""
     command = [*tools.prefix, str(tools.etcdutl), "hashkv", str(snapshot), f"--rev={revision}", "--write-out=json"]
     result = subprocess.run(
-        command, capture_output=True, text=True, check=False, timeout=patience(snapshot.stat().st_size)
+        command, capture_output=True, text=True, check=False, timeout=timeout_for_size(snapshot.stat().st_size)
     )
     if result.returncode != 0:
         raise ThrowawayError(f"etcdutl hashkv: {result.stderr.strip()[-300:]}")

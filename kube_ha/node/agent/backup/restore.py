@@ -10,10 +10,10 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from kube_ha.node.agent.base.common_objects import change, read_order
+from kube_ha.node.agent.base.common_objects import read_order, update_object
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import Cloud, CloudError, ConflictError
-from kube_ha.node.agent.etcd.cluster import SERVING, answers
+from kube_ha.node.agent.etcd.cluster import SERVING_PATH, responds_ok
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.kubernetes.master_keys import write_encryption_configuration
 from kube_ha.node.agent.kubernetes.static_pods import API_SERVER, ELECTED, MANIFESTS, processes, terminate
@@ -27,7 +27,7 @@ from kube_ha.node.kubernetes import kubelet
 ORDER_SECONDS: Final = 3.0
 """Interval between checks for a restore order. Each check is one small read."""
 
-ASIDE: Final = "etc/kubernetes/manifests-aside"
+DISABLED_MANIFESTS: Final = "etc/kubernetes/manifests-aside"
 
 MASTER_LEASES: Final = "/registry/masterleases/"
 """Prefix of the leases that define the `kubernetes` Service's endpoints. The leases in a snapshot are stale."""
@@ -37,7 +37,7 @@ QUIET_SECONDS: Final = 1.0
 manifest is gone.
 """
 
-GONE_SECONDS: Final = 20.0
+STOP_TIMEOUT_SECONDS: Final = 20.0
 
 
 class Orders:
@@ -77,13 +77,13 @@ class MemberRestore:
         """Return this machine's callback for `joining.Joining.consent`."""
         return lambda order: self._consent(context, etcdctl, order)
 
-    def failed(self, context: Context, order: RestoreOrder, why: str) -> None:
+    def record_failure(self, context: Context, order: RestoreOrder, reason: str) -> None:
         """Record that this member cannot restore the snapshot. Withdraw the order if a majority cannot restore it."""
-        say(context.cloud, RestoreKeys(context.machine.uid, order.generation).prepared(context.machine.name),
-            Preparation(error=why))  # fmt: skip
+        put_if_absent(context.cloud, RestoreKeys(context.machine.uid, order.generation).prepared(context.machine.name),
+            Preparation(error=reason))  # fmt: skip
         if read_progress(context.cloud, context.machine.uid, order).is_impossible:
-            withdraw(context.cloud, context.machine.uid, order, why)
-            context.log("etcd", f"cancelled the restore to generation {order.generation}: {why}")
+            withdraw(context.cloud, context.machine.uid, order, reason)
+            context.log("etcd", f"cancelled the restore to generation {order.generation}: {reason}")
 
     def finish(self, context: Context, etcdctl: Etcdctl, generation: int) -> None:
         """Mark the restore as finished once etcd has quorum on data of `generation`, so that control plane nodes
@@ -92,29 +92,29 @@ class MemberRestore:
         order = self.orders.current(context)
         if order is None or order.finished or order.generation != generation:
             return
-        if not answers(metrics_url(context.machine.address, SERVING), timeout=1.5):
+        if not responds_ok(metrics_url(context.machine.address, SERVING_PATH), timeout=1.5):
             return
         if self.orders.unfinished(context) is None:
             # An older agent finished the restore and tracked restored members elsewhere. Mark all members as restored.
-            close(context.cloud, context.machine.uid, order, dict.fromkeys(order.members, ""))
+            mark_finished(context.cloud, context.machine.uid, order, dict.fromkeys(order.members, ""))
             return
         etcdctl.delete_prefix((client_url(context.machine.address),), MASTER_LEASES)
-        close(context.cloud, context.machine.uid, order, {})
+        mark_finished(context.cloud, context.machine.uid, order, {})
         finished = RestoreKeys(context.machine.uid, generation).finished
-        say(context.cloud, finished, Finished(member=context.machine.name))
+        put_if_absent(context.cloud, finished, Finished(member=context.machine.name))
         context.log("etcd", f"restored generation {generation} from {order.snapshot}; etcd is serving")
 
     def _consent(self, context: Context, etcdctl: Etcdctl, order: RestoreOrder) -> None:
         uid, member = context.machine.uid, context.machine.name
         keys = RestoreKeys(uid, order.generation)
-        say(context.cloud, keys.prepared(member), Preparation())
+        put_if_absent(context.cloud, keys.prepared(member), Preparation())
         progress = read_progress(context.cloud, uid, order)
         if not progress.is_prepared:
             raise NotYetError(progress.stage())
         since = self._prepared_since.setdefault(order.generation, time.monotonic())
         if progress.running_masters and not progress.left and time.monotonic() - since < STOP_SECONDS:
             raise NotYetError(progress.stage())
-        say(context.cloud, keys.left(member), Ended(revision=_revision(etcdctl, context.machine.address)))
+        put_if_absent(context.cloud, keys.left(member), Ended(revision=_revision(etcdctl, context.machine.address)))
 
 
 class Restore(Step):
@@ -141,32 +141,32 @@ class Restore(Step):
             order = self._orders.current(context)
         except CloudError:
             # The state of the restore is unknown, so a stopped control plane stays stopped.
-            return "the control plane is stopped for a restore" if _aside(context) else None
+            return "the control plane is stopped for a restore" if _manifests_disabled(context) else None
         if progress is None:
-            self._go_on(context, order.generation if order else 0)
+            self._resume(context, order.generation if order else 0)
             return None
         if not progress.is_prepared:
             # A running node keeps serving. A booting node waits for etcd in a later step.
             return None
         generation, machine = progress.order.generation, context.machine
-        if not _aside(context) or processes(API_SERVER):
+        if not _manifests_disabled(context) or processes(API_SERVER):
             stop(context)
             context.log(self.name, f"control plane stopped for generation {generation}")
-        say(context.cloud, RestoreKeys(machine.uid, generation).stopped(machine.name))
+        put_if_absent(context.cloud, RestoreKeys(machine.uid, generation).stopped(machine.name))
         return f"generation {generation}: {progress.stage()}"
 
-    def _go_on(self, context: Context, generation: int) -> None:
+    def _resume(self, context: Context, generation: int) -> None:
         """Start a stopped control plane. Restart a control plane that missed the restore because the store was
         unreachable.
         """
         marker = context.paths.state / "restored-generation"
         served = int(marker.read_text()) if marker.is_file() else 0
-        if not _aside(context) and served >= generation:
+        if not _manifests_disabled(context) and served >= generation:
             return
         # Also track the generation in memory. If a full disk blocks the marker file, the restart must not repeat.
-        if not _aside(context) and self._served < generation and processes(API_SERVER):
+        if not _manifests_disabled(context) and self._served < generation and processes(API_SERVER):
             stop(context)
-        if _aside(context):
+        if _manifests_disabled(context):
             start(context)
             context.log(self.name, f"control plane started on generation {generation or 'unchanged'}")
         self._served = generation
@@ -179,7 +179,7 @@ def stop(context: Context) -> None:
     Raises:
         NotYetError: The API server is still running.
     """
-    disabled_dir = context.paths.root / ASIDE
+    disabled_dir = context.paths.root / DISABLED_MANIFESTS
     disabled_dir.mkdir(parents=True, exist_ok=True)
     for manifest in (context.paths.root / MANIFESTS).glob("*.yaml"):
         manifest.rename(disabled_dir / manifest.name)
@@ -190,7 +190,7 @@ def stop(context: Context) -> None:
         for process in processes(API_SERVER):
             last_seen = time.monotonic()
             _kill(process)
-        if time.monotonic() - started > GONE_SECONDS:
+        if time.monotonic() - started > STOP_TIMEOUT_SECONDS:
             raise NotYetError(f"{API_SERVER} keeps restarting although its manifest was removed")
         time.sleep(0.1)
 
@@ -202,7 +202,7 @@ def start(context: Context) -> None:
     """
     if context.machine.keys != Authorities():
         write_encryption_configuration(context)
-    disabled_dir, manifests = context.paths.root / ASIDE, context.paths.root / MANIFESTS
+    disabled_dir, manifests = context.paths.root / DISABLED_MANIFESTS, context.paths.root / MANIFESTS
     for manifest in sorted(disabled_dir.glob("*.yaml")):
         # A manifest that was written during the restore is newer, so keep it.
         if (manifests / manifest.name).exists():
@@ -219,20 +219,20 @@ def read_progress(cloud: Cloud, uid: str, order: RestoreOrder) -> Progress:
     return Progress.read(order, uid, {entry.key: cloud.get(entry.key)[0] for entry in cloud.list(prefix)})
 
 
-def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, why: str) -> None:
+def withdraw(cloud: Cloud, uid: str, order: RestoreOrder, reason: str) -> None:
     """Cancel an order that cannot be carried out, unless a newer order has replaced it."""
-    _change(cloud, uid, order, {"withdrawn": why})
+    _update_order(cloud, uid, order, {"withdrawn": reason})
 
 
-def close(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
+def mark_finished(cloud: Cloud, uid: str, order: RestoreOrder, restored: dict[str, str]) -> None:
     """Record in the order that it is finished, and which members restored it.
 
     Without this, a node that boots after the separate `finished` object is deleted would stop for the order again.
     """
-    _change(cloud, uid, order, {"finished": True}, restored)
+    _update_order(cloud, uid, order, {"finished": True}, restored)
 
 
-def _change(
+def _update_order(
     cloud: Cloud, uid: str, order: RestoreOrder, update: dict[str, object], restored: dict[str, str] | None = None
 ) -> None:
     """Update the order, unless it is finished or has been replaced."""
@@ -242,12 +242,12 @@ def _change(
             return current
         return current.model_copy(update={**update, "restored": {**(restored or {}), **current.restored}})
 
-    change(cloud, Keys(uid).restore, RestoreOrder, changed)
+    update_object(cloud, Keys(uid).restore, RestoreOrder, changed)
 
 
-def say(cloud: Cloud, key: str, what: Stored | None = None) -> None:
+def put_if_absent(cloud: Cloud, key: str, content: Stored | None = None) -> None:
     try:
-        cloud.put(key, what.encode() if what else b"{}", if_absent=True)
+        cloud.put(key, content.encode() if content else b"{}", if_absent=True)
     except ConflictError:
         return
 
@@ -259,8 +259,8 @@ def _revision(etcdctl: Etcdctl, address: str) -> int:
         return 0
 
 
-def _aside(context: Context) -> bool:
-    return (context.paths.root / ASIDE).is_dir()
+def _manifests_disabled(context: Context) -> bool:
+    return (context.paths.root / DISABLED_MANIFESTS).is_dir()
 
 
 def _kill(process: int) -> None:

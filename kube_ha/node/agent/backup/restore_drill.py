@@ -10,17 +10,17 @@ import time
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.node.agent.backup.changes_proof import disproof
-from kube_ha.node.agent.backup.comparison import LISTS, Comparison, compare, objects
+from kube_ha.node.agent.backup.changes_verification import verify_change_log
+from kube_ha.node.agent.backup.comparison import LIST_PATHS, Comparison, compare, list_items
 from kube_ha.node.agent.backup.snapshot_file import DamagedError, TookTooLongError, inspect
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError
-from kube_ha.node.agent.backup.state import fetched
+from kube_ha.node.agent.backup.state import downloaded_snapshot
 from kube_ha.node.agent.backup.take_snapshot import store
-from kube_ha.node.agent.backup.throwaway import Kit, ThrowawayError, opened
+from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs, ThrowawayError, open_snapshot
 from kube_ha.node.agent.base import requests
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, local
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, KubectlTimeoutError, local_kubectl
 from kube_ha.node.agent.kubernetes import static_pods
 from kube_ha.node.agent.kubernetes.master_keys import PKI, encryption_configuration
 from kube_ha.node.agent.step import Context, NotYetError, Step
@@ -29,10 +29,10 @@ from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd.downgrade import minor
 from kube_ha.node.etcd.lock import ClusterLock, LockedError
 from kube_ha.node.etcd.snapshots import Catalogue, Metadata, Proof, RequestKind, drill_due
-from kube_ha.node.kubernetes.certificates import authority
+from kube_ha.node.kubernetes.certificates import parse_ca
 
 ROUND_SECONDS: Final = 10.0
-LOOK_SECONDS: Final = 600.0
+SCHEDULE_CHECK_SECONDS: Final = 600.0
 """Interval between checks of whether a restore test is due."""
 
 DRILL_SECONDS: Final = 86400.0
@@ -44,7 +44,7 @@ LOCK_SECONDS: Final = 60.0
 
 PURPOSE: Final = "restore drill"
 
-BAD: Final = (DamagedError, BrokenSnapshotError, ThrowawayError, KubectlError, ValueError, KeyError)
+BAD_SNAPSHOT_ERRORS: Final = (DamagedError, BrokenSnapshotError, ThrowawayError, KubectlError, ValueError, KeyError)
 """Errors that mean that the snapshot is bad. Other errors are problems of this machine or the cloud."""
 
 
@@ -54,7 +54,7 @@ class RestoreDrill(Step):
     def __init__(self) -> None:
         self._background: Background | None = None
         self._lock: ClusterLock | None = None
-        self._looked = float("-inf")
+        self._checked_at = float("-inf")
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
@@ -68,9 +68,9 @@ class RestoreDrill(Step):
         self._lock = self._lock or ClusterLock(context.cloud, store(context).keys.drill_lock, context.machine.name)
         try:
             self._serve_request(context, self._lock)
-            if time.monotonic() - self._looked >= LOOK_SECONDS:
-                self._looked = time.monotonic()
-                self._keep_schedule(context, self._lock)
+            if time.monotonic() - self._checked_at >= SCHEDULE_CHECK_SECONDS:
+                self._checked_at = time.monotonic()
+                self._run_if_due(context, self._lock)
         except LockedError as error:
             context.log.changed(self.name, str(error))
 
@@ -82,7 +82,7 @@ class RestoreDrill(Step):
             if request := requests.pending(context, RequestKind.DRILL):
                 requests.serve(context, RequestKind.DRILL, request, lambda: drill(context, request.snapshot))
 
-    def _keep_schedule(self, context: Context, lock: ClusterLock) -> None:
+    def _run_if_due(self, context: Context, lock: ClusterLock) -> None:
         catalogue = store(context).catalogue()
         proof = last_proof(context, catalogue)
         if proof is not None:
@@ -110,14 +110,14 @@ def drill(context: Context, name: str | None) -> str:
         name = newest.name
     try:
         metadata = snapshot_store.metadata(name)
-        refuse_newer(context, metadata)
-        comparison = examine(context, name, metadata)
-        proven, message = comparison.good, comparison.message
+        check_etcd_version(context, metadata)
+        comparison = compare_with_live(context, name, metadata)
+        proven, message = comparison.passed, comparison.message
     except (TookTooLongError, KubectlTimeoutError) as error:
         raise NotYetError(f"reading {name} timed out, so the restore test is inconclusive: {error}") from None
-    except BAD as error:
+    except BAD_SNAPSHOT_ERRORS as error:
         proven, message = False, " ".join(str(error).split()) or type(error).__name__
-    replay_error = disproof(context, name) if proven and context.machine.snapshots.changes else None
+    replay_error = verify_change_log(context, name) if proven and context.machine.snapshots.changes else None
     proof = Proof(
         time=time.time(), machine=context.machine.name, proven=proven, seconds=time.monotonic() - started,
         message=message if replay_error != "" else f"{message}; change log verified", changes=replay_error or "",
@@ -132,7 +132,7 @@ def drill(context: Context, name: str | None) -> str:
     return name
 
 
-def refuse_newer(context: Context, metadata: Metadata) -> None:
+def check_etcd_version(context: Context, metadata: Metadata) -> None:
     """Raise `NotYetError` if etcd was downgraded to a version that cannot open the snapshot."""
     desired = size.read(context.cloud)
     if desired is not None and desired.etcd is not None and minor(metadata.etcd) > minor(desired.etcd):
@@ -142,25 +142,25 @@ def refuse_newer(context: Context, metadata: Metadata) -> None:
         )
 
 
-def examine(context: Context, name: str, metadata: Metadata) -> Comparison:
+def compare_with_live(context: Context, name: str, metadata: Metadata) -> Comparison:
     """Download, verify and restore a snapshot, then compare it with the live cluster."""
-    with fetched(context, name, metadata) as path:
+    with downloaded_snapshot(context, name, metadata) as path:
         contents = inspect(context.paths.binaries / "etcdutl", path)
-        with opened(kit(context), path, path.parent) as restored:
+        with open_snapshot(control_plane_inputs(context), path, path.parent) as restored:
             # Read the snapshot first, so that concurrent changes appear as newer live objects.
             old = read(restored)
         try:
-            live = read(local(context))
+            live = read(local_kubectl(context))
         except KubectlError as error:
             raise NotYetError(f"cannot read the live objects for comparison: {error}") from None
         return compare(old, live, contents.revision)
 
 
 def read(kubectl: Kubectl) -> list[Any]:
-    return [obj for path in LISTS for obj in objects(json.loads(kubectl("get", f"--raw={path}")))]
+    return [obj for path in LIST_PATHS for obj in list_items(json.loads(kubectl("get", f"--raw={path}")))]
 
 
-def kit(context: Context) -> Kit:
+def control_plane_inputs(context: Context) -> ControlPlaneInputs:
     """Return this node's keys and binaries for a temporary control plane.
 
     Raises:
@@ -172,22 +172,22 @@ def kit(context: Context) -> Kit:
     live = static_pods.processes(static_pods.API_SERVER)
     if not live:
         raise NotYetError("the API server on this node is not running, so the snapshot cannot be opened or compared")
-    return Kit(
+    return ControlPlaneInputs(
         etcd=binaries / "etcd",
         etcdutl=binaries / "etcdutl",
         # Use the running container's binary. This path keeps the copy from being mistaken for the live API server.
         api_server=Path(f"/proc/{live[0]}/exe"),
         kubectl=binaries / "kubectl",
-        kubernetes_ca=authority(context.cloud.secret("kubernetes-ca"), "kubernetes-ca"),
-        etcd_ca=authority(context.cloud.secret("etcd-client-ca"), "etcd-client-ca"),
+        kubernetes_ca=parse_ca(context.cloud.secret("kubernetes-ca"), "kubernetes-ca"),
+        etcd_ca=parse_ca(context.cloud.secret("etcd-client-ca"), "etcd-client-ca"),
         service_account_public=root / PKI / "sa.pub",
         service_account_key=root / PKI / "sa.key",
         encryption=encryption,
     )
 
 
-def last_proof(context: Context, found: Catalogue) -> Proof | None:
-    tested = [snapshot.name for snapshot in found.snapshots if snapshot.name in found.proofs]
+def last_proof(context: Context, catalogue: Catalogue) -> Proof | None:
+    tested = [snapshot.name for snapshot in catalogue.snapshots if snapshot.name in catalogue.proofs]
     return store(context).proof(tested[-1]) if tested else None
 
 
@@ -197,12 +197,12 @@ def publish(context: Context, proof: Proof) -> None:
     context.metrics.set("restore_drill_timestamp_seconds", proof.time)
     context.metrics.set("restore_drill_seconds", proof.seconds)
     if proof.proven:
-        context.concerns.pop("proof", None)
+        context.warnings.pop("proof", None)
     else:
-        context.concerns["proof"] = f"the newest tested snapshot failed its restore test: {proof.message}"
+        context.warnings["proof"] = f"the newest tested snapshot failed its restore test: {proof.message}"
     if proof.changes:
-        context.concerns["changes-proof"] = (
+        context.warnings["changes-proof"] = (
             f"the change log before the newest snapshot failed verification: {proof.changes}"
         )
     else:
-        context.concerns.pop("changes-proof", None)
+        context.warnings.pop("changes-proof", None)

@@ -18,8 +18,8 @@ DIGEST_BYTES: Final = 32
 BLOCK_BYTES: Final = 512
 """A database's size is a multiple of this. etcd uses that to detect an appended checksum (etcdutl, `hasChecksum`)."""
 
-PATIENCE_SECONDS: Final = 600.0
-SLOWEST_BYTES: Final = 2 * 1024**2
+BASE_TIMEOUT_SECONDS: Final = 600.0
+MIN_BYTES_PER_SECOND: Final = 2 * 1024**2
 """Bytes per second that a busy disk is assumed to give a process with the lowest priority."""
 
 LOW_PRIORITY: Final = ("nice", "-n", "19", "ionice", "-c", "3")
@@ -34,9 +34,9 @@ class TookTooLongError(Exception):
     """An operation timed out. The machine may be busy, and the data may still be valid."""
 
 
-def patience(size: float, least: float = PATIENCE_SECONDS) -> float:
+def timeout_for_size(size: float, minimum: float = BASE_TIMEOUT_SECONDS) -> float:
     """Return the timeout in seconds for reading or writing `size` bytes."""
-    return least + size / SLOWEST_BYTES
+    return minimum + size / MIN_BYTES_PER_SECOND
 
 
 @dataclass(frozen=True)
@@ -56,8 +56,8 @@ def inspect(etcdutl: Path, path: Path, *, bare: bool = False) -> Contents:
         DamagedError: The file is corrupt.
         TookTooLongError: The check timed out.
     """
-    sha256 = sha256_of(path) if bare and is_bare(path) else verified(path)
-    seconds = patience(path.stat().st_size)
+    sha256 = sha256_of(path) if bare and is_bare(path) else verify_checksum(path)
+    seconds = timeout_for_size(path.stat().st_size)
     try:
         result = subprocess.run(
             [*LOW_PRIORITY, str(etcdutl), "snapshot", "status", str(path), "--write-out=json"],
@@ -76,14 +76,14 @@ def is_bare(path: Path) -> bool:
     return path.stat().st_size > 0 and path.stat().st_size % BLOCK_BYTES == 0
 
 
-def seal(path: Path) -> None:
+def append_checksum(path: Path) -> None:
     """Turn a copied database into a snapshot by appending its SHA-256 checksum, as etcd does."""
     digest = bytes.fromhex(sha256_of(path))
     with path.open("ab") as file:
         file.write(digest)
 
 
-def verified(path: Path) -> str:
+def verify_checksum(path: Path) -> str:
     """Verify etcd's appended checksum and return the SHA-256 of the whole file.
 
     Raises:

@@ -87,18 +87,18 @@ class SnapshotStore:
             raise NotFoundError(f"{written} was just written but is missing from the bucket listing")
         return entries[written].modified
 
-    def thin(self, plan: Snapshots, now: float) -> list[str]:
+    def prune(self, plan: Snapshots, now: float) -> list[str]:
         """Delete expired snapshots and incomplete uploads, and return their names."""
         current = self.catalogue()
         candidates = set(surplus(current.snapshots, plan.keep, now))
         snapshots = [
-            self._with_lock(snapshot) if snapshot in candidates else snapshot for snapshot in current.snapshots
+            self._with_retention(snapshot) if snapshot in candidates else snapshot for snapshot in current.snapshots
         ]
         expired = [snapshot.name for snapshot in surplus(snapshots, plan.keep, now)]
         expired += [name for name in current.leftovers if _time(name) < now - LEFTOVER_SECONDS]
         return [name for name in expired if self._delete(name)]
 
-    def _with_lock(self, snapshot: Snapshot) -> Snapshot:
+    def _with_retention(self, snapshot: Snapshot) -> Snapshot:
         return replace(snapshot, retain_until=self.metadata(snapshot.name).retain_until)
 
     def _delete(self, name: str) -> bool:

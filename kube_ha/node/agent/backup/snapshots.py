@@ -9,17 +9,17 @@ from typing import Final
 
 from kube_ha.node.agent.backup.take_snapshot import (
     PURPOSE,
-    before_change,
-    lock_of,
+    is_serving,
     lock_seconds,
-    serves,
+    snapshot_before_change,
+    snapshot_lock,
     store,
     take,
     take_from_disk,
 )
 from kube_ha.node.agent.base import requests
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.etcd.defragmentation import size_at
+from kube_ha.node.agent.etcd.defragmentation import database_size
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.member import joining
 from kube_ha.node.agent.step import Context, Step
@@ -34,13 +34,13 @@ ROUND_SECONDS: Final = 10.0
 FIRST_ROUNDS: Final = 1
 """Rounds to wait before a new cluster's first snapshot. etcd is empty until the API server has started."""
 
-ALONE_SECONDS: Final = 30.0
+NO_QUORUM_SECONDS: Final = 30.0
 """Time without quorum after which a member saves its own data. An election takes only a second or two."""
 
 LEADER_ROUNDS: Final = 2
 """Rounds that the leader waits so that a follower can take the snapshot."""
 
-CLOCK_SECONDS: Final = 60.0
+MAX_CLOCK_OFFSET_SECONDS: Final = 60.0
 """Clock offset from the object store that triggers a warning. Certificates and leases need an accurate clock."""
 
 
@@ -53,7 +53,7 @@ class Snapshots(Step):
         self._known: tuple[Snapshot, ...] = ()
         self._clock_offset = 0.0
         self._rounds_due = 0
-        self._alone_since: float | None = None
+        self._no_quorum_since: float | None = None
         self._saved: Data | None = None
         """The data that was already saved without quorum. It cannot change until quorum returns."""
 
@@ -68,29 +68,29 @@ class Snapshots(Step):
             self._background.start()
 
     def leave(self, context: Context) -> None:
-        before_change(context, [context.machine.address])
+        snapshot_before_change(context, [context.machine.address])
 
     def round(self, context: Context) -> None:
         # Reuse the lock object, because it detects a dead holder by observing the lock over time.
-        self._lock = self._lock or lock_of(context)
+        self._lock = self._lock or snapshot_lock(context)
         try:
-            if not serves(context.machine.address):
-                self._save_what_is_left(context, self._lock)
+            if not is_serving(context.machine.address):
+                self._save_without_quorum(context, self._lock)
                 return
-            self._alone_since = self._saved = None
+            self._no_quorum_since = self._saved = None
             self._serve_request(context, self._lock)
-            self._keep_schedule(context, self._lock)
+            self._run_if_due(context, self._lock)
         except (LockedError, LockLostError) as error:
             context.log.changed(self.name, str(error))
 
-    def _save_what_is_left(self, context: Context, lock: ClusterLock) -> None:
+    def _save_without_quorum(self, context: Context, lock: ClusterLock) -> None:
         """Snapshot this member's database after quorum is lost. It may hold the only copy of the latest writes."""
         now = time.monotonic()
-        self._alone_since = self._alone_since or now
+        self._no_quorum_since = self._no_quorum_since or now
         request = requests.pending(context, RequestKind.SNAPSHOT)
         # Wait even on request, because a member that just restarted has not applied its whole log yet.
-        delay = ALONE_SECONDS if request is None else min(ROUND_SECONDS, ALONE_SECONDS)
-        if now - self._alone_since < delay or (request is None and self._saved):
+        delay = NO_QUORUM_SECONDS if request is None else min(ROUND_SECONDS, NO_QUORUM_SECONDS)
+        if now - self._no_quorum_since < delay or (request is None and self._saved):
             return
         situation = joining(context).observe()
         if situation.data is None or situation.quorum is not None or decide(situation).action is not Action.START:
@@ -118,13 +118,13 @@ class Snapshots(Step):
                     context, RequestKind.SNAPSHOT, request,
                     lambda: take(context, lock, address, Reason.REQUEST).name,
                 )  # fmt: skip
-                self._look(context)
+                self._refresh_catalogue(context)
 
-    def _keep_schedule(self, context: Context, lock: ClusterLock) -> None:
+    def _run_if_due(self, context: Context, lock: ClusterLock) -> None:
         interval = context.machine.snapshots.interval_seconds
         if not due(self._known, interval, time.time() + self._clock_offset):
             return
-        if not due(self._look(context).snapshots, interval, time.time() + self._clock_offset):
+        if not due(self._refresh_catalogue(context).snapshots, interval, time.time() + self._clock_offset):
             self._rounds_due = 0
             return
         self._rounds_due += 1
@@ -133,19 +133,19 @@ class Snapshots(Step):
         with lock.hold(PURPOSE, lock_seconds(context.machine.address)):
             now = self._store_clock(context)
             # Check again while holding the lock, this time with the object store's clock.
-            if due(self._look(context).snapshots, interval, now):
+            if due(self._refresh_catalogue(context).snapshots, interval, now):
                 take(context, lock, context.machine.address, Reason.SCHEDULE)
-                if deleted := store(context).thin(context.machine.snapshots, now):
+                if deleted := store(context).prune(context.machine.snapshots, now):
                     context.log(self.name, f"deleted expired snapshots: {', '.join(deleted)}")
-                self._look(context)
+                self._refresh_catalogue(context)
 
     def _rounds_to_wait(self, context: Context) -> int:
         rounds = 0 if self._known else FIRST_ROUNDS
-        if len(context.machine.etcd.members) > 1 and size_at(context.machine.address).leader:
+        if len(context.machine.etcd.members) > 1 and database_size(context.machine.address).leader:
             rounds += LEADER_ROUNDS
         return rounds
 
-    def _look(self, context: Context) -> Catalogue:
+    def _refresh_catalogue(self, context: Context) -> Catalogue:
         catalogue = store(context).catalogue()
         self._known = catalogue.snapshots
         context.metrics.set("snapshots", len(catalogue.snapshots))
@@ -161,10 +161,10 @@ class Snapshots(Step):
         now = snapshot_store.clock(snapshot_store.keys.lock)
         self._clock_offset = now - time.time()
         context.metrics.set("clock_offset_seconds", -self._clock_offset)
-        if abs(self._clock_offset) > CLOCK_SECONDS:
-            context.concerns["clock"] = (
+        if abs(self._clock_offset) > MAX_CLOCK_OFFSET_SECONDS:
+            context.warnings["clock"] = (
                 f"this machine's clock differs from the object store's clock by {-self._clock_offset:+.0f} s"
             )
         else:
-            context.concerns.pop("clock", None)
+            context.warnings.pop("clock", None)
         return now

@@ -9,7 +9,7 @@ from typing import Final
 from kube_ha.node.agent.backup.change_store import ChangeStore
 from kube_ha.node.agent.backup.replay import ReplayError, Tools, replay
 from kube_ha.node.agent.backup.snapshot_file import DamagedError
-from kube_ha.node.agent.backup.take_snapshot import scratch, store
+from kube_ha.node.agent.backup.take_snapshot import scratch_directory, store
 from kube_ha.node.agent.backup.throwaway import EXPENDABLE
 from kube_ha.node.agent.base.files import sha256_of
 from kube_ha.node.agent.step import Context
@@ -26,13 +26,13 @@ def tools(context: Context) -> Tools:
 
 
 @contextmanager
-def fetched(context: Context, name: str, metadata: Metadata) -> Iterator[Path]:
+def downloaded_snapshot(context: Context, name: str, metadata: Metadata) -> Iterator[Path]:
     """Download a snapshot to a temporary directory with enough space to restore it, and yield its path.
 
     Raises:
         DamagedError: The checksum does not match the metadata.
     """
-    with scratch(context, metadata.bytes * DATA_FACTOR) as folder:
+    with scratch_directory(context, metadata.bytes * DATA_FACTOR) as folder:
         path = folder / "snapshot.db"
         context.cloud.download(store(context).keys.database(name), str(path))
         if (digest := sha256_of(path)) != metadata.sha256:
@@ -41,7 +41,7 @@ def fetched(context: Context, name: str, metadata: Metadata) -> Iterator[Path]:
 
 
 @contextmanager
-def state(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
+def snapshot_at_revision(context: Context, name: str, revision: int, *, compact: int = 0) -> Iterator[Path]:
     """Yield a temporary file with the snapshot `name`, replayed up to `revision` if that is later.
 
     `compact` is passed to `replay`.
@@ -51,7 +51,7 @@ def state(context: Context, name: str, revision: int, *, compact: int = 0) -> It
         ReplayError: The change log does not reach `revision`.
     """
     metadata = store(context).metadata(name)
-    with fetched(context, name, metadata) as path:
+    with downloaded_snapshot(context, name, metadata) as path:
         if revision <= metadata.revision:
             yield path
             return

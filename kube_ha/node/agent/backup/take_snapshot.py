@@ -9,23 +9,30 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.backup.snapshot_file import DamagedError, TookTooLongError, inspect, patience, seal
+from kube_ha.node.agent.backup.snapshot_file import (
+    DamagedError,
+    TookTooLongError,
+    append_checksum,
+    inspect,
+    timeout_for_size,
+)
 from kube_ha.node.agent.backup.snapshot_store import BrokenSnapshotError, SnapshotStore, add
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.etcd.cluster import answers
-from kube_ha.node.agent.etcd.defragmentation import size_at
+from kube_ha.node.agent.etcd.cluster import responds_ok
+from kube_ha.node.agent.etcd.defragmentation import database_size
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.step import Context, NotYetError, StepError
 from kube_ha.node.etcd.etcd import Files, client_url, metrics_url
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, LockLostError
 from kube_ha.node.etcd.record import Keys, Record
-from kube_ha.node.etcd.snapshots import Metadata, Reason, Snapshot, life_seconds
+from kube_ha.node.etcd.snapshots import Metadata, Reason, Snapshot
+from kube_ha.node.etcd.snapshots import retention_seconds as life_seconds
 
 PURPOSE: Final = "snapshot"
 FRESH_SECONDS: Final = 600.0
 """Skip the snapshot before a change if a snapshot is younger than this, so that retries do not fill the bucket."""
 
-CHEAP_BYTES: Final = 1024**3
+MAX_BYTES_BEFORE_CHANGE: Final = 1024**3
 """Largest database to snapshot before a change. This size takes about ten seconds, and more would delay the change."""
 
 RESERVE_BYTES: Final = 512 * 1024**2
@@ -44,22 +51,22 @@ def etcdctl(context: Context) -> Etcdctl:
     )
 
 
-def lock_of(context: Context) -> ClusterLock:
+def snapshot_lock(context: Context) -> ClusterLock:
     """Return the snapshot lock. It is separate from the cluster lock, whose holder may be waiting for a snapshot."""
     return ClusterLock(context.cloud, store(context).keys.lock, context.machine.name)
 
 
 def lock_seconds(address: str) -> float:
     """Return a lock duration that covers one phase: saving, verifying or uploading the database."""
-    return patience(size_at(address).file_bytes)
+    return timeout_for_size(database_size(address).file_bytes)
 
 
-def serves(address: str) -> bool:
+def is_serving(address: str) -> bool:
     """Return whether the member at `address` is part of a quorum. A NOSPACE alarm does not block snapshots."""
-    return answers(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
+    return responds_ok(metrics_url(address, "/health?exclude=NOSPACE"), timeout=2)
 
 
-def take(context: Context, held: ClusterLock, address: str, reason: Reason) -> Snapshot:
+def take(context: Context, lock: ClusterLock, address: str, reason: Reason) -> Snapshot:
     """Snapshot the member at `address` and return the stored snapshot. The caller must hold the snapshot lock.
 
     Raises:
@@ -68,16 +75,16 @@ def take(context: Context, held: ClusterLock, address: str, reason: Reason) -> S
         LockLostError: Another machine took the lock.
     """
     started = time.monotonic()
-    size = size_at(address).file_bytes
-    with scratch(context, size) as folder:
+    size = database_size(address).file_bytes
+    with scratch_directory(context, size) as folder:
         path = folder / "snapshot.db"
-        etcdctl(context).save_snapshot(client_url(address), path, patience(size))
-        snapshot = keep(context, held, path, reason)
+        etcdctl(context).save_snapshot(client_url(address), path, timeout_for_size(size))
+        snapshot = verify_and_upload(context, lock, path, reason)
     context.metrics.set("snapshot_seconds", time.monotonic() - started)
     return snapshot
 
 
-def take_from_disk(context: Context, held: ClusterLock, database: Path) -> Snapshot:
+def take_from_disk(context: Context, lock: ClusterLock, database: Path) -> Snapshot:
     """Snapshot a member's database file directly, because a member that restarts without quorum serves no requests.
 
     Return the newest stored snapshot instead if it is at least as recent.
@@ -85,26 +92,26 @@ def take_from_disk(context: Context, held: ClusterLock, database: Path) -> Snaps
     Raises:
         NotYetError: etcd wrote to the database during the copy.
     """
-    with scratch(context, database.stat().st_size) as folder:
-        path, meta_pages = folder / "snapshot.db", _begin(database)
+    with scratch_directory(context, database.stat().st_size) as folder:
+        path, meta_pages = folder / "snapshot.db", _meta_pages(database)
         shutil.copyfile(database, path)
-        if _begin(database) != meta_pages:
+        if _meta_pages(database) != meta_pages:
             raise NotYetError("etcd wrote to its database during the copy, so the copy may be inconsistent")
-        seal(path)
-        return keep(context, held, path, Reason.SURVIVOR)
+        append_checksum(path)
+        return verify_and_upload(context, lock, path, Reason.SURVIVOR)
 
 
-def _begin(database: Path) -> bytes:
+def _meta_pages(database: Path) -> bytes:
     """Return the database's two meta pages. Every transaction changes one of them."""
     with database.open("rb") as file:
         return file.read(2 * mmap.PAGESIZE)
 
 
-def keep(context: Context, held: ClusterLock, path: Path, reason: Reason) -> Snapshot:
+def verify_and_upload(context: Context, lock: ClusterLock, path: Path, reason: Reason) -> Snapshot:
     """Verify a snapshot and upload it. Raises the same errors as `take`."""
     snapshot_store, plan = store(context), context.machine.snapshots
     contents = inspect(context.paths.binaries / "etcdutl", path)
-    held.confirm()
+    lock.confirm()
     now, existing = snapshot_store.clock(snapshot_store.keys.lock), snapshot_store.catalogue()
     if reason is Reason.SURVIVOR and existing.newest is not None and existing.newest.revision >= contents.revision:
         return existing.newest
@@ -130,12 +137,12 @@ def keep(context: Context, held: ClusterLock, path: Path, reason: Reason) -> Sna
     return snapshot
 
 
-def before_change(context: Context, addresses: list[str]) -> None:
+def snapshot_before_change(context: Context, addresses: list[str]) -> None:
     """Snapshot the first serving member in `addresses`, unless a recent snapshot exists or the database is large.
 
     Errors are only logged: the change may repair the cluster and must not wait for an unavailable object store.
     """
-    address = next((address for address in addresses if serves(address)), None)
+    address = next((address for address in addresses if is_serving(address)), None)
     if address is None:
         return
     try:
@@ -143,14 +150,14 @@ def before_change(context: Context, addresses: list[str]) -> None:
         # As in `due`, a snapshot from the future means that this machine's clock is wrong.
         if newest is not None and abs(time.time() - newest.time) < FRESH_SECONDS:
             return
-        if size_at(address).file_bytes > CHEAP_BYTES:
+        if database_size(address).file_bytes > MAX_BYTES_BEFORE_CHANGE:
             context.log(
                 "snapshots",
                 "skipped the snapshot before this change because the database is too large. Newest snapshot:"
                 f" {newest and newest.name}",
             )
             return
-        lock = lock_of(context)
+        lock = snapshot_lock(context)
         with lock.hold(PURPOSE, lock_seconds(address)):
             take(context, lock, address, Reason.CHANGE)
     except (
@@ -166,7 +173,7 @@ def generation(context: Context) -> int:
 
 
 @contextmanager
-def scratch(context: Context, size: float) -> Iterator[Path]:
+def scratch_directory(context: Context, size: float) -> Iterator[Path]:
     """Yield a temporary directory with room for `size` bytes.
 
     Raises:

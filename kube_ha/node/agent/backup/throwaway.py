@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, patience
+from kube_ha.node.agent.backup.snapshot_file import LOW_PRIORITY, TookTooLongError, timeout_for_size
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError
 from kube_ha.node.kubernetes.certificates import KeyPair, Request, issue
@@ -36,7 +36,7 @@ class ThrowawayError(Exception):
 
 
 @dataclass(frozen=True)
-class Kit:
+class ControlPlaneInputs:
     etcd: Path
     etcdutl: Path
     api_server: Path
@@ -50,7 +50,7 @@ class Kit:
 
 
 @contextmanager
-def opened(kit: Kit, snapshot: Path, folder: Path) -> Iterator[Kubectl]:
+def open_snapshot(kit: ControlPlaneInputs, snapshot: Path, folder: Path) -> Iterator[Kubectl]:
     """Start a temporary control plane on a snapshot and yield a kubectl client. The caller must delete `folder`.
 
     Raises:
@@ -58,21 +58,26 @@ def opened(kit: Kit, snapshot: Path, folder: Path) -> Iterator[Kubectl]:
         TookTooLongError: The restore or the startup timed out.
     """
     restore(kit.etcdutl, snapshot, folder / "data")
-    keys(kit, folder)
+    write_credentials(kit, folder)
     client, peer, api = free_ports(3)
     with ExitStack() as stack:
         etcd = stack.enter_context(process("etcd", etcd_command(kit, folder, client, peer), folder))
         server = stack.enter_context(process("API server", api_command(kit, folder, client, api), folder))
         write(folder / "kubeconfig", json.dumps(kubeconfig(folder, api)).encode())
         kubectl = Kubectl(kit.kubectl, folder / "kubeconfig", f"https://{HOST}:{api}")
-        wait(kubectl, {"etcd": etcd, "API server": server}, folder, patience(snapshot.stat().st_size, START_SECONDS))
+        wait_until_ready(
+            kubectl,
+            {"etcd": etcd, "API server": server},
+            folder,
+            timeout_for_size(snapshot.stat().st_size, START_SECONDS),
+        )
         yield kubectl
 
 
 def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = LOW_PRIORITY) -> None:
     """Restore a snapshot to an etcd data directory. This verifies the checksum and preserves revisions."""
     command = [*prefix, str(etcdutl), "snapshot", "restore", str(snapshot), "--data-dir", str(data)]
-    seconds = patience(snapshot.stat().st_size)
+    seconds = timeout_for_size(snapshot.stat().st_size)
     try:
         result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=seconds)
     except subprocess.TimeoutExpired:
@@ -81,7 +86,7 @@ def restore(etcdutl: Path, snapshot: Path, data: Path, prefix: Sequence[str] = L
         raise ThrowawayError(f"etcdutl snapshot restore: {result.stderr.strip()[-300:]}")
 
 
-def keys(kit: Kit, folder: Path) -> None:
+def write_credentials(kit: ControlPlaneInputs, folder: Path) -> None:
     """Write the certificates and the authorization policy for both servers and their clients to `folder`."""
     for name, issuer, request in (
         ("etcd", kit.etcd_ca, Request(USER, addresses=(HOST,), server=True, client=True)),
@@ -94,10 +99,10 @@ def keys(kit: Kit, folder: Path) -> None:
         write(folder / f"{name}.key", pair.key)
     write(folder / "etcd-ca.crt", kit.etcd_ca.certificate)
     write(folder / "kubernetes-ca.crt", kit.kubernetes_ca.certificate)
-    write(folder / "policy.jsonl", json.dumps(read_only()).encode())
+    write(folder / "policy.jsonl", json.dumps(read_only_policy()).encode())
 
 
-def read_only() -> dict[str, object]:
+def read_only_policy() -> dict[str, object]:
     everything = {"namespace": "*", "resource": "*", "apiGroup": "*", "nonResourcePath": "*"}
     return {
         "apiVersion": "abac.authorization.kubernetes.io/v1beta1",
@@ -106,7 +111,7 @@ def read_only() -> dict[str, object]:
     }
 
 
-def etcd_command(kit: Kit, folder: Path, client: int, peer: int) -> list[str]:
+def etcd_command(kit: ControlPlaneInputs, folder: Path, client: int, peer: int) -> list[str]:
     """Return the command for a single-member etcd. It skips fsync, so that it does not slow down the live member's
     disk.
     """
@@ -126,7 +131,7 @@ def etcd_command(kit: Kit, folder: Path, client: int, peer: int) -> list[str]:
     ]  # fmt: skip
 
 
-def api_command(kit: Kit, folder: Path, etcd: int, port: int) -> list[str]:
+def api_command(kit: ControlPlaneInputs, folder: Path, etcd: int, port: int) -> list[str]:
     """Return the command for an API server that does not register itself as an endpoint."""
     return [
         str(kit.api_server),
@@ -179,7 +184,7 @@ def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.
         started.wait()
 
 
-def wait(
+def wait_until_ready(
     kubectl: Kubectl, processes: Mapping[str, subprocess.Popen[bytes]], folder: Path, seconds: float = START_SECONDS
 ) -> None:
     """Wait until the API server can read from etcd. Raises `ThrowawayError` or `TookTooLongError`."""
@@ -192,15 +197,13 @@ def wait(
             reason = str(error)
         for name, child in processes.items():
             if child.poll() is not None:
-                raise ThrowawayError(
-                    f"{name} exited with code {child.returncode}: {last_words(folder / f'{name}.log')}"
-                )
+                raise ThrowawayError(f"{name} exited with code {child.returncode}: {log_tail(folder / f'{name}.log')}")
         if time.monotonic() > deadline:
             raise TookTooLongError(f"the temporary API server did not respond within {seconds:.0f} s: {reason}")
         time.sleep(1)
 
 
-def last_words(log: Path) -> str:
+def log_tail(log: Path) -> str:
     return log.read_text(errors="replace")[-500:].strip()
 
 

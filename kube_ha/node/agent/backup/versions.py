@@ -5,28 +5,31 @@ from itertools import pairwise
 from typing import Any
 
 from kube_ha.node.agent.backup import discovery
-from kube_ha.node.agent.backup.state import state
-from kube_ha.node.agent.backup.throwaway import Kit, opened
+from kube_ha.node.agent.backup.state import snapshot_at_revision
+from kube_ha.node.agent.backup.throwaway import ControlPlaneInputs, open_snapshot
 from kube_ha.node.agent.base.kubectl import Kubectl
 from kube_ha.node.agent.step import Context, NotYetError
 from kube_ha.node.etcd.snapshots import Request, Response
 from kube_ha.node.kubernetes.differences import differences
 
 
-def versions(context: Context, request: Request, kit: Kit) -> Response:
+def versions(context: Context, request: Request, kit: ControlPlaneInputs) -> Response:
     """Return a text diff between each pair of consecutive requested revisions. Secret values are never included."""
     kind, _, name = request.object.partition("/")
     snapshot = str(request.snapshot)
-    with state(context, snapshot, request.revision) as path, opened(kit, path, path.parent) as kubectl:
-        api_path = where(kubectl, kind, request.namespace)
-        objects = [at(kubectl, api_path, name, revision) for revision in request.revisions]
+    with (
+        snapshot_at_revision(context, snapshot, request.revision) as path,
+        open_snapshot(kit, path, path.parent) as kubectl,
+    ):
+        api_path = list_path(kubectl, kind, request.namespace)
+        objects = [object_at_revision(kubectl, api_path, name, revision) for revision in request.revisions]
     pairs = pairwise(objects)
     return Response(
         id=request.id, snapshot=snapshot, report=tuple("\n".join(differences(old, new)) for old, new in pairs)
     )
 
 
-def where(kubectl: Kubectl, kind: str, namespace: str) -> str:
+def list_path(kubectl: Kubectl, kind: str, namespace: str) -> str:
     """Return the API path that lists `kind`, such as `deployments` or `carts.example.com`."""
     resource, _, group = kind.partition(".")
     if group:
@@ -39,8 +42,8 @@ def where(kubectl: Kubectl, kind: str, namespace: str) -> str:
     raise NotYetError(f"resource type {kind} did not exist in the cluster at that time")
 
 
-def at(kubectl: Kubectl, place: str, name: str, revision: int) -> dict[str, Any] | None:
+def object_at_revision(kubectl: Kubectl, api_path: str, name: str, revision: int) -> dict[str, Any] | None:
     query = f"fieldSelector=metadata.name%3D{name}&resourceVersion={revision}&resourceVersionMatch=Exact"
-    response = json.loads(kubectl("get", f"--raw={place}?{query}"))
+    response = json.loads(kubectl("get", f"--raw={api_path}?{query}"))
     items = response.get("items") or ()
     return {**items[0], "kind": response["kind"].removesuffix("List")} if items else None

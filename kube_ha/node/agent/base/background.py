@@ -35,10 +35,10 @@ class Background:
         except Exception as error:
             self._context.metrics.count("background_failures_total", {"subject": self._subject})
             message = str(error) or type(error).__name__
-            self._context.concerns[self._subject] = f"{self._subject}: {message}"
+            self._context.warnings[self._subject] = f"{self._subject}: {message}"
             self._context.log.changed(self._subject, message)
             return False
-        self._context.concerns.pop(self._subject, None)
+        self._context.warnings.pop(self._subject, None)
         return True
 
     def _forever(self) -> None:
@@ -47,7 +47,7 @@ class Background:
             time.sleep(self._pause if succeeded else min(self._pause, RETRY_SECONDS))
 
 
-class Looking(Step, ABC):
+class PeriodicStep(Step, ABC):
     """A step that runs a periodic background task on every control plane node."""
 
     pause_seconds: ClassVar[float]

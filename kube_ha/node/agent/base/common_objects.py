@@ -10,7 +10,7 @@ from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.lock import Store
 from kube_ha.node.etcd.record import Encrypted, Keys, Record, RestoreOrder, Stored
 
-Kept = TypeVar("Kept", bound=Stored)
+StoredT = TypeVar("StoredT", bound=Stored)
 
 
 def read_record(store: Store, uid: str) -> tuple[Record | None, str | None]:
@@ -47,12 +47,12 @@ def read_encrypted(store: Store, uid: str) -> Encrypted | None:
     return encrypted if encrypted.generation == (order.generation if order else 0) else None
 
 
-def change(store: Store, key: str, kind: type[Kept], how: Callable[[Kept], Kept]) -> Kept:
+def update_object(store: Store, key: str, model: type[StoredT], update: Callable[[StoredT], StoredT]) -> StoredT:
     """Update a shared object with compare-and-swap, retrying on conflict. Return the new value."""
     while True:
         content, etag = store.get(key)
-        old = kind.model_validate_json(content)
-        new = how(old)
+        old = model.model_validate_json(content)
+        new = update(old)
         if new == old:
             return old
         with suppress(ConflictError):

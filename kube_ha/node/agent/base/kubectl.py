@@ -31,7 +31,12 @@ class KubectlTimeoutError(KubectlError):
     """The API server did not respond in time."""
 
 
-LATE: Final = ("Client.Timeout", "context deadline exceeded", "request did not complete within", "i/o timeout")
+TIMEOUT_ERRORS: Final = (
+    "Client.Timeout",
+    "context deadline exceeded",
+    "request did not complete within",
+    "i/o timeout",
+)
 
 
 class Kubectl:
@@ -49,7 +54,9 @@ class Kubectl:
         except subprocess.TimeoutExpired:
             raise KubectlTimeoutError(f"kubectl {arguments[0]} timed out after {TIMEOUT_SECONDS} s") from None
         if result.returncode != 0:
-            error_type = KubectlTimeoutError if any(pattern in result.stderr for pattern in LATE) else KubectlError
+            error_type = (
+                KubectlTimeoutError if any(pattern in result.stderr for pattern in TIMEOUT_ERRORS) else KubectlError
+            )
             raise error_type(f"kubectl {' '.join(arguments[:3])}: {result.stderr.strip()}", result.stdout)
         return result.stdout
 
@@ -76,24 +83,24 @@ class Kubectl:
         """Apply objects with server-side apply, which preserves fields set by other managers."""
         self(
             "apply", "--server-side", "--force-conflicts", "--field-manager=kube-ha", "--filename=-",
-            stdin=listed(objects),
+            stdin=as_json_list(objects),
         )  # fmt: skip
 
     def delete(self, objects: Iterable[dict[str, Any]]) -> None:
         """Delete the objects that exist, without waiting."""
-        self("delete", "--ignore-not-found", "--wait=false", "--filename=-", stdin=listed(objects))
+        self("delete", "--ignore-not-found", "--wait=false", "--filename=-", stdin=as_json_list(objects))
 
 
-def listed(objects: Iterable[dict[str, Any]]) -> str:
+def as_json_list(objects: Iterable[dict[str, Any]]) -> str:
     return json.dumps({"apiVersion": "v1", "kind": "List", "items": list(objects)})
 
 
-def local(context: Context, timeout_seconds: int = 20) -> Kubectl:
+def local_kubectl(context: Context, timeout_seconds: int = 20) -> Kubectl:
     server = f"https://{context.machine.address}:{API_PORT}"
     return Kubectl(context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG, server, timeout_seconds)
 
 
-def others(context: Context, timeout_seconds: int = 1) -> Kubectl:
+def endpoint_kubectl(context: Context, timeout_seconds: int = 1) -> Kubectl:
     """Return a client with a short timeout that connects through the cluster's load-balanced endpoint."""
     server = f"https://{context.machine.kubernetes.endpoint}"
     return Kubectl(context.paths.binaries / "kubectl", context.paths.root / KUBECONFIG, server, timeout_seconds)

@@ -6,10 +6,10 @@ from typing import Final
 
 from kube_ha.node.health import AGENT_PORT
 
-ANSWER_SECONDS: Final = 1.0
+TIMEOUT_SECONDS: Final = 1.0
 
 
-def gauge(address: str, name: str, seconds: float = ANSWER_SECONDS) -> float | None:
+def gauge(address: str, name: str, seconds: float = TIMEOUT_SECONDS) -> float | None:
     """Return a gauge's value, or None if it is unavailable. `name` excludes the `kube_ha_` prefix."""
     try:
         with urllib.request.urlopen(f"http://{address}:{AGENT_PORT}/metrics", timeout=seconds) as response:

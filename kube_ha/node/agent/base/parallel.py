@@ -5,16 +5,16 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from typing import TypeVar
 
 Argument = TypeVar("Argument")
-Answer = TypeVar("Answer")
+Result = TypeVar("Result")
 
 
-def at_once(function: Callable[[Argument], Answer], arguments: Sequence[Argument]) -> list[Answer]:
+def parallel_map(function: Callable[[Argument], Result], arguments: Sequence[Argument]) -> list[Result]:
     """Call `function` on all arguments in parallel and return the results in order."""
     with ThreadPoolExecutor(len(arguments) or 1) as pool:
         return list(pool.map(function, arguments))
 
 
-def any_at_once(function: Callable[[Argument], bool], arguments: Sequence[Argument]) -> bool:
+def parallel_any(function: Callable[[Argument], bool], arguments: Sequence[Argument]) -> bool:
     """Return True as soon as any parallel call returns True, without waiting for the other calls."""
     pool = ThreadPoolExecutor(len(arguments) or 1)
     try:

@@ -24,7 +24,7 @@ class ReadError(Exception):
     """A request to the API server failed."""
 
 
-def be_administrator(context: Context, tls: ssl.SSLContext) -> None:
+def load_admin_certificate(context: Context, tls: ssl.SSLContext) -> None:
     """Load this machine's admin client certificate into `tls`.
 
     Raises:
@@ -47,7 +47,7 @@ class Reader:
         root = context.paths.root
         try:
             tls = ssl.create_default_context(cafile=str(root / PKI / "ca.crt"))
-            be_administrator(context, tls)
+            load_admin_certificate(context, tls)
         except (OSError, KeyError, ValueError) as error:
             raise ReadError(f"cannot load the credentials for the API server: {error}") from None
         # Reuse one connection, because a TLS handshake costs more than a request.

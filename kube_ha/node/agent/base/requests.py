@@ -26,10 +26,10 @@ def serve(context: Context, kind: RequestKind, request: Request, work: Callable[
         response = Response(id=request.id, snapshot=request.snapshot, error=str(error) or type(error).__name__)
         raise
     finally:
-        answer(context, kind, response)
+        respond(context, kind, response)
 
 
-def answer(context: Context, kind: RequestKind, response: Response) -> None:
+def respond(context: Context, kind: RequestKind, response: Response) -> None:
     """Store the response and delete the request."""
     keys = SnapshotKeys(context.machine.uid)
     context.cloud.put(keys.response(kind), response.encode())

@@ -18,7 +18,7 @@ ESTABLISHED: Final = 1
 INET_DIAG_INFO: Final = 2
 """These constants come from the kernel headers linux/netlink.h, sock_diag.h, inet_diag.h and tcp.h."""
 
-UNABLE: Final = (errno.EOPNOTSUPP, errno.ENOENT)
+UNSUPPORTED_ERRORS: Final = (errno.EOPNOTSUPP, errno.ENOENT)
 """Errors from a kernel built without CONFIG_INET_DIAG_DESTROY or without tcp_diag."""
 
 _HEADER: Final = struct.Struct("=IHHII")
@@ -66,7 +66,7 @@ def established(port: int) -> list[Connection]:
     Raises:
         OSError: The kernel query failed.
     """
-    return _between(0, port)
+    return _list_connections(0, port)
 
 
 def accepted(port: int) -> list[Connection]:
@@ -75,7 +75,7 @@ def accepted(port: int) -> list[Connection]:
     Raises:
         OSError: The kernel query failed.
     """
-    return _between(port, 0)
+    return _list_connections(port, 0)
 
 
 def streams(connections: Iterable[Connection]) -> dict[bytes, Stream]:
@@ -83,14 +83,14 @@ def streams(connections: Iterable[Connection]) -> dict[bytes, Stream]:
     return {conn.identity: Stream(conn.peer, conn.sent_segments, conn.round_trip_seconds) for conn in connections}
 
 
-def destroy(found: Connection) -> bool:
+def destroy(conn: Connection) -> bool:
     """Close a connection as if the peer had reset it. Return False if it is already closed.
 
     Raises:
         OSError: `EOPNOTSUPP` if the kernel was built without CONFIG_INET_DIAG_DESTROY.
     """
     try:
-        list(_ask(SOCK_DESTROY, NLM_F_ACK, found.identity))
+        list(_query(SOCK_DESTROY, NLM_F_ACK, conn.identity))
     except OSError as error:
         if error.errno == errno.ENOENT:
             return False
@@ -98,17 +98,17 @@ def destroy(found: Connection) -> bool:
     return True
 
 
-def end(find: Callable[[], Iterable[Connection]]) -> int | None:
+def destroy_all(find: Callable[[], Iterable[Connection]]) -> int | None:
     """Close all connections that `find` returns. Return their number, or None if the kernel does not support this."""
     try:
         return sum(destroy(conn) for conn in find())
     except OSError as error:
-        if error.errno not in UNABLE:
+        if error.errno not in UNSUPPORTED_ERRORS:
             raise
         return None
 
 
-def connection(body: bytes) -> Connection:
+def parse_connection(body: bytes) -> Connection:
     """Parse a `struct inet_diag_msg` that is followed by a `struct tcp_info`.
 
     Raises:
@@ -130,13 +130,13 @@ def connection(body: bytes) -> Connection:
     raise ValueError("the kernel's sock_diag message has no INET_DIAG_INFO attribute")
 
 
-def _between(own: int, other: int) -> list[Connection]:
+def _list_connections(local_port: int, remote_port: int) -> list[Connection]:
     # The kernel filters by the two ports. Port 0 matches any port.
-    identity = struct.pack("!HH", own, other).ljust(48, b"\0")
-    return [connection(body) for body in _ask(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, identity)]
+    identity = struct.pack("!HH", local_port, remote_port).ljust(48, b"\0")
+    return [parse_connection(body) for body in _query(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, identity)]
 
 
-def _ask(kind: int, flags: int, identity: bytes) -> Iterator[bytes]:
+def _query(kind: int, flags: int, identity: bytes) -> Iterator[bytes]:
     """Send one sock_diag request and yield the body of each response message."""
     request = _REQUEST.pack(socket.AF_INET, socket.IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 1 << ESTABLISHED, identity)
     with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:

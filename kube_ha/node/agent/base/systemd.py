@@ -8,7 +8,7 @@ from typing import Final, Protocol
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.kubernetes import kubelet
 
-PRIVATE: Final = frozenset({kubelet.UNIT})
+ROOT_ONLY_UNITS: Final = frozenset({kubelet.UNIT})
 """Units whose files only root may read. systemd still shows their content to any user, but audits check the file mode.
 """
 
@@ -58,7 +58,7 @@ class Systemd:
         self._units = units
 
     def install(self, unit: str, content: str) -> bool:
-        changed = write(self._units / unit, content.encode(), mode=0o600 if unit in PRIVATE else 0o644)
+        changed = write(self._units / unit, content.encode(), mode=0o600 if unit in ROOT_ONLY_UNITS else 0o644)
         if changed:
             self._systemctl("daemon-reload")
         return changed

@@ -13,7 +13,7 @@ class UnknownCloudError(ValueError):
 
 
 def connect(cloud: str, bucket: str) -> Cloud:
-    adapter = platforms.named(cloud).connect
+    adapter = platforms.get_platform(cloud).connect
     if adapter is None:
         raise UnknownCloudError(
             f"cloud: {cloud!r} is not supported by this agent. Supported clouds: {', '.join(CLOUDS)}"

@@ -26,16 +26,16 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from kube_ha.node.agent.cloud import OUTAGES, Cloud, CloudError, Instance, NotFoundError
 from kube_ha.node.agent.clouds import aws_network, aws_slots
-from kube_ha.node.agent.clouds.aws_errors import translated
+from kube_ha.node.agent.clouds.aws_circuit_breaker import CircuitBreaker
+from kube_ha.node.agent.clouds.aws_errors import translate_errors
 from kube_ha.node.agent.clouds.aws_objects import Objects
 from kube_ha.node.agent.clouds.aws_routes import PodRoutes, filters
-from kube_ha.node.agent.clouds.aws_silence import Silence
 from kube_ha.node.agent.clouds.ec2_metadata import Metadata
 
 CONNECT_SECONDS: Final = 1
 """Connection timeout for each IP address of a service. S3 resolves to as many as eight addresses."""
 
-ANSWER_SECONDS: Final = 3
+READ_TIMEOUT_SECONDS: Final = 3
 
 OBJECT_SECONDS: Final = 2
 """Read timeout for small objects, as S3 recommends for latency-sensitive applications. Each tick reads the bucket
@@ -68,7 +68,7 @@ CLUSTER_TAG: Final = "kube-ha:cluster"
 MACHINE_TAG: Final = "kube-ha:machine"
 PODS_TAG: Final = "kube-ha:pods"
 UID_TAG: Final = "kube-ha:uid"
-ENDING: Final = "Terminated"
+TERMINATED_STATE: Final = "Terminated"
 
 
 def connect(bucket: str) -> Cloud:
@@ -107,7 +107,7 @@ class Aws(Objects):
         # After a reboot the address is still assigned, so avoid the EC2 API, which may be unavailable.
         if address not in self._metadata.interface("local-ipv4s", "").split():
             interface = self._metadata.interface("interface-id")
-            with translated(address):
+            with translate_errors(address):
                 reassign = self._is_held_by_cluster(address, interface)
                 self._ec2.assign_private_ip_addresses(
                     NetworkInterfaceId=interface, PrivateIpAddresses=[address], AllowReassignment=reassign
@@ -121,7 +121,7 @@ class Aws(Objects):
         identity = volume["VolumeId"]
         instance_id = self._metadata("instance-id")
         if instance_id not in {attachment["InstanceId"] for attachment in volume["Attachments"]}:
-            with translated(identity):
+            with translate_errors(identity):
                 self._ec2.attach_volume(VolumeId=identity, InstanceId=instance_id, Device=DEVICE)
         # Debian names a Nitro disk by its serial number, which is the volume ID without the dash.
         disk = self._disks / f"nvme-Amazon_Elastic_Block_Store_{identity.replace('-', '')}"
@@ -135,19 +135,19 @@ class Aws(Objects):
         return str(disk)
 
     def secret(self, name: str) -> bytes:
-        with translated(name):
+        with translate_errors(name):
             response = self._client("secretsmanager").get_secret_value(SecretId=f"kube-ha/{self._uid}/{name}")
         return str(response["SecretString"]).encode()
 
     def keep_secret(self, name: str, content: bytes) -> None:
-        with translated(name):
+        with translate_errors(name):
             self._client("secretsmanager").put_secret_value(
                 SecretId=f"kube-ha/{self._uid}/{name}", SecretString=content.decode()
             )
 
     def wrap(self, content: bytes) -> bytes:
         # KMS encrypts at most 4 KiB, so use envelope encryption with a new data key.
-        with translated("wrap"):
+        with translate_errors("wrap"):
             key = self._client("kms").generate_data_key(KeyId=f"alias/kube-ha/{self._cluster}", KeySpec="AES_256")
         nonce = os.urandom(12)
         wrapped = {
@@ -174,27 +174,27 @@ class Aws(Objects):
             if value is not None
             for dimensions in (cluster, cluster + machine)
         ]
-        with translated("report"):
+        with translate_errors("report"):
             self._client("cloudwatch").put_metric_data(Namespace=METRICS_NAMESPACE, MetricData=data)
 
     def route(self, cidr: str, via: str | None = None) -> None:
-        with translated(cidr):
+        with translate_errors(cidr):
             interface = self._metadata.interface("interface-id") if via is None else self._routes.interface_of(via)
-            self._routes.send(cidr, interface)
+            self._routes.set_route(cidr, interface)
 
     def routes(self) -> dict[str, str]:
-        with translated("routes"):
-            return self._routes.listed()
+        with translate_errors("routes"):
+            return self._routes.list_routes()
 
     def unroute(self, cidr: str, via: str) -> None:
-        with translated(cidr):
-            self._routes.drop(cidr, via)
+        with translate_errors(cidr):
+            self._routes.delete_route(cidr, via)
 
     def blackhole(self, cidr: str) -> None:
         """Do nothing. A VPC cannot create blackhole routes, and traffic to private ranges stops at the NAT gateway."""
 
     def replace_worker(self, instance: str) -> None:
-        with translated(instance):
+        with translate_errors(instance):
             self._replace(instance)
 
     def terminated(self, instances: Collection[str]) -> set[str]:
@@ -203,7 +203,7 @@ class Aws(Objects):
             ids = instance_ids[offset : offset + FILTER_VALUES]
             # Do not filter by the stack's tag, because terminated instances lose their tags.
             criteria = {"instance-id": ids, "instance-state-name": ["terminated"]}
-            with translated("instances"):
+            with translate_errors("instances"):
                 response = self._ec2.describe_instances(
                     Filters=[{"Name": name, "Values": values} for name, values in criteria.items()]
                 )
@@ -213,7 +213,7 @@ class Aws(Objects):
         return terminated_ids
 
     def replace_me(self, reason: str) -> None:
-        with translated(reason):
+        with translate_errors(reason):
             self._replace(self._metadata("instance-id"))
         deadline = time.monotonic() + LEAVE_SECONDS
         while not self.ending():
@@ -231,14 +231,14 @@ class Aws(Objects):
 
     def ending(self) -> bool:
         try:
-            return self._metadata("autoscaling/target-lifecycle-state") == ENDING
+            return self._metadata("autoscaling/target-lifecycle-state") == TERMINATED_STATE
         except NotFoundError:
             return False
 
     def stay(self) -> None:
         for hook in self._hooks():
             try:
-                with translated(hook["LifecycleHookName"]):
+                with translate_errors(hook["LifecycleHookName"]):
                     self._autoscaling.record_lifecycle_action_heartbeat(**hook)
             except CloudError as error:
                 if NO_HOOK_YET not in str(error):
@@ -247,24 +247,24 @@ class Aws(Objects):
     def let_go(self) -> None:
         deadline = time.monotonic() + LEAVE_SECONDS
         for hook in self._hooks():
-            while not self._completed(hook, last=time.monotonic() > deadline):
+            while not self._complete_lifecycle_action(hook, last=time.monotonic() > deadline):
                 time.sleep(1)
 
     def _hooks(self) -> list[dict[str, str]]:
         """Return the lifecycle action arguments for each of the group's lifecycle hooks."""
         identity = self._metadata("instance-id")
         group = self._group(identity)["AutoScalingGroupName"]
-        with translated(group):
+        with translate_errors(group):
             hooks = self._autoscaling.describe_lifecycle_hooks(AutoScalingGroupName=group)["LifecycleHooks"]
         return [
             {"AutoScalingGroupName": group, "LifecycleHookName": hook["LifecycleHookName"], "InstanceId": identity}
             for hook in hooks
         ]
 
-    def _completed(self, hook: Mapping[str, str], *, last: bool) -> bool:
+    def _complete_lifecycle_action(self, hook: Mapping[str, str], *, last: bool) -> bool:
         """Complete a lifecycle action. Return False if the action is not active yet, or raise if `last` is set."""
         try:
-            with translated(hook["LifecycleHookName"]):
+            with translate_errors(hook["LifecycleHookName"]):
                 self._autoscaling.complete_lifecycle_action(**hook, LifecycleActionResult="CONTINUE")
         except CloudError as error:
             if last or NO_HOOK_YET not in str(error):
@@ -273,7 +273,7 @@ class Aws(Objects):
         return True
 
     def _group(self, identity: str) -> Any:
-        with translated(identity):
+        with translate_errors(identity):
             instances = self._autoscaling.describe_auto_scaling_instances(InstanceIds=[identity])[
                 "AutoScalingInstances"
             ]
@@ -318,7 +318,7 @@ class Aws(Objects):
             f"tag:{MACHINE_TAG}": str(self._metadata.tag(MACHINE_TAG)),
             "availability-zone": self._metadata("placement/availability-zone"),
         }
-        with translated("volume"):
+        with translate_errors("volume"):
             response = self._ec2.describe_volumes(Filters=filters(criteria))["Volumes"]
         # An earlier stack with the same name may have left a retained volume.
         volumes = [volume for volume in response if tag(volume, UID_TAG) in (None, self._uid)]
@@ -352,7 +352,7 @@ class Aws(Objects):
     def _autoscaling(self) -> Any:
         return self._client("autoscaling")
 
-    def _client(self, service: str, answer_seconds: int = ANSWER_SECONDS) -> Any:
+    def _client(self, service: str, answer_seconds: int = READ_TIMEOUT_SECONDS) -> Any:
         if (service, answer_seconds) not in self._clients:
             client = boto3.client(
                 service,
@@ -364,7 +364,7 @@ class Aws(Objects):
                 ),
             )
             if answer_seconds != TRANSFER_SECONDS:
-                Silence().watch(client)
+                CircuitBreaker().watch(client)
             self._clients[service, answer_seconds] = client
         return self._clients[service, answer_seconds]
 

@@ -9,25 +9,25 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from kube_ha.node.agent.cloud import AccessDeniedError, CloudError, ConflictError, NotFoundError
 
-ABSENT: Final = frozenset({"404", "NoSuchKey", "NoSuchVersion", "NotFound", "ResourceNotFoundException"})
-FORBIDDEN: Final = frozenset({"403", "AccessDenied", "AccessDeniedException", "UnauthorizedOperation"})
-WRITTEN_FIRST: Final = frozenset({"409", "412", "ConditionalRequestConflict", "PreconditionFailed"})
+NOT_FOUND_CODES: Final = frozenset({"404", "NoSuchKey", "NoSuchVersion", "NotFound", "ResourceNotFoundException"})
+ACCESS_DENIED_CODES: Final = frozenset({"403", "AccessDenied", "AccessDeniedException", "UnauthorizedOperation"})
+CONFLICT_CODES: Final = frozenset({"409", "412", "ConditionalRequestConflict", "PreconditionFailed"})
 
-KINDS: Final[Mapping[frozenset[str], type[CloudError]]] = {
-    ABSENT: NotFoundError,
-    FORBIDDEN: AccessDeniedError,
-    WRITTEN_FIRST: ConflictError,
+ERROR_TYPES: Final[Mapping[frozenset[str], type[CloudError]]] = {
+    NOT_FOUND_CODES: NotFoundError,
+    ACCESS_DENIED_CODES: AccessDeniedError,
+    CONFLICT_CODES: ConflictError,
 }
 
 
 @contextmanager
-def translated(subject: str) -> Iterator[None]:
+def translate_errors(subject: str) -> Iterator[None]:
     """Re-raise SDK errors as `CloudError` subclasses. `subject` names the requested resource in the message."""
     try:
         yield
     except ClientError as error:
         code = str(error.response.get("Error", {}).get("Code", ""))
-        kind = next((kind for codes, kind in KINDS.items() if code in codes), CloudError)
+        kind = next((kind for codes, kind in ERROR_TYPES.items() if code in codes), CloudError)
         raise kind(f"{subject}: {error}") from None
     except (BotoCoreError, Boto3Error) as error:
         raise CloudError(f"{subject}: {error}") from None

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from kube_ha.node.agent.cloud import AccessDeniedError, ConflictError, NotFoundError, StoredObject
-from kube_ha.node.agent.clouds.aws_errors import translated
+from kube_ha.node.agent.clouds.aws_errors import translate_errors
 
 WRITTEN_ONCE: Final = ("/snapshot.db", "/metadata.json")
 """Key suffixes of snapshot objects. Object Lock protects only the first version, so later versions are ignored."""
@@ -20,8 +20,8 @@ class Objects:
         self._bucket, self._s3, self._transfers = bucket, s3, transfers
 
     def get(self, key: str) -> tuple[bytes, str]:
-        with translated(key):
-            response = self._s3().get_object(Bucket=self._bucket, Key=key, **self._first(key))
+        with translate_errors(key):
+            response = self._s3().get_object(Bucket=self._bucket, Key=key, **self._first_version(key))
             return response["Body"].read(), str(response["ETag"])
 
     def put(
@@ -30,9 +30,9 @@ class Objects:
     ) -> str:  # fmt: skip
         conditions = {"IfNoneMatch": "*"} if if_absent else {} if if_match is None else {"IfMatch": if_match}
         try:
-            with translated(key):
+            with translate_errors(key):
                 response = self._s3().put_object(
-                    Bucket=self._bucket, Key=key, Body=content, **conditions, **locked(retain_until)
+                    Bucket=self._bucket, Key=key, Body=content, **conditions, **object_lock_arguments(retain_until)
                 )
                 return str(response["ETag"])
         except NotFoundError as error:
@@ -40,11 +40,11 @@ class Objects:
             raise ConflictError(str(error)) from None
 
     def delete(self, key: str) -> None:
-        with translated(key):
+        with translate_errors(key):
             self._s3().delete_object(Bucket=self._bucket, Key=key)
 
     def list(self, prefix: str) -> list[StoredObject]:
-        with translated(f"{prefix}*"):
+        with translate_errors(f"{prefix}*"):
             pages = self._s3().get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=prefix)
             entries = [entry for page in pages for entry in page.get("Contents", [])]
         objects = [
@@ -54,19 +54,21 @@ class Objects:
         return sorted(objects, key=lambda entry: entry.key)
 
     def download(self, key: str, path: str) -> None:
-        with translated(key):
-            self._transfers().download_file(self._bucket, key, path, ExtraArgs=self._first(key) or None)
+        with translate_errors(key):
+            self._transfers().download_file(self._bucket, key, path, ExtraArgs=self._first_version(key) or None)
 
     def upload(self, key: str, path: str, *, retain_until: float | None = None) -> None:
-        with translated(key):
-            self._transfers().upload_file(path, self._bucket, key, ExtraArgs=locked(retain_until) or None)
+        with translate_errors(key):
+            self._transfers().upload_file(
+                path, self._bucket, key, ExtraArgs=object_lock_arguments(retain_until) or None
+            )
 
-    def _first(self, key: str) -> dict[str, str]:
+    def _first_version(self, key: str) -> dict[str, str]:
         """Return the arguments that select the first version of a write-once object, if it has several versions."""
         if not key.endswith(WRITTEN_ONCE):
             return {}
         try:
-            with translated(key):
+            with translate_errors(key):
                 pages = self._s3().get_paginator("list_object_versions").paginate(Bucket=self._bucket, Prefix=key)
                 versions = [version for page in pages for version in page.get("Versions", []) if version["Key"] == key]
         except AccessDeniedError:
@@ -76,7 +78,7 @@ class Objects:
         return {"VersionId": versions[-1]["VersionId"]} if len(versions) > 1 else {}
 
 
-def locked(retain_until: float | None) -> dict[str, Any]:
+def object_lock_arguments(retain_until: float | None) -> dict[str, Any]:
     """Return the Object Lock arguments. Even the account owner cannot delete the object before `retain_until`."""
     if retain_until is None:
         return {}

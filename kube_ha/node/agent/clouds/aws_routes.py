@@ -12,9 +12,9 @@ class PodRoutes:
 
     def __init__(self, ec2: Any, tags: dict[str, str]) -> None:
         self._ec2 = ec2
-        self._wanted = filters({f"tag:{key}": value for key, value in tags.items()})
+        self._filters = filters({f"tag:{key}": value for key, value in tags.items()})
 
-    def send(self, cidr: str, interface: str) -> None:
+    def set_route(self, cidr: str, interface: str) -> None:
         """Route `cidr` to a network interface in every table."""
         # EC2 drops pod traffic unless the source/destination check is disabled.
         self._ec2.modify_network_interface_attribute(NetworkInterfaceId=interface, SourceDestCheck={"Value": False})
@@ -26,13 +26,13 @@ class PodRoutes:
             elif current != interface:
                 self._ec2.replace_route(**route_key, NetworkInterfaceId=interface)
 
-    def listed(self) -> dict[str, str]:
+    def list_routes(self) -> dict[str, str]:
         """Return the routes as a mapping from CIDR to machine address. Omit routes to deleted interfaces."""
         targets = {cidr: interface for table in self._tables() for cidr, interface in routes_of(table).items()}
         addresses = self._addresses(set(targets.values()))
         return {cidr: addresses[interface] for cidr, interface in targets.items() if interface in addresses}
 
-    def drop(self, cidr: str, via: str) -> None:
+    def delete_route(self, cidr: str, via: str) -> None:
         """Delete the routes for `cidr` that point to the address `via` or to a deleted interface."""
         for table in self._tables():
             interface = routes_of(table).get(cidr)
@@ -57,12 +57,12 @@ class PodRoutes:
         descriptions = self._interfaces({"network-interface-id": sorted(interfaces)}) if interfaces else []
         return {interface["NetworkInterfaceId"]: node_address(interface) for interface in descriptions}
 
-    def _interfaces(self, wanted: dict[str, list[str]]) -> list[Any]:
-        ec2_filters = [{"Name": name, "Values": values} for name, values in wanted.items()]
+    def _interfaces(self, criteria: dict[str, list[str]]) -> list[Any]:
+        ec2_filters = [{"Name": name, "Values": values} for name, values in criteria.items()]
         return list(self._ec2.describe_network_interfaces(Filters=ec2_filters)["NetworkInterfaces"])
 
     def _tables(self) -> Tables:
-        return list(self._ec2.describe_route_tables(Filters=self._wanted)["RouteTables"])
+        return list(self._ec2.describe_route_tables(Filters=self._filters)["RouteTables"])
 
 
 def routes_of(table: dict[str, Any]) -> dict[str, str]:
@@ -81,5 +81,5 @@ def node_address(interface: dict[str, Any]) -> str:
     return str(reserved["PrivateIpAddress"])
 
 
-def filters(wanted: dict[str, str]) -> list[dict[str, Any]]:
-    return [{"Name": name, "Values": [value]} for name, value in wanted.items()]
+def filters(criteria: dict[str, str]) -> list[dict[str, Any]]:
+    return [{"Name": name, "Values": [value]} for name, value in criteria.items()]

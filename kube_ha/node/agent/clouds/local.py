@@ -182,8 +182,8 @@ class Local:
             connection.close()
 
 
-def _message(answer: http.client.HTTPResponse) -> str:
-    content = answer.read(2000).decode(errors="replace")
+def _message(response: http.client.HTTPResponse) -> str:
+    content = response.read(2000).decode(errors="replace")
     try:
         return str(json.loads(content)["error"])
     except (ValueError, KeyError, TypeError):

@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from kube_ha.node.agent.backup.snapshot_file import is_bare
 from kube_ha.node.agent.base.files import sha256_of, write
-from kube_ha.node.agent.base.parallel import any_at_once, at_once
+from kube_ha.node.agent.base.parallel import parallel_any, parallel_map
 from kube_ha.node.agent.base.systemd import Services
 from kube_ha.node.agent.cloud import Cloud, NotFoundError
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError, ListedMember, MemberList
@@ -26,16 +26,16 @@ from kube_ha.node.etcd.etcd import UNIT, Files, Start, client_url, configuration
 from kube_ha.node.etcd.membership import Data, Quorum, Voter
 from kube_ha.node.etcd.record import RestoreOrder, Static
 
-LOG_SECONDS: Final = 30.0
+WAL_TIMEOUT_SECONDS: Final = 30.0
 """Timeout for etcd to create its write-ahead log. A joining member first fetches the member list."""
 
 LIST_SECONDS: Final = 2.0
 """Timeout per member when searching for a quorum. etcdctl waits the full time for a dead member."""
 
-SERVING: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
+SERVING_PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
 """Health path that checks whether a member is part of a quorum. It ignores alarms, which apply to all members."""
 
-LIVING: Final = "/livez"
+LIVENESS_PATH: Final = "/livez"
 """Health path that checks whether a member is running and has passed its corruption check, with or without quorum."""
 
 TURN_SECONDS: Final = 3.0
@@ -47,7 +47,7 @@ HEALTH_SECONDS: Final = 1.5
 SPARE_BYTES: Final = 256 * 1024**2
 """Space needed in addition to a restored database: two WAL files for it, and two for the running member."""
 
-UNSAFE: Final = (
+TEMPORARY_ERRORS: Final = (
     "unhealthy cluster", "not enough started members", "in sync with leader", "too many learner members",
     # etcd also returns this for an add that follows a removal which the responding member has not applied.
     "member not found",
@@ -78,7 +78,7 @@ class EtcdCluster:
     services: Services
     cloud: Cloud
     hand_over: str
-    fetch_health: Callable[[str], bool] = field(default=lambda url: answers(url, HEALTH_SECONDS))
+    fetch_health: Callable[[str], bool] = field(default=lambda url: responds_ok(url, HEALTH_SECONDS))
     _endpoints: tuple[str, ...] = ()
 
     @property
@@ -98,8 +98,8 @@ class EtcdCluster:
         members = self._first_list(endpoints, static.cluster_id)
         if members is None:
             return None
-        urls = [metrics_url(urlsplit(member.peer_urls[0]).hostname or "", SERVING) for member in members]
-        healthy = at_once(self.fetch_health, urls)
+        urls = [metrics_url(urlsplit(member.peer_urls[0]).hostname or "", SERVING_PATH) for member in members]
+        healthy = parallel_map(self.fetch_health, urls)
         return Quorum(
             tuple(
                 Voter(member.id, member.peer_urls[0], member.learner, is_healthy, member.name)
@@ -153,11 +153,11 @@ class EtcdCluster:
                 self.etcdctl.move_leader(leader, status.member_id)
 
     def remove(self, member_id: int) -> None:
-        with _unsafe_is_not_yet():
+        with _retry_later_if_unsafe():
             self.etcdctl.remove(self._endpoints, member_id)
 
     def add_learner(self, name: str, peer_url: str) -> tuple[int, str]:
-        with _unsafe_is_not_yet():
+        with _retry_later_if_unsafe():
             member_id, members = self.etcdctl.add_learner(self._endpoints, name, peer_url)
         # No member can join while a downgrade is enabled. Cancelling it is safe now: the members keep their storage
         # version while the list contains a member that has not started.
@@ -168,7 +168,7 @@ class EtcdCluster:
         self.etcdctl.disarm(self._endpoints)
 
     def promote(self, member_id: int) -> None:
-        with _unsafe_is_not_yet():
+        with _retry_later_if_unsafe():
             self.etcdctl.promote(self._endpoints, member_id)
 
     def restore(self, order: RestoreOrder, data: Data, member: str) -> None:
@@ -251,21 +251,22 @@ class EtcdCluster:
             (member for member in self.etcd.members if member.name != self.me.name), key=lambda member: member.name
         )
         earlier = [member for member in others if member.name < self.me.name]
-        ready = [metrics_url(member.address, LIVING) for member in earlier[-1:]]
-        ready += [metrics_url(member.address, SERVING) for member in others]
+        ready = [metrics_url(member.address, LIVENESS_PATH) for member in earlier[-1:]]
+        ready += [metrics_url(member.address, SERVING_PATH) for member in others]
         deadline = time.monotonic() + TURN_SECONDS * len(earlier)
-        while time.monotonic() < deadline and not any_at_once(self.fetch_health, ready):
+        while time.monotonic() < deadline and not parallel_any(self.fetch_health, ready):
             time.sleep(0.1)
 
     def _await_log(self, data: Data) -> None:
-        deadline = time.monotonic() + LOG_SECONDS
+        deadline = time.monotonic() + WAL_TIMEOUT_SECONDS
         while not self.folders.has_log(data):
             # Without a log, the unit starts only if the data directory is prepared, so waiting would not help.
             if self.folders.nonce(data) is None:
                 raise NotYetError(f"{self.folders.path(data)} was wiped while etcd was starting")
             if time.monotonic() > deadline:
                 raise NotYetError(
-                    f"etcd has no write-ahead log after {LOG_SECONDS:.0f} s. Check its log: journalctl -u {UNIT}"
+                    f"etcd has no write-ahead log after {WAL_TIMEOUT_SECONDS:.0f} s. Check its log: journalctl -u"
+                    f" {UNIT}"
                 )
             time.sleep(0.05)
 
@@ -284,17 +285,17 @@ def initial_cluster(members: MemberList, own_id: int, own_name: str) -> str:
 
 
 @contextmanager
-def _unsafe_is_not_yet() -> Iterator[None]:
+def _retry_later_if_unsafe() -> Iterator[None]:
     """Turn etcd's temporary rejections into `NotYetError`. etcd requires members to be connected for 5 s."""
     try:
         yield
     except EtcdctlError as error:
-        if any(reason in str(error) for reason in UNSAFE):
+        if any(reason in str(error) for reason in TEMPORARY_ERRORS):
             raise NotYetError(str(error)) from None
         raise
 
 
-def answers(url: str, timeout: float) -> bool:
+def responds_ok(url: str, timeout: float) -> bool:
     try:
         with urllib.request.urlopen(url, timeout=timeout) as response:  # noqa: S310 the URL is built from the document
             return bool(response.status == 200)

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from kube_ha.node.agent.backup.snapshot_file import patience
-from kube_ha.node.agent.etcd.cluster import LIVING, EtcdCluster, answers
+from kube_ha.node.agent.backup.snapshot_file import timeout_for_size
+from kube_ha.node.agent.etcd.cluster import LIVENESS_PATH, EtcdCluster, responds_ok
 from kube_ha.node.agent.etcd.etcdctl import Etcdctl
 from kube_ha.node.agent.etcd.hand_over import hand_over
 from kube_ha.node.agent.step import Context
@@ -46,7 +46,7 @@ class Defragmentation:
         if time.monotonic() - self._checked < CHECK_SECONDS:
             return
         self._checked = time.monotonic()
-        local_size = size_at(context.machine.address)
+        local_size = database_size(context.machine.address)
         context.metrics.set("etcd_database_bytes", local_size.file_bytes)
         context.metrics.set("etcd_database_used_bytes", local_size.used_bytes)
         if local_size.fragmented:
@@ -57,9 +57,9 @@ class Defragmentation:
         endpoint = client_url(context.machine.address)
         try:
             with lock.hold("defragmentation", LOCK_SECONDS):
-                if size_at(context.machine.address).leader:
+                if database_size(context.machine.address).leader:
                     others = [member.address for member in context.machine.etcd.members if member != cluster.me]
-                    if any(size_at(address).fragmented for address in others):
+                    if any(database_size(address).fragmented for address in others):
                         return
                     context.log(
                         "etcd",
@@ -80,21 +80,21 @@ def defragment(context: Context, etcdctl: Etcdctl) -> None:
         EtcdctlError: The command failed or timed out.
         LockLostError: Another machine took the lock.
     """
-    deadline = time.monotonic() + patience(size_at(context.machine.address).file_bytes)
+    deadline = time.monotonic() + timeout_for_size(database_size(context.machine.address).file_bytes)
     try:
         etcdctl.defragment(client_url(context.machine.address))
     finally:
-        while not lives(context.machine.address) and time.monotonic() < deadline:
+        while not is_live(context.machine.address) and time.monotonic() < deadline:
             context.lock.confirm()
             time.sleep(1)
 
 
-def lives(address: str) -> bool:
+def is_live(address: str) -> bool:
     """Return whether the member at `address` can read its data. This fails during defragmentation."""
-    return answers(metrics_url(address, LIVING), timeout=2)
+    return responds_ok(metrics_url(address, LIVENESS_PATH), timeout=2)
 
 
-def size_at(address: str) -> Size:
+def database_size(address: str) -> Size:
     """Return the database size of the member at `address`, or zeros if the member does not respond."""
     try:
         with urllib.request.urlopen(metrics_url(address, "/metrics"), timeout=2) as response:  # noqa: S310

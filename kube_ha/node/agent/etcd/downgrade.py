@@ -47,7 +47,7 @@ def prepare(context: Context, *, joins: bool = False) -> None:
     raise NotYetError(f"waiting for etcd to convert its data to a format that version {desired.etcd} can open")
 
 
-def came_too_early(context: Context, output: str) -> bool:
+def was_downgraded_too_early(context: Context, output: str) -> bool:
     """Return whether this machine got the older etcd before the data was converted. `output` is etcd's log.
 
     This happens if a machine fails at the start of a downgrade. The other members do not convert their data while this

@@ -133,7 +133,7 @@ class Etcdctl:
         """Save a snapshot of one member to a file, at the member's revision when the call starts."""
         self._run((endpoint,), "snapshot", "save", str(path), timeout=timeout)
 
-    def holds(self, endpoint: str, prefix: str) -> bool:
+    def has_prefix(self, endpoint: str, prefix: str) -> bool:
         return bool(self._run((endpoint,), "get", prefix, "--prefix", "--keys-only", "--limit=1", timeout=5).strip())
 
     def delete_prefix(self, endpoints: Sequence[str], prefix: str) -> None:

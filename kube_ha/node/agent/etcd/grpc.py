@@ -41,8 +41,8 @@ class Connection:
         self._stream = -1
         self._ended = False
         self._unconfirmed = 0
-        self._may_send = DEFAULT_WINDOW
-        self._first_window = self._stream_may_send = DEFAULT_WINDOW
+        self._send_window = DEFAULT_WINDOW
+        self._first_window = self._stream_send_window = DEFAULT_WINDOW
         connected.sendall(PREFACE)
         self._send(SETTINGS, INITIAL_WINDOW.to_bytes(2, "big") + WINDOW.to_bytes(4, "big"))
         self._send(WINDOW_UPDATE, (WINDOW - DEFAULT_WINDOW).to_bytes(4, "big"))
@@ -66,18 +66,18 @@ class Connection:
         self._stream += 2
         self._ended = False
         self._message.clear()
-        self._stream_may_send = self._first_window
+        self._stream_send_window = self._first_window
         headers = {":method": "POST", ":scheme": "https", ":path": f"/{method}", ":authority": "etcd",
                    "content-type": "application/grpc", "te": "trailers"}  # fmt: skip
         self._send(HEADERS, b"".join(_literal(*header) for header in headers.items()), END_OF_HEADERS, self._stream)
         message = b"\0" + len(request).to_bytes(4, "big") + request
         while message:
-            size = min(len(message), self._may_send, self._stream_may_send, FRAME_BYTES)
+            size = min(len(message), self._send_window, self._stream_send_window, FRAME_BYTES)
             if size <= 0:
-                self._take_frame()
+                self._process_frame()
                 continue
-            self._may_send -= size
-            self._stream_may_send -= size
+            self._send_window -= size
+            self._stream_send_window -= size
             part, message = message[:size], message[size:]
             self._send(DATA, part, END_OF_STREAM if last and not message else 0, self._stream)
 
@@ -96,9 +96,9 @@ class Connection:
                 return message
             if self._ended:
                 return None
-            self._take_frame()
+            self._process_frame()
 
-    def _take_frame(self) -> None:
+    def _process_frame(self) -> None:
         self._fill(9)
         size, kind, flags = int.from_bytes(self._received[:3], "big"), self._received[3], self._received[4]
         stream = int.from_bytes(self._received[5:9], "big")
@@ -106,31 +106,31 @@ class Connection:
         content = bytes(self._received[9 : 9 + size])
         del self._received[: 9 + size]
         if kind == DATA:
-            self._confirm(size)
+            self._update_window(size)
         if kind == SETTINGS and not flags & ACKNOWLEDGES:
-            self._set(content)
+            self._apply_settings(content)
         elif kind == PING and not flags & ACKNOWLEDGES:
             self._send(PING, content, ACKNOWLEDGES)
         elif kind == GO_AWAY:
             raise GrpcError("etcd closed the connection with GOAWAY")
         elif kind == WINDOW_UPDATE and stream == 0:
-            self._may_send += int.from_bytes(content, "big")
+            self._send_window += int.from_bytes(content, "big")
         elif stream == self._stream:
             if kind == DATA:
                 self._message += content
             elif kind == WINDOW_UPDATE:
-                self._stream_may_send += int.from_bytes(content, "big")
+                self._stream_send_window += int.from_bytes(content, "big")
             self._ended |= kind == RESET or (kind in (DATA, HEADERS) and bool(flags & END_OF_STREAM))
 
-    def _set(self, content: bytes) -> None:
+    def _apply_settings(self, content: bytes) -> None:
         for offset in range(0, len(content), 6):
             if int.from_bytes(content[offset : offset + 2], "big") == INITIAL_WINDOW:
                 window = int.from_bytes(content[offset + 2 : offset + 6], "big")
-                self._stream_may_send += window - self._first_window
+                self._stream_send_window += window - self._first_window
                 self._first_window = window
         self._send(SETTINGS, b"", ACKNOWLEDGES)
 
-    def _confirm(self, size: int) -> None:
+    def _update_window(self, size: int) -> None:
         """Return `size` bytes to etcd's flow control window."""
         self._unconfirmed += size
         if self._unconfirmed >= WINDOW // 2:

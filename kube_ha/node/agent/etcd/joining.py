@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final, Protocol, TypeVar
 
-from kube_ha.node.agent.base.common_objects import change, read_order, read_record, restored_by
+from kube_ha.node.agent.base.common_objects import read_order, read_record, restored_by, update_object
 from kube_ha.node.agent.cloud import CloudError, ConflictError
 from kube_ha.node.agent.step import NotYetError
 from kube_ha.node.etcd.lock import ClusterLock, LockedError, Store
@@ -21,7 +21,7 @@ from kube_ha.node.etcd.membership import (
     Unreadable,
     Voter,
     decide,
-    overtakes,
+    supersedes,
 )
 from kube_ha.node.etcd.record import Keys, Record, RestoreOrder, State, Static
 
@@ -29,7 +29,7 @@ CHANGE_SECONDS = 60.0
 """Maximum time between lock confirmations in a membership change. The lock is confirmed while a learner catches up."""
 
 
-ROUNDS: Final = 8
+MAX_DECISIONS: Final = 8
 """Maximum decisions per attempt. The longest valid sequence sets two directories aside, creates a record, loses a race
 and starts etcd.
 """
@@ -122,14 +122,15 @@ class Joining:
             NotYetError: The member must wait for another machine.
             CloudError, LockLostError, EtcdctlError: The caller should retry later.
         """
-        for _ in range(ROUNDS):
+        for _ in range(MAX_DECISIONS):
             situation, known = known or self.observe(), None
             decision = decide(situation)
             self.log(f"membership row {decision.row}: {decision.action.value} ({decision.reason})")
             if self._act(situation, decision):
                 return decision
         raise NotYetError(
-            f"membership: etcd was not started after {ROUNDS} decisions; the last decision was row {decision.row}"
+            f"membership: etcd was not started after {MAX_DECISIONS} decisions; the last decision was row"
+            f" {decision.row}"
         )
 
     def observe(self) -> Situation:
@@ -147,7 +148,7 @@ class Joining:
                 joined = _mark((record.joined or {}).get(self.member, ""), self._prepared(record))
             if order is not None and self.member in order.members:
                 restored = _mark(restored_by(self.store, self.uid, order, self.member), self._prepared(order))
-            if order is not None and overtakes(order, record, data, self.uid):
+            if order is not None and supersedes(order, record, data, self.uid):
                 ordered_may_serve = self._may_serve(order)
         except (CloudError, ValueError) as error:
             self.log(f"cannot read the object store: {error}")
@@ -172,7 +173,7 @@ class Joining:
         if local_member is None or not local_member.learner:
             return local_member is not None
         with self.locked():
-            self.insist(lambda: self.cluster.promote(local_member.member_id))
+            self.retry_change(lambda: self.cluster.promote(local_member.member_id))
         return True
 
     def finish_forming(self) -> bool:
@@ -195,7 +196,7 @@ class Joining:
         self.log(f"formed generation {record.generation} with {', '.join(sorted(record.members))}")
         return True
 
-    def keep_record(self, *, serves: bool) -> bool:
+    def repair_record(self, *, serves: bool) -> bool:
         """Recreate the cluster record from this member's data if the record is missing or contradicts the data.
 
         The new record lists every possible member.
@@ -228,29 +229,29 @@ class Joining:
         self.log(f"recreated the lost cluster record from this member's data (cluster ID {cluster:x})")
         return True
 
-    def _act(self, now: Situation, decision: Decision) -> bool:
+    def _act(self, situation: Situation, decision: Decision) -> bool:
         """Carry out a decision and return whether etcd was started."""
         match decision.action:
             case Action.WAIT | Action.REFUSE:
                 raise NotYetError(f"{decision.action.value}: {decision.reason}")
-            case Action.SET_ASIDE if now.data:
+            case Action.SET_ASIDE if situation.data:
                 self.cluster.stop()
-                self.disk.set_aside(now.data)
+                self.disk.set_aside(situation.data)
                 return False
             case Action.CREATE_RECORD:
-                self._create_record(now.order)
+                self._create_record(situation.order)
                 return False
-            case Action.START if now.data:
-                self._start_with(now, now.data)
+            case Action.START if situation.data:
+                self._start_with(situation, situation.data)
                 return True
-            case Action.FORM if isinstance(now.record, Record):
-                return self._form(now.record)
-            case Action.RESTORE if now.order:
-                return self._restore(now.order, now.data)
+            case Action.FORM if isinstance(situation.record, Record):
+                return self._form(situation.record)
+            case Action.RESTORE if situation.order:
+                return self._restore(situation.order, situation.data)
             case Action.REPLACE | Action.JOIN:
                 self._join()
                 return True
-        raise AssertionError(f"decision {decision} is invalid for {now}")
+        raise AssertionError(f"decision {decision} is invalid for {situation}")
 
     def _create_record(self, order: RestoreOrder | None) -> None:
         # The new cluster must have a later generation than any finished restore order.
@@ -267,9 +268,9 @@ class Joining:
         except ConflictError:
             self.log("another member created the record first")
 
-    def _start_with(self, now: Situation, data: Data) -> None:
+    def _start_with(self, situation: Situation, data: Data) -> None:
         # etcd ignores the initial cluster if it has data, so an unreadable record must not keep the member down.
-        static = now.record if isinstance(now.record, Record) else self._placeholder(data)
+        static = situation.record if isinstance(situation.record, Record) else self._placeholder(data)
         self.cluster.start(data, static, static.initial_cluster, existing=True)
         self.disk.spend(data)
 
@@ -277,7 +278,7 @@ class Joining:
         return Static(generation=data.generation, token=self.uid, members={self.member: self.peer_url})
 
     def _form(self, record: Record) -> bool:
-        data = self._own(record)
+        data = self._own_data(record)
         # An etcd process whose disk was wiped may still be running with its old state.
         self.cluster.stop()
         nonce = self.disk.prepare(data)
@@ -287,7 +288,7 @@ class Joining:
                 return current
             return current.model_copy(update={"joined": {**(current.joined or {}), self.member: nonce}})
 
-        current = change(self.store, Keys(self.uid).record, Record, add_nonce)
+        current = update_object(self.store, Keys(self.uid).record, Record, add_nonce)
         if current.token != record.token or (current.joined or {}).get(self.member) != nonce:
             return False
         if not current.begun:
@@ -298,11 +299,11 @@ class Joining:
         return True
 
     def _restore(self, order: RestoreOrder, old: Data | None) -> bool:
-        data = self._own(order)
+        data = self._own_data(order)
         self.cluster.restore(order, data, self.member)
         self.consent(order)
         self._renew_record(order)
-        if not self._leave_mark(order, data):
+        if not self._record_restored(order, data):
             return False
         self.cluster.abandon()
         self.disk.adopt_restored(data)
@@ -312,7 +313,7 @@ class Joining:
         self.disk.spend(data)
         return True
 
-    def _leave_mark(self, order: RestoreOrder, data: Data) -> bool:
+    def _record_restored(self, order: RestoreOrder, data: Data) -> bool:
         """Record in the order that this member restored the snapshot. Return whether the nonce is this disk's."""
         nonce = self.disk.prepare(data)
 
@@ -321,7 +322,7 @@ class Joining:
                 return current
             return current.model_copy(update={"restored": {**current.restored, self.member: nonce}})
 
-        current = change(self.store, Keys(self.uid).restore, RestoreOrder, add_nonce)
+        current = update_object(self.store, Keys(self.uid).restore, RestoreOrder, add_nonce)
         return current.token == order.token and current.restored.get(self.member) == nonce
 
     def _renew_record(self, order: RestoreOrder) -> None:
@@ -341,36 +342,36 @@ class Joining:
             if decision.action not in {Action.REPLACE, Action.JOIN} or not isinstance(record, Record) or not quorum:
                 raise NotYetError(f"the membership decision changed to row {decision.row}: {decision.reason}")
             if old := quorum.at(self.peer_url):
-                self.insist(lambda: self.cluster.remove(old.member_id))
-            self.insist(self.await_format)
-            member_id, initial_cluster = self.insist(lambda: self.cluster.add_learner(self.member, self.peer_url))
+                self.retry_change(lambda: self.cluster.remove(old.member_id))
+            self.retry_change(self.await_format)
+            member_id, initial_cluster = self.retry_change(lambda: self.cluster.add_learner(self.member, self.peer_url))
             data = Data(self.uid, record.generation, member_id)
             self.disk.prepare(data)
             self.cluster.start(data, record, initial_cluster, existing=True)
             self.disk.spend(data)
-            self.insist(lambda: self.cluster.promote(member_id))
+            self.retry_change(lambda: self.cluster.promote(member_id))
 
-    def insist(self, make: Callable[[], Change]) -> Change:
+    def retry_change(self, operation: Callable[[], Change]) -> Change:
         """Retry a change while holding the lock. etcd rejects changes until they are safe, usually for seconds."""
         waited = 0.0
         while True:
             self.lock.confirm()
             try:
-                return make()
+                return operation()
             except NotYetError:
                 if waited >= self.patience:
                     raise
             self.sleep(0.5)
             waited += 0.5
 
-    def locked(self) -> "_Held":
-        return _Held(self.lock)
+    def locked(self) -> "_MembershipLock":
+        return _MembershipLock(self.lock)
 
-    def _own(self, static: Static) -> Data:
+    def _own_data(self, static: Static) -> Data:
         return Data(self.uid, static.generation, static.member_id(self.member))
 
     def _prepared(self, static: Static) -> str | None:
-        return self.disk.nonce(self._own(static))
+        return self.disk.nonce(self._own_data(static))
 
     def _may_serve(self, order: RestoreOrder) -> bool:
         """Return whether enough members have restored the snapshot for the new generation to have a quorum."""
@@ -385,14 +386,14 @@ class Joining:
             return UNREADABLE
 
 
-def _mark(said: str | None, prepared: str | None) -> Mark:
+def _mark(stored: str | None, prepared: str | None) -> Mark:
     """Classify a nonce from the object store by comparing it with the nonce on this member's volume."""
-    if said is None:
+    if stored is None:
         return Mark.NONE
-    return Mark.OURS if said == prepared else Mark.SPENT
+    return Mark.OURS if stored == prepared else Mark.SPENT
 
 
-class _Held:
+class _MembershipLock:
     """The lock for one membership change. It raises `NotYetError` if another machine holds the lock."""
 
     def __init__(self, lock: ClusterLock) -> None:

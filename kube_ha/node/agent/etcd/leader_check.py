@@ -18,13 +18,13 @@ from typing import Final
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import METRICS_PORT
 from kube_ha.node.health import LEADER_PORT
 
 PATH: Final = "/health?exclude=NOSPACE&exclude=CORRUPT"
 """Health path that fails immediately without a leader. It hangs on a member that wrongly considers itself leader."""
-ANSWER_SECONDS: Final = 0.25
+TIMEOUT_SECONDS: Final = 0.25
 ROUND_SECONDS: Final = 0.15
 
 LEADERLESS_SECONDS: Final = 0.75
@@ -36,31 +36,31 @@ STALE_SECONDS: Final = 1.0
 """Age at which a response is ignored. The local etcd proxy handles a member that stops responding."""
 
 
-class Answer(Enum):
+class LeaderStatus(Enum):
     LED = auto()
     NO_LEADER = auto()
     NONE = auto()
 
 
 @dataclass
-class Knowledge:
+class LeaderHistory:
     """The recent health check results of one member. All times are seconds on the same clock."""
 
     led_at: float | None = None
     heard_at: float = 0.0
-    last: Answer = Answer.NONE
+    last: LeaderStatus = LeaderStatus.NONE
 
-    def hear(self, answer: Answer, now: float) -> None:
-        if answer is Answer.NONE:
+    def record(self, answer: LeaderStatus, now: float) -> None:
+        if answer is LeaderStatus.NONE:
             return
         self.last, self.heard_at = answer, now
-        if answer is Answer.LED:
+        if answer is LeaderStatus.LED:
             self.led_at = now
 
     def leaderless(self, now: float) -> bool:
         """Return whether the member lost its leader longer ago than a normal election takes."""
         return (
-            self.last is Answer.NO_LEADER
+            self.last is LeaderStatus.NO_LEADER
             and now - self.heard_at < STALE_SECONDS
             and self.led_at is not None
             and now - self.led_at >= LEADERLESS_SECONDS
@@ -81,20 +81,20 @@ class LeaderCheck(Step):
     def run(self, context: Context) -> None:
         if self._background is None:
             machine = context.machine
-            member, *others = [Question(peer.address) for peer in passthrough.order(machine)]
+            member, *others = [MemberCheck(peer.address) for peer in local_proxy.preferred_members(machine)]
             watch = Watch(context, member, others)
             listen(watch, socket.create_server((machine.address, LEADER_PORT)))
             self._background = Background(context, self.name, watch.once, ROUND_SECONDS)
         self._background.start()
 
 
-class Question:
+class MemberCheck:
     """A health check of one member over a persistent connection."""
 
     def __init__(self, address: str, port: int = METRICS_PORT) -> None:
-        self._connection = HTTPConnection(address, port, timeout=ANSWER_SECONDS)
+        self._connection = HTTPConnection(address, port, timeout=TIMEOUT_SECONDS)
 
-    def ask(self) -> Answer:
+    def ask(self) -> LeaderStatus:
         """Run the health check. Never raises."""
         try:
             self._connection.request("GET", PATH)
@@ -102,10 +102,10 @@ class Question:
             content = response.read()
         except (OSError, HTTPException):
             self._connection.close()
-            return Answer.NONE
+            return LeaderStatus.NONE
         if response.status == 200:
-            return Answer.LED
-        return Answer.NO_LEADER if b"NO LEADER" in content else Answer.NONE
+            return LeaderStatus.LED
+        return LeaderStatus.NO_LEADER if b"NO LEADER" in content else LeaderStatus.NONE
 
 
 class Watch:
@@ -114,47 +114,47 @@ class Watch:
     If another member also has no leader, a slow election is in progress, and taking this node out would not help.
     """
 
-    def __init__(self, context: Context, member: Question, others: Sequence[Question]) -> None:
+    def __init__(self, context: Context, member: MemberCheck, others: Sequence[MemberCheck]) -> None:
         self._context = context
         self._member = member
         self._others = others
-        self._knowledge = Knowledge()
-        self._out = False
+        self._knowledge = LeaderHistory()
+        self._marked_down = False
 
     def once(self) -> None:
-        self._hear()
-        if self._leaderless() and not self._out:
+        self._poll()
+        if self._leaderless() and not self._marked_down:
             if self._is_election():
                 return
-            self._hear()
-        if (leaderless := self._leaderless()) != self._out:
+            self._poll()
+        if (leaderless := self._leaderless()) != self._marked_down:
             message = "this node's etcd member has no leader, so load balancers skip this node"
             self._context.log(
                 LeaderCheck.name, message if leaderless else "load balancers use /readyz for this node again"
             )
-        self._out = leaderless
+        self._marked_down = leaderless
 
     def state(self) -> bytes:
         """Return the response for load balancers, in HAProxy's agent-check protocol."""
-        return b"down\n" if self._context.unfit or (self._out and self._leaderless()) else b"up\n"
+        return b"down\n" if self._context.probe_failure or (self._marked_down and self._leaderless()) else b"up\n"
 
-    def _hear(self) -> None:
-        self._knowledge.hear(self._member.ask(), time.monotonic())
+    def _poll(self) -> None:
+        self._knowledge.record(self._member.ask(), time.monotonic())
 
     def _leaderless(self) -> bool:
         return self._knowledge.leaderless(time.monotonic())
 
     def _is_election(self) -> bool:
         with ThreadPoolExecutor(max_workers=max(len(self._others), 1)) as pool:
-            return Answer.NO_LEADER in pool.map(lambda other: other.ask(), self._others)
+            return LeaderStatus.NO_LEADER in pool.map(lambda other: other.ask(), self._others)
 
 
 def listen(watch: Watch, server: socket.socket) -> None:
     """Serve agent checks in a background thread."""
-    threading.Thread(target=_tell, args=(watch, server), name="leader-check listener", daemon=True).start()
+    threading.Thread(target=_serve_checks, args=(watch, server), name="leader-check listener", daemon=True).start()
 
 
-def _tell(watch: Watch, server: socket.socket) -> None:
+def _serve_checks(watch: Watch, server: socket.socket) -> None:
     while True:
         connection, _ = server.accept()
         with connection:

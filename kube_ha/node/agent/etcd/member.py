@@ -6,18 +6,18 @@ from contextlib import suppress
 from typing import Final
 
 from kube_ha.node.agent.backup.restore import MemberRestore
-from kube_ha.node.agent.backup.take_snapshot import before_change
+from kube_ha.node.agent.backup.take_snapshot import snapshot_before_change
 from kube_ha.node.agent.base.standalone import command
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd import downgrade
-from kube_ha.node.agent.etcd.cluster import SERVING, EtcdCluster, SnapshotError, answers
+from kube_ha.node.agent.etcd.cluster import SERVING_PATH, EtcdCluster, SnapshotError, responds_ok
 from kube_ha.node.agent.etcd.defragmentation import Defragmentation
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.joining import Joining
 from kube_ha.node.agent.etcd.repair import Repair
 from kube_ha.node.agent.etcd.resizing import Resizing
-from kube_ha.node.agent.etcd.secrets import me
+from kube_ha.node.agent.etcd.secrets import local_peer
 from kube_ha.node.agent.health.rolling import PURPOSE as REPLACEMENT
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.boot import size
@@ -43,11 +43,11 @@ class Etcd(Step):
     name = "etcd"
 
     def __init__(self) -> None:
-        self._formed = self._forgot = False
-        self._unwell_since: float | None = None
+        self._formed = self._stale_lock_released = False
+        self._unhealthy_since: float | None = None
         self._reviewed = self._resized = 0.0
         self._restore = MemberRestore()
-        self._repair = Repair(self._way)
+        self._repair = Repair(self._joining)
         self._resizing = Resizing()
         self._defragmentation = Defragmentation()
 
@@ -55,21 +55,21 @@ class Etcd(Step):
         return machine.carries_member
 
     def run(self, context: Context) -> None:
-        self._forget(context)
+        self._release_stale_lock(context)
         self._settle(context)
         self._reviewed = time.monotonic()
         self._await_generation(context)
 
     def tick(self, context: Context) -> str | None:
-        self._forget(context)
+        self._release_stale_lock(context)
         try:
             # Check for a restore first. If the others have restored, this member has no quorum and its checks are slow.
-            self._obey(context)
+            self._handle_restore_order(context)
             if _healthy(context):
-                return self._well(context)
-            if answers(metrics_url(context.machine.address, SERVING), timeout=1.5):
-                return self._alarmed(context)
-            return self._unwell(context)
+                return self._tick_healthy(context)
+            if responds_ok(metrics_url(context.machine.address, SERVING_PATH), timeout=1.5):
+                return self._tick_with_alarm(context)
+            return self._tick_unhealthy(context)
         except (NotYetError, EtcdctlError, CloudError, LockedError, LockLostError) as error:
             # Check again, because the failed operation may have stopped etcd or taken a long time.
             return None if _healthy(context) else str(error)
@@ -78,93 +78,93 @@ class Etcd(Step):
         # The unit's stop command transfers leadership first.
         context.services.stop(UNIT)
 
-    def _forget(self, context: Context) -> None:
+    def _release_stale_lock(self, context: Context) -> None:
         """Release a cluster lock that this machine left behind in a crash or while the object store was unavailable.
 
         Keep the lock if it is held for this machine's replacement.
         """
-        if not self._forgot or context.lock.left_behind:
+        if not self._stale_lock_released or context.lock.left_behind:
             with suppress(CloudError):
-                context.lock.forget(REPLACEMENT)
-                self._forgot = True
+                context.lock.release_stale(REPLACEMENT)
+                self._stale_lock_released = True
 
-    def _well(self, context: Context) -> str | None:
-        self._unwell_since = None
+    def _tick_healthy(self, context: Context) -> str | None:
+        self._unhealthy_since = None
         if not self._formed:
-            self._formed = self._way(context).finish_forming()
+            self._formed = self._joining(context).finish_forming()
         if time.monotonic() - self._reviewed > REVIEW_SECONDS:
             self._reviewed = time.monotonic()
-            if self._way(context).keep_record(serves=True):
+            if self._joining(context).repair_record(serves=True):
                 self._resizing = Resizing()
-            self._reconsider(context)
+            self._recheck_membership(context)
             # A learner passes health checks, so an interrupted join would otherwise never finish.
-            self._way(context).promote_if_learner()
+            self._joining(context).promote_if_learner()
         self._defragmentation.tick(context, cluster(context), context.lock)
         if time.monotonic() - self._resized > RESIZE_SECONDS:
             self._resized = time.monotonic()
-            self._resizing.tick(self._way(context))
+            self._resizing.tick(self._joining(context))
         return None
 
-    def _alarmed(self, context: Context) -> str:
-        self._unwell_since = None
+    def _tick_with_alarm(self, context: Context) -> str:
+        self._unhealthy_since = None
         # A learner cannot list alarms, compact or defragment, and the other members wait for it to free space.
-        self._way(context).promote_if_learner()
-        return self._repair.alarms(context, cluster(context))
+        self._joining(context).promote_if_learner()
+        return self._repair.handle_alarms(context, cluster(context))
 
-    def _unwell(self, context: Context) -> str:
+    def _tick_unhealthy(self, context: Context) -> str:
         now = time.monotonic()
-        if self._unwell_since is None:
-            self._unwell_since = now
-        elif now - self._unwell_since > RECONSIDER_SECONDS:
-            self._unwell_since = now
-            self._repair.crashed(context, cluster(context))
-            self._way(context).keep_record(serves=False)
-            self._reconsider(context)
-            self._way(context).promote_if_learner()
+        if self._unhealthy_since is None:
+            self._unhealthy_since = now
+        elif now - self._unhealthy_since > RECONSIDER_SECONDS:
+            self._unhealthy_since = now
+            self._repair.handle_crash(context, cluster(context))
+            self._joining(context).repair_record(serves=False)
+            self._recheck_membership(context)
+            self._joining(context).promote_if_learner()
         if not context.services.active(UNIT):
             self.run(context)
             return "etcd was not running and has been started"
         return "etcd is not responding or has no quorum"
 
-    def _obey(self, context: Context) -> None:
+    def _handle_restore_order(self, context: Context) -> None:
         """Carry out a pending restore order, and mark it finished when the restored cluster is serving."""
         order = self._restore.orders.current(context)
         if order is None:
             return
         generation = _generation(context)
         if generation < order.generation:
-            self._reconsider(context)
+            self._recheck_membership(context)
         else:
             self._restore.finish(context, cluster(context).etcdctl, generation)
 
     def _await_generation(self, context: Context) -> None:
         """Raise `NotYetError` until a restore has finished, including the cleanup of stale leases."""
-        self._obey(context)
+        self._handle_restore_order(context)
         if (progress := self._restore.orders.unfinished(context)) is not None:
             raise NotYetError(f"generation {progress.order.generation}: {progress.stage()}")
 
-    def _reconsider(self, context: Context) -> None:
+    def _recheck_membership(self, context: Context) -> None:
         """Check whether the member's data is still valid, and handle a removal, a restore order or a wiped disk."""
-        situation = self._way(context).observe()
+        situation = self._joining(context).observe()
         action = decide(situation).action
         if action in {Action.RESTORE, Action.SET_ASIDE}:
             self._settle(context, situation)
         elif action in {Action.REPLACE, Action.JOIN}:
-            self._repair.emptied(context, cluster(context))
+            self._repair.handle_wiped_disk(context, cluster(context))
 
     def _settle(self, context: Context, known: Situation | None = None) -> None:
         try:
-            self._way(context).settle(known)
+            self._joining(context).settle(known)
         except SnapshotError as error:
-            self._restore.failed(context, error.order, str(error))
+            self._restore.record_failure(context, error.order, str(error))
             raise NotYetError(str(error)) from None
 
-    def _way(self, context: Context) -> Joining:
+    def _joining(self, context: Context) -> Joining:
         return joining(context, self._restore.consent(context, cluster(context).etcdctl))
 
 
 def _healthy(context: Context) -> bool:
-    healthy = answers(metrics_url(context.machine.address, "/health"), timeout=1.5)
+    healthy = responds_ok(metrics_url(context.machine.address, "/health"), timeout=1.5)
     context.metrics.set("etcd_healthy", healthy)
     return healthy
 
@@ -177,7 +177,7 @@ def _generation(context: Context) -> int:
 def cluster(context: Context) -> EtcdCluster:
     paths = context.paths
     return EtcdCluster(
-        me=me(context.machine),
+        me=local_peer(context.machine),
         etcd=context.machine.etcd,
         files=Files(paths.etcd_configuration),
         folders=Folders(paths.etcd_volume),
@@ -211,6 +211,6 @@ def joining(context: Context, consent: Callable[[RestoreOrder], None] = lambda o
         log=lambda event: context.log.changed("etcd", event),
         stack=lambda: stack(context),
         consent=consent,
-        before_change=lambda: before_change(context, [member.address for member in machine.etcd.members]),
+        before_change=lambda: snapshot_before_change(context, [member.address for member in machine.etcd.members]),
         await_format=lambda: downgrade.prepare(context, joins=True),
     )

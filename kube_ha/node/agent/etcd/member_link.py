@@ -12,7 +12,7 @@ from kube_ha.node.agent.base import sock_diag
 from kube_ha.node.agent.etcd.slow_member import Cause, SlowMember
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import CLIENT_PORT, METRICS_PORT
 from kube_ha.node.etcd.round_trips import Link, near_seconds
 
@@ -21,10 +21,11 @@ ROUND_SECONDS: Final = 0.5
 
 CAUSE: Final = Cause(
     name="slow-link",
-    concern="link-speed",
+    warning_subject="link-speed",
     gauge="etcd_link_slow",
-    words="'s network link is slow: its round-trip time exceeds the heartbeat interval, and another member is faster",
-    spares=True,
+    message_suffix="'s network link is slow: its round-trip time exceeds the heartbeat interval, and"
+    " another member is faster",
+    drains_member=True,
 )
 
 
@@ -32,17 +33,17 @@ class Watch:
     """A monitor of the local etcd proxy's connections to the preferred member."""
 
     def __init__(self, context: Context) -> None:
-        self._member, *self._others = passthrough.order(context.machine)
+        self._member, *self._others = local_proxy.preferred_members(context.machine)
         self._near_seconds = near_seconds(context.machine.etcd.heartbeat_ms / 1000)
         self._slow = SlowMember(context, self._member, CAUSE)
-        self._link = Link(self._near_seconds, fewest=1)
+        self._link = Link(self._near_seconds, min_peers=1)
 
     def once(self) -> None:
         now = time.monotonic()
         connections = [conn for conn in sock_diag.established(CLIENT_PORT) if conn.peer == self._member.address]
         is_slow = self._link.look(now, sock_diag.streams(connections))
         # If all members are slow, the cause is this machine's link or the whole network.
-        self._slow.found(now, slow=is_slow and any(is_near(other, self._near_seconds) for other in self._others))
+        self._slow.record(now, slow=is_slow and any(is_near(other, self._near_seconds) for other in self._others))
 
 
 def is_near(other: Peer, seconds: float) -> bool:

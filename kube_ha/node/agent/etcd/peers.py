@@ -19,7 +19,7 @@ from kube_ha.node.etcd.record import PEER_PORT
 SILENT_SECONDS: Final = 5.0
 """etcd's own read timeout (rafthttp, `DefaultConnReadTimeout`). Peers send three heartbeats in this time."""
 
-QUESTION_BYTES: Final = 16 * 1024
+MAX_REQUEST_BYTES: Final = 16 * 1024
 """Maximum bytes sent on a connection that etcd only reads from: a TLS handshake and one GET take 2 KiB. This excludes
 snapshot transfers, whose receiver may be slow to respond.
 """
@@ -40,14 +40,14 @@ class Peers(Step):
 
     def run(self, context: Context) -> None:
         self._background = self._background or Background(
-            context, self.name, lambda: end_silent(context), ROUND_SECONDS
+            context, self.name, lambda: close_stalled(context), ROUND_SECONDS
         )
         self._background.start()
 
 
-def end_silent(context: Context, port: int = PEER_PORT, seconds: float = SILENT_SECONDS) -> None:
+def close_stalled(context: Context, port: int = PEER_PORT, seconds: float = SILENT_SECONDS) -> None:
     """Close the stalled peer connections. etcd reopens them automatically."""
-    closed = _end(context, lambda: [conn for conn in sock_diag.established(port) if is_silent(conn, seconds)])
+    closed = _close(context, lambda: [conn for conn in sock_diag.established(port) if is_stalled(conn, seconds)])
     if closed:
         context.log("peers", f"closed {closed} peer connections that received no data for {seconds:g} s")
 
@@ -57,11 +57,11 @@ def drop_unsent(context: Context, address: str, port: int = PEER_PORT) -> None:
 
     If the kernel does not support this, the peers receive the queued data first.
     """
-    _end(context, lambda: [conn for conn in sock_diag.accepted(port) if conn.own == address])
+    _close(context, lambda: [conn for conn in sock_diag.accepted(port) if conn.own == address])
 
 
-def _end(context: Context, find: Callable[[], Iterable[sock_diag.Connection]]) -> int:
-    closed = sock_diag.end(find)
+def _close(context: Context, find: Callable[[], Iterable[sock_diag.Connection]]) -> int:
+    closed = sock_diag.destroy_all(find)
     if closed is None:
         context.log.changed(
             "peers", "this kernel cannot close connections, so stalled peer connections time out only after 30 s"
@@ -69,6 +69,6 @@ def _end(context: Context, find: Callable[[], Iterable[sock_diag.Connection]]) -
     return closed or 0
 
 
-def is_silent(found: sock_diag.Connection, seconds: float) -> bool:
+def is_stalled(conn: sock_diag.Connection, seconds: float) -> bool:
     """Return whether a connection that etcd reads from has received no data for `seconds`."""
-    return found.silent_seconds >= seconds and found.sent_bytes <= QUESTION_BYTES
+    return conn.silent_seconds >= seconds and conn.sent_bytes <= MAX_REQUEST_BYTES

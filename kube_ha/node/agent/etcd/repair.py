@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Final
 
 from kube_ha.node.agent.etcd.cluster import EtcdCluster
-from kube_ha.node.agent.etcd.defragmentation import defragment, size_at
-from kube_ha.node.agent.etcd.downgrade import came_too_early
+from kube_ha.node.agent.etcd.defragmentation import database_size, defragment
+from kube_ha.node.agent.etcd.downgrade import was_downgraded_too_early
 from kube_ha.node.agent.etcd.etcdctl import Alarm, AlarmKind
 from kube_ha.node.agent.etcd.folders import Folders
 from kube_ha.node.agent.etcd.hand_over import hand_over
@@ -26,7 +26,7 @@ REPAIR_SECONDS: Final = 180.0
 FULL_SHARE: Final = 0.9
 """Fraction of the quota above which a database would immediately raise the NOSPACE alarm again."""
 
-DAMAGE: Final = re.compile(
+CORRUPTION_PATTERN: Final = re.compile(
     "data inconsistency with peers"  # hashes differ: etcdserver/corrupt.go
     "|crc mismatch"  # of the write-ahead log, or of a raft snapshot
     "|WAL, cannot be repaired"
@@ -41,18 +41,20 @@ DAMAGE: Final = re.compile(
 """Pattern of the errors that etcd 3.7 logs when it cannot start on corrupt data."""
 
 
-def damage(output: str) -> str | None:
+def find_corruption_error(output: str) -> str | None:
     """Return the last log line that reports corrupt data, or None."""
-    return next((line.strip()[-200:] for line in reversed(output.splitlines()) if DAMAGE.search(line)), None)
+    return next(
+        (line.strip()[-200:] for line in reversed(output.splitlines()) if CORRUPTION_PATTERN.search(line)), None
+    )
 
 
 class Repair:
-    def __init__(self, way: Callable[[Context], Joining]) -> None:
-        self._way = way
+    def __init__(self, create_joining: Callable[[Context], Joining]) -> None:
+        self._joining = create_joining
         self._rebuilt = 0.0
         """Time of the last rebuild, on the monotonic clock that the journal also uses."""
 
-    def alarms(self, context: Context, etcd: EtcdCluster) -> str:
+    def handle_alarms(self, context: Context, etcd: EtcdCluster) -> str:
         """Handle the active alarms and return a status message.
 
         Raises:
@@ -68,23 +70,23 @@ class Repair:
         if corrupt:
             return self._others_corrupt(context, etcd, endpoint, corrupt)
         if active_alarms:
-            return self._make_room(context, etcd, endpoint)
+            return self._free_space(context, etcd, endpoint)
         return "an alarm was raised and cleared"
 
-    def crashed(self, context: Context, etcd: EtcdCluster) -> None:
+    def handle_crash(self, context: Context, etcd: EtcdCluster) -> None:
         """Rebuild the member if its log shows that it cannot start on its data. Raises like `handle_alarms`."""
         output = context.services.output_end(UNIT, self._rebuilt)
-        if (reason := damage(output)) is not None:
+        if (reason := find_corruption_error(output)) is not None:
             self.rebuild(context, etcd, reason)
-        elif came_too_early(context, output):
+        elif was_downgraded_too_early(context, output):
             self.rebuild(context, etcd, "a newer etcd version wrote its data")
 
-    def emptied(self, context: Context, etcd: EtcdCluster) -> None:
+    def handle_wiped_disk(self, context: Context, etcd: EtcdCluster) -> None:
         """Rebuild a running member whose disk was wiped, before it crashes and its vote is lost.
 
         Raises like `handle_alarms`.
         """
-        joining = self._way(context)
+        joining = self._joining(context)
         with context.lock.hold("repair", REPAIR_SECONDS):
             # Row 7 of the decision table never replaces a member that the quorum needs.
             if decide(joining.observe()).action in {Action.REPLACE, Action.JOIN}:
@@ -98,7 +100,7 @@ class Repair:
         Raises:
             NotYetError: The other members have no quorum without this member. The data is left in place.
         """
-        joining = self._way(context)
+        joining = self._joining(context)
         with context.lock.hold("repair", REPAIR_SECONDS):
             situation = joining.observe()
             if situation.data is None:
@@ -128,12 +130,14 @@ class Repair:
         return "cleared the alarm of a removed member"
 
     @staticmethod
-    def _make_room(context: Context, etcd: EtcdCluster, endpoint: str) -> str:
+    def _free_space(context: Context, etcd: EtcdCluster, endpoint: str) -> str:
         """Compact and defragment this member, and clear the alarm when all members have free space."""
         limit = etcd.etcd.quota_bytes * FULL_SHARE
         with context.lock.hold("making room in etcd", REPAIR_SECONDS):
-            local_size = size_at(context.machine.address)
-            others = [size_at(member.address) for member in etcd.etcd.members if member.name != context.machine.name]
+            local_size = database_size(context.machine.address)
+            others = [
+                database_size(member.address) for member in etcd.etcd.members if member.name != context.machine.name
+            ]
             if local_size.file_bytes > limit:
                 if local_size.leader and any(other.file_bytes > limit for other in others):
                     return "etcd is full: waiting for the followers to free space first"
@@ -145,7 +149,7 @@ class Repair:
                 context.log("etcd", "the database is full: compacted it, now defragmenting")
                 context.lock.confirm()
                 defragment(context, etcd.etcdctl)
-                local_size = size_at(context.machine.address)
+                local_size = database_size(context.machine.address)
             if local_size.file_bytes > limit:
                 return (
                     f"etcd is full: {local_size.used_bytes:.0f} of {etcd.etcd.quota_bytes} bytes are in use after"

@@ -21,62 +21,62 @@ class Resizing:
         self._settled: Mapping[str, str] | None = None
         """The stack's members when etcd and the cluster record last matched them."""
 
-    def tick(self, way: Joining) -> None:
+    def tick(self, joining: Joining) -> None:
         """Remove surplus members one at a time, and only while the remaining members keep quorum.
 
         Raises:
             NotYetError, CloudError, LockLostError, EtcdctlError: The caller should retry later.
         """
-        stack = way.stack()
-        if stack is None or stack == self._settled or (quorum := members(way, stack)) is None:
+        stack = joining.stack()
+        if stack is None or stack == self._settled or (quorum := members(joining, stack)) is None:
             return
-        if quorum.given_up(stack):
-            way.before_change()
-            with way.locked():
-                while take_out(way):
+        if quorum.obsolete_members(stack):
+            joining.before_change()
+            with joining.locked():
+                while remove_next_member(joining):
                     pass
-        elif follow(way, quorum).keys() == stack.keys():
+        elif record_voters(joining, quorum).keys() == stack.keys():
             self._settled = stack
 
 
-def members(way: Joining, stack: Mapping[str, str]) -> Quorum | None:
+def members(joining: Joining, stack: Mapping[str, str]) -> Quorum | None:
     """Return etcd's current members. Return None during a restore, or if this machine is no longer in the stack."""
-    record, _ = read_record(way.store, way.uid)
-    order = read_order(way.store, way.uid)
-    if record is None or way.member not in stack:
+    record, _ = read_record(joining.store, joining.uid)
+    order = read_order(joining.store, joining.uid)
+    if record is None or joining.member not in stack:
         return None
     if order is not None and order.generation >= record.generation and not order.finished:
         return None
-    return way.cluster.own_quorum(record)
+    return joining.cluster.own_quorum(record)
 
 
-def take_out(way: Joining) -> bool:
+def remove_next_member(joining: Joining) -> bool:
     """Remove one surplus member and return whether there was one. The caller must hold the lock."""
     # Check again before each removal, because the stack may have changed and each removal shrinks the quorum.
-    stack = way.stack() or {}
-    if not stack or (quorum := members(way, stack)) is None:
+    stack = joining.stack() or {}
+    if not stack or (quorum := members(joining, stack)) is None:
         return False
-    follow(way, quorum, removing=True)
+    record_voters(joining, quorum, removing=True)
     if (member := quorum.next_removal(stack)) is None:
         return False
-    way.cluster.take_lead(member)
-    way.insist(lambda: way.cluster.remove(member.member_id))
-    way.log(f"removed {member.name or member.peer_url} from etcd because it is no longer in the stack")
+    joining.cluster.take_lead(member)
+    joining.retry_change(lambda: joining.cluster.remove(member.member_id))
+    joining.log(f"removed {member.name or member.peer_url} from etcd because it is no longer in the stack")
     return True
 
 
-def follow(way: Joining, listed: Quorum, *, removing: bool = False) -> Mapping[str, str]:
+def record_voters(joining: Joining, quorum: Quorum, *, removing: bool = False) -> Mapping[str, str]:
     """Write the current voters to the cluster record, and return them.
 
     New members and restore orders use this list. Before a removal, the cluster is also marked as formed, so that an
     empty disk cannot bootstrap it again with the initial members.
     """
-    voters = {member.name: member.peer_url for member in listed.members if member.name and not member.learner}
-    record, etag = read_record(way.store, way.uid)
+    voters = {member.name: member.peer_url for member in quorum.members if member.name and not member.learner}
+    record, etag = read_record(joining.store, joining.uid)
     if record is None or (record.members == voters and (record.state is State.FORMED or not removing)):
         return voters
     # Store the cluster ID, because it was derived from the initial members.
     changes = {"members": voters, "cluster": record.cluster_id, "state": State.FORMED, "joined": None}
     with suppress(ConflictError):
-        way.store.put(Keys(way.uid).record, record.model_copy(update=changes).encode(), if_match=etag)
+        joining.store.put(Keys(joining.uid).record, record.model_copy(update=changes).encode(), if_match=etag)
     return voters

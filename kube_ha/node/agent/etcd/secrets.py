@@ -9,7 +9,7 @@ from kube_ha.node.agent.cloud import AccessDeniedError, CloudError
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Peer
 from kube_ha.node.etcd.etcd import Files, requests
-from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, good, issue, renewal_time
+from kube_ha.node.kubernetes.certificates import KeyPair, Request, is_current, issue, parse_ca, renewal_time
 
 AUTHORITIES: Final = {"server": "etcd-client-ca", "client": "etcd-client-ca", "peer": "etcd-peer-ca"}
 """The CA secret that signs each certificate. Clients and servers share one CA, and peers use another."""
@@ -17,7 +17,7 @@ AUTHORITIES: Final = {"server": "etcd-client-ca", "client": "etcd-client-ca", "p
 CHECK_SECONDS: Final = 600.0
 
 
-def me(machine: Machine) -> Peer:
+def local_peer(machine: Machine) -> Peer:
     return Peer(name=machine.name, zone=machine.zone, address=machine.address)
 
 
@@ -31,8 +31,8 @@ class Secrets(Step):
         return machine.carries_member
 
     def run(self, context: Context) -> None:
-        for leaf, request in requests(me(context.machine)).items():
-            self._keep(context, leaf, request)
+        for leaf, request in requests(local_peer(context.machine)).items():
+            self._ensure_certificate(context, leaf, request)
         self._checked = time.monotonic()
 
     def tick(self, context: Context) -> str | None:
@@ -40,11 +40,11 @@ class Secrets(Step):
             self.run(context)
         return None
 
-    def _keep(self, context: Context, leaf: str, request: Request) -> None:
+    def _ensure_certificate(self, context: Context, leaf: str, request: Request) -> None:
         files = Files(context.paths.etcd_configuration)
         issuer_file, current = files.authority(leaf), _read(files, leaf)
         try:
-            issuer = authority(context.cloud.secret(AUTHORITIES[leaf]), AUTHORITIES[leaf])
+            issuer = parse_ca(context.cloud.secret(AUTHORITIES[leaf]), AUTHORITIES[leaf])
         except AccessDeniedError:
             raise
         except CloudError:
@@ -52,12 +52,12 @@ class Secrets(Step):
             if current is None or not issuer_file.is_file():
                 raise
             return
-        if not may_follow(issuer, issuer_file):
+        if not may_use_issuer(issuer, issuer_file):
             event = f"{AUTHORITIES[leaf]} has changed. This machine keeps its current CA until it is replaced"
             context.log.changed(f"{self.name} {leaf}", event)
             return
         write(issuer_file, issuer.certificate, mode=0o644)
-        if current is None or not good(current, issuer.certificate, request):
+        if current is None or not is_current(current, issuer.certificate, request):
             current = issue(issuer, request)
             # Write the key first. A handshake between the two writes fails, and both sides retry it.
             write(files.key(leaf), current.key, mode=0o640)
@@ -70,7 +70,7 @@ class Secrets(Step):
         )
 
 
-def may_follow(issuer: KeyPair, trusted: Path) -> bool:
+def may_use_issuer(issuer: KeyPair, trusted: Path) -> bool:
     """Return whether this machine may use `issuer`: the file `trusted` must match it or not exist yet.
 
     Machines that started before a CA rotation step would not trust certificates from the new CA. A machine gets the new

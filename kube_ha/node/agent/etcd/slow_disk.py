@@ -18,9 +18,9 @@ from kube_ha.node.agent.etcd.slow_member import Cause, SlowMember
 from kube_ha.node.agent.etcd.sync_probe import sync_seconds
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import metrics_url
-from kube_ha.node.etcd.sync_times import BEARABLE, QUICK, Look, parse, quicker
+from kube_ha.node.etcd.sync_times import FAST_BUCKET, SLOW_BUCKET, MetricsSample, fast_voters, parse
 
 ROUND_SECONDS: Final = 0.5
 
@@ -34,15 +34,15 @@ CONFIRM_SECONDS: Final = 1.5
 from a booting neighbor caused a needless leadership transfer (drill `balancer-and-master-kill`).
 """
 
-ANSWER_SECONDS: Final = 0.5
+TIMEOUT_SECONDS: Final = 0.5
 
 CAUSE: Final = Cause(
     name="slow-disk",
-    concern="disk-speed",
+    warning_subject="disk-speed",
     gauge="etcd_disk_slow",
-    words=f"'s disk is slow: half of its etcd syncs take over {BEARABLE} s, compared with under {QUICK} s on"
-    " another member",
-    spares=True,
+    message_suffix=f"'s disk is slow: half of its etcd syncs take over {SLOW_BUCKET} s, compared with under"
+    f" {FAST_BUCKET} s on another member",
+    drains_member=True,
 )
 
 
@@ -68,48 +68,48 @@ class Watch:
     def __init__(self, context: Context) -> None:
         machine = context.machine
         self._context = context
-        self._member = passthrough.order(machine)[0]
+        self._member = local_proxy.preferred_members(machine)[0]
         self._others = [peer for peer in machine.etcd.members if peer != self._member]
         self._slow = SlowMember(context, self._member, CAUSE)
-        self._elsewhere = self._member.name != machine.name
+        self._is_remote = self._member.name != machine.name
 
     def once(self) -> None:
-        is_leader, candidates = self._compare() if self._sync_seconds() > float(BEARABLE) else (False, {})
+        is_leader, candidates = self._compare() if self._sync_seconds() > float(SLOW_BUCKET) else (False, {})
         now = time.monotonic()
         try:
-            self._slow.found(now, slow=bool(candidates))
+            self._slow.record(now, slow=bool(candidates))
         finally:
             if candidates and is_leader and self._slow.may_hand_over(now):
                 self._slow.hand_over(now, {name: sample.member_id for name, sample in candidates.items()})
 
     def _sync_seconds(self) -> float:
-        if self._elsewhere:
+        if self._is_remote:
             return gauge(self._member.address, GAUGE) or 0
         seconds = sync_seconds(self._context.paths.etcd_volume)
         self._context.metrics.set(GAUGE, seconds)
         return seconds
 
-    def _compare(self) -> tuple[bool, dict[str, Look]]:
+    def _compare(self) -> tuple[bool, dict[str, MetricsSample]]:
         """Return whether the member is the leader, and the other voters with the fast disks first.
 
         Return no voters unless this member's disk is slow and another disk is fast.
         """
-        before, others = self._look(), look_at_each(self._others)
+        before, others = self._sample(), fetch_all_metrics(self._others)
         time.sleep(CONFIRM_SECONDS)
-        if before is None or (later := self._look()) is None or not later.syncs.since(before.syncs).are_slow:
+        if before is None or (later := self._sample()) is None or not later.syncs.since(before.syncs).are_slow:
             return False, {}
-        others_later = look_at_each(self._others)
-        fast = quicker(others, others_later)
+        others_later = fetch_all_metrics(self._others)
+        fast = fast_voters(others, others_later)
         return later.leads, {
             **fast,
             **{name: sample for name, sample in others_later.items() if sample.votes},
         } if fast else {}
 
-    def _look(self) -> Look | None:
-        return look_at(self._member, packed=self._elsewhere)
+    def _sample(self) -> MetricsSample | None:
+        return fetch_member_metrics(self._member, packed=self._is_remote)
 
 
-def look_at(member: Peer, *, packed: bool = False) -> Look | None:
+def fetch_member_metrics(member: Peer, *, packed: bool = False) -> MetricsSample | None:
     """Return a member's current metrics, or None if it does not respond.
 
     `packed` requests gzip: 15 kB instead of 200 kB, which helps on a slow link but costs etcd a third more CPU.
@@ -117,7 +117,7 @@ def look_at(member: Peer, *, packed: bool = False) -> Look | None:
     url = metrics_url(member.address, "/metrics")
     request = urllib.request.Request(url, headers={"Accept-Encoding": "gzip"} if packed else {})  # noqa: S310 the URL is built from the document
     try:
-        with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as response:  # noqa: S310 as above
+        with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:  # noqa: S310 as above
             content = response.read()
             is_gzipped = response.headers["Content-Encoding"] == "gzip"
             return parse((gzip.decompress(content) if is_gzipped else content).decode())
@@ -125,7 +125,7 @@ def look_at(member: Peer, *, packed: bool = False) -> Look | None:
         return None
 
 
-def look_at_each(members: Iterable[Peer]) -> dict[str, Look]:
+def fetch_all_metrics(members: Iterable[Peer]) -> dict[str, MetricsSample]:
     """Return the metrics of the members that respond, by name."""
-    samples = {member.name: look_at(member, packed=True) for member in members}
+    samples = {member.name: fetch_member_metrics(member, packed=True) for member in members}
     return {name: sample for name, sample in samples.items() if sample is not None}

@@ -16,17 +16,17 @@ from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.other_agent import gauge
 from kube_ha.node.agent.etcd import member_link
 from kube_ha.node.agent.etcd.member import cluster
-from kube_ha.node.agent.etcd.slow_disk import look_at
+from kube_ha.node.agent.etcd.slow_disk import fetch_member_metrics
 from kube_ha.node.agent.etcd.slow_member import SlowMember
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Peer, Role
-from kube_ha.node.etcd import passthrough
+from kube_ha.node.etcd import local_proxy
 from kube_ha.node.etcd.etcd import client_url
 from kube_ha.node.etcd.record import PEER_PORT
 from kube_ha.node.etcd.round_trips import Link, near_seconds
 
 ROUND_SECONDS: Final = 0.25
-OTHERS_ROUNDS: Final = 4
+FOLLOWER_ROUNDS: Final = 4
 """A follower checks only once in this many rounds, and the leader in every round. A check queries only the local kernel
 and takes 1.2 ms of CPU time (measured).
 """
@@ -42,8 +42,8 @@ Mbit/s and a 0.4 s timeout, round trips grew from 0.1 s to 0.2 s and one of nine
 
 CAUSE: Final = replace(
     member_link.CAUSE,
-    words="'s network link is slow: its round-trip time to every other member exceeds the heartbeat interval",
-    spares=False,
+    message_suffix="'s network link is slow: its round-trip time to every other member exceeds the heartbeat interval",
+    drains_member=False,
 )
 
 
@@ -59,11 +59,11 @@ class SlowLink(Step):
         return machine.role is not Role.BALANCER and len(machine.etcd.members) > 1
 
     def run(self, context: Context) -> None:
-        self._background = self._background or watching(context)
+        self._background = self._background or create_monitor(context)
         self._background.start()
 
 
-def watching(context: Context) -> Background:
+def create_monitor(context: Context) -> Background:
     """Return the monitor for this machine: of its own member, or of its link to an external member."""
     if context.machine.carries_member:
         return Background(context, CAUSE.name, Watch(context).once, ROUND_SECONDS)
@@ -74,7 +74,7 @@ class Watch:
     def __init__(self, context: Context) -> None:
         etcd = context.machine.etcd
         self._context = context
-        self._member = passthrough.order(context.machine)[0]
+        self._member = local_proxy.preferred_members(context.machine)[0]
         self._others = [peer for peer in etcd.members if peer != self._member]
         self._slow = SlowMember(context, self._member, CAUSE)
         self._link = Link(near_seconds(etcd.heartbeat_ms / 1000))
@@ -85,19 +85,19 @@ class Watch:
 
     def once(self) -> None:
         rounds, self._rounds = self._rounds, self._rounds + 1
-        if rounds % OTHERS_ROUNDS and not self._link.known:
+        if rounds % FOLLOWER_ROUNDS and not self._link.known:
             return
         now = time.monotonic()
         # The reader opens each Raft stream, so this member sends on the connections that it accepted.
         slow = self._link.look(now, sock_diag.streams(sock_diag.accepted(PEER_PORT)))
-        self._slow.found(now, slow=slow)
+        self._slow.record(now, slow=slow)
         if self._link.since is None or not self._slow.may_hand_over(now):
             return
         # These queries are as slow as a transfer on this link, so make them while the slowness is being confirmed.
         if now - self._asked_at >= FRESH_SECONDS:
             self._quick, self._asked_at = self._quick_voters(), now
-        if slow and self._quick and (sample := look_at(self._member)) is not None and sample.leads:
-            self._slow.hand_over(now, self._quick, movable=self._link.way_seconds < self._movable_seconds)
+        if slow and self._quick and (sample := fetch_member_metrics(self._member)) is not None and sample.leads:
+            self._slow.hand_over(now, self._quick, movable=self._link.shortest_round_trip < self._movable_seconds)
 
     def _quick_voters(self) -> Mapping[str, int]:
         # Use the local member's view of the list, which avoids the slow link.
@@ -105,10 +105,10 @@ class Watch:
         voters = {member.name: member.id for member in members if not member.learner}
         others = [other for other in self._others if other.name in voters]
         with ThreadPoolExecutor(max_workers=max(len(others), 1)) as pool:
-            fast = list(pool.map(is_quick, others))
+            fast = list(pool.map(has_fast_link, others))
         return {other.name: voters[other.name] for other, is_fast in zip(others, fast, strict=True) if is_fast}
 
 
-def is_quick(other: Peer) -> bool:
+def has_fast_link(other: Peer) -> bool:
     """Return whether another member's agent reports that its link is not slow."""
     return gauge(other.address, CAUSE.gauge) == 0

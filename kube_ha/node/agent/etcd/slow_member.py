@@ -5,15 +5,15 @@ from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.node.agent.etcd.etcdctl import EtcdctlError
+from kube_ha.node.agent.etcd.local_proxy import set_drained
 from kube_ha.node.agent.etcd.member import cluster
-from kube_ha.node.agent.etcd.passthrough import spare
 from kube_ha.node.agent.etcd.peers import drop_unsent
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Peer, Role
 from kube_ha.node.etcd.etcd import UNIT, client_url
-from kube_ha.node.etcd.slowness import Judgement
+from kube_ha.node.etcd.slowness import SlownessTracker
 
-ON_THE_WAY_SECONDS: Final = 0.5
+IN_TRANSIT_SECONDS: Final = 0.5
 """Allowance for messages from the leader that are still in transit. After that, a follower starts an election within
 two election timeouts.
 """
@@ -28,12 +28,12 @@ class Cause:
 
     name: str
     """Name of the step that detects this cause."""
-    concern: str
+    warning_subject: str
     gauge: str
     """Name of the gauge that is 1 while the member is slow."""
-    words: str
+    message_suffix: str
     """Warning text, which is appended to the member's name."""
-    spares: bool
+    drains_member: bool
     """Whether control plane nodes use another member while this member is slow."""
 
 
@@ -42,10 +42,10 @@ class SlowMember:
         self._context = context
         self._member = member
         self._cause = cause
-        self._judgement = Judgement()
-        self._said: bool | None = None
+        self._judgement = SlownessTracker()
+        self._was_slow: bool | None = None
 
-    def found(self, now: float, *, slow: bool) -> None:
+    def record(self, now: float, *, slow: bool) -> None:
         """Record one measurement and update the warning, the gauge and the proxy. `now` is monotonic time.
 
         Raises:
@@ -53,19 +53,19 @@ class SlowMember:
             StepError: The proxy rejected a command.
         """
         context, cause = self._context, self._cause
-        message = f"{self._member.name}{cause.words}"
-        slow = self._judgement.found(now, slow=slow)
+        message = f"{self._member.name}{cause.message_suffix}"
+        slow = self._judgement.record(now, slow=slow)
         # Repeat this while the member is slow, because HAProxy loses the state when it restarts.
-        if cause.spares and context.machine.role is Role.MASTER and (slow or slow != self._said):
-            spare(self._member.name, spared=slow)
-        if slow != self._said and (slow or self._said):
+        if cause.drains_member and context.machine.role is Role.MASTER and (slow or slow != self._was_slow):
+            set_drained(self._member.name, spared=slow)
+        if slow != self._was_slow and (slow or self._was_slow):
             self._log(message if slow else f"resolved: {message}")
         if slow:
-            context.concerns[cause.concern] = message
+            context.warnings[cause.warning_subject] = message
         else:
-            context.concerns.pop(cause.concern, None)
+            context.warnings.pop(cause.warning_subject, None)
         context.metrics.set(cause.gauge, slow)
-        self._said = slow
+        self._was_slow = slow
 
     def may_hand_over(self, now: float) -> bool:
         """Return whether the member is local and has not transferred leadership recently."""
@@ -86,7 +86,7 @@ class SlowMember:
         if not moved and electable:
             self._log("pausing etcd so that the other members elect a new leader")
             drop_unsent(self._context, self._member.address)
-            self._context.services.pause(UNIT, 2 * etcd.election_ms / 1000 + ON_THE_WAY_SECONDS)
+            self._context.services.pause(UNIT, 2 * etcd.election_ms / 1000 + IN_TRANSIT_SECONDS)
             moved = True
         if moved:
             self._context.metrics.count("leadership_moves_total")
@@ -103,5 +103,5 @@ class SlowMember:
         self._log(f"{name} is the new leader")
         return True
 
-    def _log(self, words: str) -> None:
-        self._context.log(self._cause.name, words)
+    def _log(self, message: str) -> None:
+        self._context.log(self._cause.name, message)

@@ -11,7 +11,7 @@ from kube_ha.node.etcd.etcd import CLIENT_PORT, Files
 from kube_ha.node.etcd.protobuf import field, fields
 
 WATCH: Final = "etcdserverpb.Watch/Watch"
-EVERYTHING: Final = field(1, b"\0") + field(2, b"\0")
+ALL_KEYS: Final = field(1, b"\0") + field(2, b"\0")
 DIAL_SECONDS: Final = 3.0
 
 
@@ -41,7 +41,7 @@ class Watch:
     def __init__(self, connection: Connection, revision: int) -> None:
         self._connection = connection
         # Enable fragmentation, so that a large revision does not arrive as one message of unlimited size.
-        request = EVERYTHING + field(3, revision) + field(8, 1)
+        request = ALL_KEYS + field(3, revision) + field(8, 1)
         connection.open(WATCH, field(1, request))
         self.within_revision = False
         """Whether the last response was a fragment, so that more events of the same revision follow."""

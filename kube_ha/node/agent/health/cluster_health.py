@@ -9,16 +9,16 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import Kubectl, local
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
 from kube_ha.node.agent.base.reader import TABLE, Reader, ReadError
 from kube_ha.node.agent.kubernetes import metrics
 from kube_ha.node.agent.kubernetes.phases import kubeadm_init
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import api_failover, cloud_controller, failover, network_policies
 
-LOOK_SECONDS: Final = 4.0
-SAY_AFTER: Final = 2
+CHECK_SECONDS: Final = 4.0
+FAILURE_THRESHOLD: Final = 2
 """Number of consecutive failed checks before a warning. A pod is briefly missing while it is replaced."""
 
 HANDSHAKES: Final = 4
@@ -52,7 +52,7 @@ ADD_ONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
 }
 """The kubeadm phase that creates each add-on, and the objects that the add-on requires, by subject."""
 
-WORDS: Final = 200
+MAX_CAUSE_LENGTH: Final = 200
 """Maximum length of a cause that is quoted from the cluster."""
 
 
@@ -81,14 +81,14 @@ COUNT_EVERY: Final = 3
 """Objects are counted once in this many checks. Events are not cached, so etcd scans its index to count them."""
 
 
-class ClusterHealth(Looking):
+class ClusterHealth(PeriodicStep):
     name = "cluster-health"
-    pause_seconds = LOOK_SECONDS
+    pause_seconds = CHECK_SECONDS
 
     def __init__(self) -> None:
         super().__init__()
-        self._seen: Counter[str] = Counter()
-        self._looks = 0
+        self._failures: Counter[str] = Counter()
+        self._checks = 0
         self._counts = {subject: deque[int](maxlen=COUNTS_KEPT) for subject in LIMITS}
 
     def look(self, context: Context) -> None:
@@ -96,20 +96,20 @@ class ClusterHealth(Looking):
         with suppress(ReadError):
             reader = Reader(context)
             # Count first, because the larger reads may time out if there are too many objects.
-            if self._looks % COUNT_EVERY == 0:
-                name_floods(context, reader, self._counts)
-            self._looks += 1
+            if self._checks % COUNT_EVERY == 0:
+                check_object_counts(context, reader, self._counts)
+            self._checks += 1
             current_problems = dict(problems(context, reader))
-            self._seen = Counter({subject: self._seen[subject] + 1 for subject in current_problems})
+            self._failures = Counter({subject: self._failures[subject] + 1 for subject in current_problems})
             for subject in SUBJECTS:
-                if self._seen[subject] >= SAY_AFTER:
-                    context.concerns[subject] = current_problems[subject]
+                if self._failures[subject] >= FAILURE_THRESHOLD:
+                    context.warnings[subject] = current_problems[subject]
                 else:
-                    context.concerns.pop(subject, None)
-            make_again(context, reader, local(context), current_problems)
+                    context.warnings.pop(subject, None)
+            recreate_deleted(context, reader, local_kubectl(context), current_problems)
 
 
-def name_floods(context: Context, reader: Reader, counts: Mapping[str, deque[int]]) -> None:
+def check_object_counts(context: Context, reader: Reader, counts: Mapping[str, deque[int]]) -> None:
     """Warn about object counts that are over their limit and still growing.
 
     A cluster that stays large is not reported, because a permanent warning would hide new warnings from the cloud's
@@ -120,9 +120,9 @@ def name_floods(context: Context, reader: Reader, counts: Mapping[str, deque[int
         with suppress(ReadError):
             counts[subject].append(count := reader.count(path))
             if count > max(maximum, GROWTH * min(counts[subject])):
-                context.concerns[subject] = f"the cluster has more than {maximum:,} {kind}s, which can overload the API"
+                context.warnings[subject] = f"the cluster has more than {maximum:,} {kind}s, which can overload the API"
             else:
-                context.concerns.pop(subject, None)
+                context.warnings.pop(subject, None)
 
 
 def problems(context: Context, reader: Reader) -> Iterator[tuple[str, str]]:
@@ -130,32 +130,36 @@ def problems(context: Context, reader: Reader) -> Iterator[tuple[str, str]]:
     slices = reader.items(
         f"/apis/discovery.k8s.io/v1/{SYSTEM}/endpointslices", labelSelector="kubernetes.io/service-name=kube-dns"
     )
-    if not any(serves(endpoint) for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()):
+    if not any(
+        is_endpoint_ready(endpoint) for endpoint_slice in slices for endpoint in endpoint_slice.get("endpoints") or ()
+    ):
         yield DNS, f"cluster DNS is down because no CoreDNS pod is ready: {cause(reader, 'kube-dns')}"
-    if (message := without_proxy(context, reader)) is not None:
+    if (message := kube_proxy_problem(context, reader)) is not None:
         yield PROXY, f"{message}: {cause(reader, PROXY)}"
     table = reader.get("/apis/apiregistration.k8s.io/v1/apiservices", accept=TABLE, includeObject="None") or {}
     unavailable = [row["cells"] for row in table.get("rows", ()) if row["cells"][2].startswith("False")]
     if descriptions := [
-        f"{name} ({service}: {state})" for name, service, state, *_ in unavailable if not metrics.starting(reader, name)
+        f"{name} ({service}: {state})"
+        for name, service, state, *_ in unavailable
+        if not metrics.is_starting(reader, name)
     ]:
         yield APIS, f"aggregated APIs are unavailable, which blocks namespace deletion: {', '.join(descriptions)}"
 
 
-def serves(endpoint: Mapping[str, Any]) -> bool:
+def is_endpoint_ready(endpoint: Mapping[str, Any]) -> bool:
     return endpoint.get("conditions", {}).get("ready") is not False
 
 
-def without_proxy(context: Context, reader: Reader) -> str | None:
+def kube_proxy_problem(context: Context, reader: Reader) -> str | None:
     """Return a message if a node cannot reach Services. Return None if all can, or if the user replaced kube-proxy."""
     daemon_set = reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{PROXY}")
     if daemon_set is None:
-        return "kube-proxy was deleted, so Services are unreachable" if own_network(context) else None
+        return "kube-proxy was deleted, so Services are unreachable" if manages_pod_network(context) else None
     name = context.machine.name
     local_pods = reader.items(
         f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={PROXY}", fieldSelector=f"spec.nodeName={name}"
     )
-    if not any(ready(pod) for pod in local_pods):
+    if not any(is_pod_ready(pod) for pod in local_pods):
         return f"Services are unreachable from {name} because its kube-proxy is not running"
     if not reaches_services(context):
         return f"Services are unreachable from {name} although its kube-proxy is running"
@@ -169,12 +173,12 @@ def reaches_services(context: Context) -> bool:
     return any(api_failover.answering([service]) for _ in range(HANDSHAKES))
 
 
-def own_network(context: Context) -> bool:
+def manages_pod_network(context: Context) -> bool:
     """Return whether kube-ha manages the pod network. A user's CNI plugin may not need kube-proxy."""
     return context.machine.kubernetes.pod_network
 
 
-def ready(pod: Mapping[str, Any]) -> bool:
+def is_pod_ready(pod: Mapping[str, Any]) -> bool:
     conditions = pod.get("status", {}).get("conditions", ())
     return any(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
@@ -182,7 +186,7 @@ def ready(pod: Mapping[str, Any]) -> bool:
 def cause(reader: Reader, app: str) -> str:
     """Return the reason why an add-on's pods are missing or not running, from pod statuses or Events."""
     pods = reader.items(f"/api/v1/{SYSTEM}/pods", labelSelector=f"k8s-app={app}")
-    reasons = [message for pod in pods if not ready(pod) for message in complaints(pod)]
+    reasons = [message for pod in pods if not is_pod_ready(pod) for message in pod_problems(pod)]
     if not reasons:
         prefix = "coredns" if app == "kube-dns" else app
         events = reader.items(f"/api/v1/{SYSTEM}/events", fieldSelector="reason=FailedCreate", limit="500")
@@ -191,10 +195,10 @@ def cause(reader: Reader, app: str) -> str:
             event["message"] for event in sorted(matching, key=lambda event: event.get("lastTimestamp") or "")[-1:]
         ]
     reasons.append(f"run `kubectl describe pods --namespace kube-system --selector k8s-app={app}` for details")
-    return reasons[0].removeprefix("(combined from similar events): ")[:WORDS]
+    return reasons[0].removeprefix("(combined from similar events): ")[:MAX_CAUSE_LENGTH]
 
 
-def complaints(pod: Mapping[str, Any]) -> Iterator[str]:
+def pod_problems(pod: Mapping[str, Any]) -> Iterator[str]:
     status = pod.get("status", {})
     for container in status.get("containerStatuses", ()):
         if (waiting := container["state"].get("waiting")) is not None and "message" in waiting:
@@ -204,11 +208,11 @@ def complaints(pod: Mapping[str, Any]) -> Iterator[str]:
             yield f"{pod['metadata']['name']}: {condition.get('message', 'not scheduled')}"
 
 
-def make_again(context: Context, reader: Reader, kubectl: Kubectl, found: Mapping[str, str]) -> None:
+def recreate_deleted(context: Context, reader: Reader, kubectl: Kubectl, current_problems: Mapping[str, str]) -> None:
     """Recreate deleted objects. Objects that a user has modified are left unchanged."""
     binding = reader.get(f"/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/{ADMINISTRATORS}") or {}
     if ADMINISTRATORS not in {subject["name"] for subject in binding.get("subjects") or ()}:
-        kubectl.apply([administrators()])
+        kubectl.apply([admin_role_binding()])
         context.log(ClusterHealth.name, f"recreated ClusterRoleBinding {ADMINISTRATORS}, which was deleted or emptied")
     # A machine with an outdated template must not recreate an add-on that the new template removes.
     up_to_date = context.instance.template == context.instance.desired_template
@@ -217,17 +221,17 @@ def make_again(context: Context, reader: Reader, kubectl: Kubectl, found: Mappin
         if manifests and reader.get(f"/apis/apps/v1/{SYSTEM}/daemonsets/{add_on.NAME}") is None:
             kubectl.apply(manifests)
             context.log(ClusterHealth.name, f"recreated {add_on.NAME}, which was deleted")
-    if up_to_date and (message := metrics.keep(context.machine, reader, kubectl)):
+    if up_to_date and (message := metrics.reconcile(context.machine, reader, kubectl)):
         context.log(ClusterHealth.name, message)
     for subject, (phase, objects) in ADD_ONS.items():
-        if subject in found and (
+        if subject in current_problems and (
             deleted := [path.partition(SYSTEM)[2] for path in objects if reader.get(path) is None]
         ):
             kubeadm_init(context, ("addon", phase))
             context.log(ClusterHealth.name, f"recreated {', '.join(deleted)}, which was deleted")
 
 
-def administrators() -> dict[str, Any]:
+def admin_role_binding() -> dict[str, Any]:
     """Return the admin ClusterRoleBinding that kubeadm creates during `init`."""
     group = "rbac.authorization.k8s.io"
     return {

@@ -5,8 +5,8 @@ These components listen only on loopback, as the CIS Benchmark requires, so Prom
 
 import http.client
 
-from kube_ha.node.agent.base.reader import ReadError, be_administrator
-from kube_ha.node.agent.health.examination import PORTS, loopback, unverified
+from kube_ha.node.agent.base.reader import ReadError, load_admin_certificate
+from kube_ha.node.agent.health.component_checks import PORTS, loopback_connection, unverified_tls_context
 from kube_ha.node.agent.step import Context
 from kube_ha.node.remedies import Part
 
@@ -17,10 +17,10 @@ def read(context: Context, component: str) -> str:
     Raises:
         ReadError: The component is not running on this machine, or the request failed.
     """
-    tls = unverified()
+    tls = unverified_tls_context()
     try:
-        be_administrator(context, tls)
-        connection = loopback(PORTS[Part(component)], tls)
+        load_admin_certificate(context, tls)
+        connection = loopback_connection(PORTS[Part(component)], tls)
         try:
             connection.request("GET", "/metrics")
             response = connection.getresponse()

@@ -11,18 +11,19 @@ from typing import Final
 
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.store_clock import store_time
-from kube_ha.node.agent.etcd.cluster import answers
-from kube_ha.node.agent.health.examination import examine
+from kube_ha.node.agent.etcd.cluster import responds_ok
+from kube_ha.node.agent.health.component_checks import check_components
 from kube_ha.node.agent.health.node_conditions import NodeConditions
 from kube_ha.node.agent.kubernetes import static_pods
-from kube_ha.node.agent.kubernetes.leaders import unwritable
+from kube_ha.node.agent.kubernetes.leaders import lease_write_error
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.etcd.etcd import metrics_url
 from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import containerd, kubelet
-from kube_ha.node.remedies import Part, Remedy, decide, may_not_replace
+from kube_ha.node.remedies import Part, Remedy, decide
+from kube_ha.node.remedies import replacement_blocker as may_not_replace
 
 ROUND_SECONDS: Final = 30.0
 
@@ -43,7 +44,7 @@ class Healing(Step):
 
     def __init__(self) -> None:
         self._background: Background | None = None
-        self._unwell_since: dict[Part, float] = {}
+        self._unhealthy_since: dict[Part, float] = {}
         self._restarted: dict[Part, list[float]] = defaultdict(list)
         self._conditions = NodeConditions()
 
@@ -56,58 +57,60 @@ class Healing(Step):
             self._background.start()
 
     def round(self, context: Context) -> None:
-        look_at_disks(context)
-        look_at_certificates(context)
+        check_disks(context)
+        check_certificates(context)
         if context.machine.role is Role.MASTER:
             self.heal(context)
-            self._conditions.tell(context)
+            self._conditions.publish(context)
 
     def heal(self, context: Context) -> None:
         """Check this node's components, add a warning for each unhealthy component, and apply the due remedies."""
-        problems, now = examine(context), time.monotonic()
+        problems, now = check_components(context), time.monotonic()
         unhealthy = [part for part in Part if problems.get(part) is not None]
         if not unhealthy:
-            self._withdraw(context)
-        etcd_serves = not unhealthy or serves(context)
+            self._cancel_replacement(context)
+        etcd_serves = not unhealthy or etcd_has_quorum(context)
         for part in Part:
             if (problem := problems.get(part)) is None:
-                self._unwell_since.pop(part, None)
-                context.concerns.pop(part, None)
+                self._unhealthy_since.pop(part, None)
+                context.warnings.pop(part, None)
                 continue
-            since = self._unwell_since.setdefault(part, now)
+            since = self._unhealthy_since.setdefault(part, now)
             restarted = [now - restarted_at for restarted_at in self._restarted[part]]
             decision = decide(part, now - since, restarted, etcd_serves=etcd_serves)
             if context.booted or decision.remedy is not Remedy.WAIT:
-                context.concerns[part] = f"{part}: {problem}; {decision.reason}"
+                context.warnings[part] = f"{part}: {problem}; {decision.reason}"
             if decision.remedy is Remedy.RESTART:
                 self._restarted[part].append(now)
-                self._conditions.note(context, "Restarted", f"{part}: {problem}; {decision.reason}: restarted")
+                self._conditions.queue_event(context, "Restarted", f"{part}: {problem}; {decision.reason}: restarted")
                 restart(context, part)
             elif decision.remedy is Remedy.REPLACE:
-                self._ask_for_another(context, f"{part} is {decision.reason}")
+                self._request_replacement(context, f"{part} is {decision.reason}")
 
-    def _ask_for_another(self, context: Context, reason: str) -> None:
-        if context.replacement is not None:
+    def _request_replacement(self, context: Context, reason: str) -> None:
+        if context.replacement_reason is not None:
             return
-        if (blocker := hindered(context)) is not None:
-            context.concerns["replacement"] = f"{reason}; not replaced: {blocker}"
+        if (blocker := replacement_blocker(context)) is not None:
+            context.warnings["replacement"] = f"{reason}; not replaced: {blocker}"
             return
-        context.cloud.put(Keys(context.machine.uid).healed(context.machine.name), mark(reason))
-        self._conditions.note(context, "Replaced", f"{reason}: requesting a replacement machine")
-        context.replacement = reason
+        context.cloud.put(Keys(context.machine.uid).healed(context.machine.name), replacement_record(reason))
+        self._conditions.queue_event(context, "Replaced", f"{reason}: requesting a replacement machine")
+        context.replacement_reason = reason
 
     @staticmethod
-    def _withdraw(context: Context) -> None:
+    def _cancel_replacement(context: Context) -> None:
         """Cancel a pending replacement request, because the machine has recovered."""
-        context.concerns.pop("replacement", None)
-        if context.replacement is not None:
-            context.replacement = None
+        context.warnings.pop("replacement", None)
+        if context.replacement_reason is not None:
+            context.replacement_reason = None
             context.cloud.delete(Keys(context.machine.uid).healed(context.machine.name))
 
 
-def serves(context: Context) -> bool:
+def etcd_has_quorum(context: Context) -> bool:
     """Return whether any etcd member reports a healthy quorum."""
-    return any(answers(metrics_url(member.address, "/health"), timeout=2) for member in context.machine.etcd.members)
+    return any(
+        responds_ok(metrics_url(member.address, "/health"), timeout=2) for member in context.machine.etcd.members
+    )
 
 
 def restart(context: Context, part: Part) -> None:
@@ -116,15 +119,15 @@ def restart(context: Context, part: Part) -> None:
     if (unit := UNITS.get(part)) is not None:
         context.services.restart(unit, wait=False)
     else:
-        static_pods.end(part)
+        static_pods.kill(part)
 
 
-def mark(reason: str) -> bytes:
+def replacement_record(reason: str) -> bytes:
     """Return the record of a replacement for health reasons. Its timestamp is only informational."""
     return json.dumps({"time": time.time(), "reason": reason}).encode()
 
 
-def hindered(context: Context) -> str | None:
+def replacement_blocker(context: Context) -> str | None:
     """Return the reason why this machine must not be replaced now, or None. Raises `CloudError`.
 
     Ages use the object store's clock. With a wrong local clock, a machine could be replaced repeatedly or never.
@@ -138,11 +141,11 @@ def hindered(context: Context) -> str | None:
     if (blocker := may_not_replace(own_age, ages)) is not None:
         return blocker
     # An API server that cannot write its bootstrap roles crashes repeatedly on every machine.
-    rejection = unwritable(context)
+    rejection = lease_write_error(context)
     return None if rejection is None else f"the API rejects writes, which a new machine would not fix: {rejection}"
 
 
-def look_at_disks(context: Context) -> None:
+def check_disks(context: Context) -> None:
     """Warn if a disk is nearly full. No data is deleted."""
     full = []
     for path in (context.paths.root, context.paths.etcd_volume):
@@ -152,14 +155,14 @@ def look_at_disks(context: Context) -> None:
             if usage.free < FREE_SHARE * usage.total:
                 full.append(f"{path} has {usage.free / 1024**3:.1f} of {usage.total / 1024**3:.1f} GiB free")
     if full:
-        context.concerns["disk"] = ", ".join(full)
+        context.warnings["disk"] = ", ".join(full)
     else:
-        context.concerns.pop("disk", None)
+        context.warnings.pop("disk", None)
 
 
-def look_at_certificates(context: Context) -> None:
+def check_certificates(context: Context) -> None:
     days = days_left(context.paths.root, context.metrics)
     if days is not None and days < CERTIFICATE_DAYS:
-        context.concerns["certificates"] = f"a certificate expires in {days:.0f} days and has not been renewed"
+        context.warnings["certificates"] = f"a certificate expires in {days:.0f} days and has not been renewed"
     else:
-        context.concerns.pop("certificates", None)
+        context.warnings.pop("certificates", None)

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
-from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError, local, others
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, KubectlError, endpoint_kubectl, local_kubectl
 from kube_ha.node.agent.step import Context
 
 CONDITIONS: Final[Mapping[str, tuple[str, ...]]] = {
@@ -35,47 +35,53 @@ class NodeConditions:
     """The publisher of one machine's conditions and Events. API errors are only logged."""
 
     def __init__(self) -> None:
-        self._notes: list[dict[str, Any]] = []
-        self._told: dict[str, str] | None = None
-        self._told_at = 0.0
+        self._events: list[dict[str, Any]] = []
+        self._published: dict[str, str] | None = None
+        self._published_at = 0.0
 
-    def note(self, context: Context, reason: str, words: str) -> None:
+    def queue_event(self, context: Context, reason: str, message: str) -> None:
         """Queue an Event, to be written with the next update of the conditions."""
-        context.log("healing", words)
-        self._notes.append(event(context.machine.name, reason, words, datetime.now(UTC)))
+        context.log("healing", message)
+        self._events.append(node_event(context.machine.name, reason, message, datetime.now(UTC)))
 
-    def tell(self, context: Context) -> None:
+    def publish(self, context: Context) -> None:
         """Write the changed conditions and queued Events. Skip the API if nothing is due or there is no kubeconfig."""
         if not (context.paths.root / KUBECONFIG).is_file():
             return
-        warnings = dict(context.concerns)
-        if warnings == self._told and not self._notes and time.monotonic() - self._told_at < HEARTBEAT.total_seconds():
+        warnings = dict(context.warnings)
+        if (
+            warnings == self._published
+            and not self._events
+            and time.monotonic() - self._published_at < HEARTBEAT.total_seconds()
+        ):
             return
-        for kubectl in (local(context), others(context)):
+        for kubectl in (local_kubectl(context), endpoint_kubectl(context)):
             try:
                 node = kubectl.get("node", context.machine.name)
                 if node is None:
                     return
-                if due := changed(node["status"].get("conditions", ()), warnings, datetime.now(UTC)):
+                if due := conditions_to_update(node["status"].get("conditions", ()), warnings, datetime.now(UTC)):
                     patch = json.dumps({"status": {"conditions": due}})
                     kubectl("patch", "node", context.machine.name, "--subresource=status", f"--patch={patch}")
-                while self._notes:
-                    kubectl("create", "--filename=-", stdin=json.dumps(self._notes[0]))
-                    self._notes.pop(0)
+                while self._events:
+                    kubectl("create", "--filename=-", stdin=json.dumps(self._events[0]))
+                    self._events.pop(0)
             except KubectlError as error:
                 context.log.changed("conditions", str(error))
             else:
-                self._told, self._told_at = warnings, time.monotonic()
+                self._published, self._published_at = warnings, time.monotonic()
                 return
 
 
-def changed(present: Iterable[Mapping[str, Any]], concerns: Mapping[str, str], now: datetime) -> list[dict[str, Any]]:
+def conditions_to_update(
+    present: Iterable[Mapping[str, Any]], warnings: Mapping[str, str], now: datetime
+) -> list[dict[str, Any]]:
     """Return the conditions that differ from the Node's current conditions or need a new heartbeat."""
     by_type = {condition["type"]: condition for condition in present}
     due = []
     for kind, subjects in CONDITIONS.items():
         message = "; ".join(
-            warning for subject, warning in concerns.items() if subject in (subjects or concerns.keys() - _NAMED)
+            warning for subject, warning in warnings.items() if subject in (subjects or warnings.keys() - _NAMED)
         )
         desired = {
             "type": kind,
@@ -96,7 +102,7 @@ def changed(present: Iterable[Mapping[str, Any]], concerns: Mapping[str, str], n
     return due
 
 
-def event(node: str, reason: str, words: str, now: datetime) -> dict[str, Any]:
+def node_event(node: str, reason: str, message: str, now: datetime) -> dict[str, Any]:
     return {
         "apiVersion": "v1",
         "kind": "Event",
@@ -104,7 +110,7 @@ def event(node: str, reason: str, words: str, now: datetime) -> dict[str, Any]:
         "involvedObject": {"apiVersion": "v1", "kind": "Node", "name": node, "uid": node},
         "type": "Warning",
         "reason": reason,
-        "message": words[:1024],
+        "message": message[:1024],
         "firstTimestamp": _stamp(now),
         "lastTimestamp": _stamp(now),
         "count": 1,

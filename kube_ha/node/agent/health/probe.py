@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from kube_ha.node.agent.base.background import Looking
+from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.health import PROBE
@@ -21,13 +21,13 @@ from kube_ha.node.health import PROBE
 ARTIFACT: Final = "probe"
 """Name of the artifact that contains the script."""
 ENVIRONMENT: Final = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8"}
-MOST_WRITTEN: Final = 1024**2
+MAX_FILE_BYTES: Final = 1024**2
 """File size limit in bytes for the script, including its output, so that it cannot fill the disk."""
-SHOWN: Final = 200
+MAX_MESSAGE_LENGTH: Final = 200
 """Maximum number of characters to show from the script's last output line."""
 
 
-class Probe(Looking):
+class Probe(PeriodicStep):
     """The step that runs the user's probe script. The result changes only after several consecutive runs agree."""
 
     name = "probe"
@@ -35,7 +35,7 @@ class Probe(Looking):
 
     def __init__(self) -> None:
         super().__init__()
-        self._against = 0
+        self._opposite_results = 0
 
     def applies(self, machine: Machine) -> bool:
         return any(artifact.name == ARTIFACT for artifact in machine.artifacts)
@@ -43,21 +43,23 @@ class Probe(Looking):
     def look(self, context: Context) -> None:
         """Run the script once. Raise `StepError` while the node is out of the load balancer."""
         path = next(artifact.path for artifact in context.machine.artifacts if artifact.name == ARTIFACT)
-        failure = said(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
-        self._against = 0 if (failure is None) is (context.unfit is None) else self._against + 1
-        if self._against >= PROBE.threshold or (failure and context.unfit):
-            context.unfit, self._against = failure, 0
-        if context.unfit:
-            raise StepError(f"load balancers skip this node because the stack's probe failed: {context.unfit}")
+        failure = run_script(context.paths.root / path.lstrip("/"), PROBE.interval_seconds)
+        self._opposite_results = (
+            0 if (failure is None) is (context.probe_failure is None) else self._opposite_results + 1
+        )
+        if self._opposite_results >= PROBE.threshold or (failure and context.probe_failure):
+            context.probe_failure, self._opposite_results = failure, 0
+        if context.probe_failure:
+            raise StepError(f"load balancers skip this node because the stack's probe failed: {context.probe_failure}")
 
 
-def said(script: Path, seconds: float) -> str | None:
+def run_script(script: Path, seconds: float) -> str | None:
     """Run the script and return its failure message, or None if it succeeds.
 
     The script runs as an unprivileged user, so it cannot read the cluster's keys. Its process group is killed when it
     exits or after `seconds`.
     """
-    command = ["prlimit", f"--fsize={MOST_WRITTEN}", str(script)]
+    command = ["prlimit", f"--fsize={MAX_FILE_BYTES}", str(script)]
     identity: Mapping[str, Any] = {} if os.geteuid() else {"user": "nobody", "group": "nogroup", "extra_groups": []}
     with tempfile.TemporaryFile() as output:
         process = subprocess.Popen(
@@ -77,4 +79,4 @@ def said(script: Path, seconds: float) -> str | None:
         output.seek(0)
         last_line = output.read().decode(errors="replace").strip().rpartition("\n")[2].strip()
     outcome = f"exit status {status}" if status > 0 else f"killed by signal {-status}"
-    return f"{outcome}: {last_line[:SHOWN]}" if last_line else outcome
+    return f"{outcome}: {last_line[:MAX_MESSAGE_LENGTH]}" if last_line else outcome

@@ -12,10 +12,10 @@ from collections.abc import Callable
 from typing import Any, Final, NoReturn
 
 from kube_ha.node.agent.base.common_objects import read_record
-from kube_ha.node.agent.base.kubectl import KubectlError, local
+from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.etcd import downgrade
-from kube_ha.node.agent.etcd.cluster import LIVING, answers
+from kube_ha.node.agent.etcd.cluster import LIVENESS_PATH, responds_ok
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.step import Context, NotYetError
@@ -38,16 +38,16 @@ CHECK_SECONDS: Final = 10.0
 BOOT_SECONDS: Final = 60.0
 """Time during which a machine that is not serving may simply be starting."""
 
-INTRODUCTION_SECONDS: Final = 600.0
+REGISTRATION_SECONDS: Final = 600.0
 """Interval for rewriting the machine's registration, in case it was deleted."""
 
-END_SECONDS: Final = 300.0
+TERMINATION_TIMEOUT_SECONDS: Final = 300.0
 """Timeout for the cloud to terminate the machine after a request."""
 
-ASK_SECONDS: Final = 30.0
+REQUEST_RETRY_SECONDS: Final = 30.0
 """How long a machine that has left the cluster retries a failing cloud API before it starts serving again."""
 
-ASK_PAUSE_SECONDS: Final = 2.0
+REQUEST_PAUSE_SECONDS: Final = 2.0
 
 
 class Rolling:
@@ -56,23 +56,23 @@ class Rolling:
     def __init__(self, context: Context, leave: Callable[[], None]) -> None:
         self._context = context
         self._leave = leave
-        self._begun = time.monotonic()
+        self._started_at = time.monotonic()
         self._checked = 0.0
-        self._introduced = float("-inf")
+        self._registered_at = float("-inf")
         self._released = self._left = False
 
-    def tick(self, *, whole: bool) -> None:
+    def tick(self, *, healthy: bool) -> None:
         """Run the check if it is due. `healthy` is whether this machine is ready."""
-        if time.monotonic() - self._checked < CHECK_SECONDS and not (whole and not self._released):
+        if time.monotonic() - self._checked < CHECK_SECONDS and not (healthy and not self._released):
             return
         self._checked = time.monotonic()
         context = self._context
         try:
-            self._introduce()
-            if whole and not self._released:
+            self._register()
+            if healthy and not self._released:
                 self._release()
             if context.cloud.ending():
-                self._end()
+                self._handle_termination()
                 return
             context.instance = context.cloud.instance()
             if (reason := self._reason()) is not None:
@@ -90,14 +90,14 @@ class Rolling:
     def _reason(self) -> str | None:
         """Return the reason to replace this machine, or None."""
         instance = self._context.instance
-        return TEMPLATE_CHANGED if instance.template != instance.desired_template else self._context.replacement
+        return TEMPLATE_CHANGED if instance.template != instance.desired_template else self._context.replacement_reason
 
-    def _introduce(self) -> None:
+    def _register(self) -> None:
         """Register this machine's address in the object store, so that other agents can check its status."""
-        if time.monotonic() - self._introduced < INTRODUCTION_SECONDS:
+        if time.monotonic() - self._registered_at < REGISTRATION_SECONDS:
             return
         machine = self._context.machine
-        if self._given_up():
+        if self._is_removed():
             return
         presence = {
             "machine": machine.name,
@@ -108,7 +108,7 @@ class Rolling:
             "keys": machine.keys.model_dump(mode="json"),
         }
         self._context.cloud.put(Keys(machine.uid).presence(machine.name), json.dumps(presence).encode())
-        self._introduced = time.monotonic()
+        self._registered_at = time.monotonic()
 
     def _release(self) -> None:
         """Release the lock that the previous instance took for its replacement."""
@@ -120,30 +120,30 @@ class Rolling:
             self._context.log("rolling", "the replacement is ready; released the cluster lock")
         self._released = True
 
-    def _end(self) -> None:
+    def _handle_termination(self) -> None:
         """Leave the cluster because the cloud is terminating this machine. The cloud waits only briefly."""
         context = self._context
-        if self._given_up() and ((members := self._members()) is None or context.machine.name in members):
+        if self._is_removed() and ((members := self._members()) is None or context.machine.name in members):
             context.log.changed("rolling", "the cloud is terminating this machine; waiting for its removal from etcd")
             if members is not None:
                 context.cloud.stay()
             return
         context.log("rolling", "the cloud is terminating this machine; leaving the cluster")
-        self._go(context.cloud.let_go)
+        self._leave_and_terminate(context.cloud.let_go)
 
     def _replace(self, reason: str) -> None:
         context, lock = self._context, self._context.lock
-        if self._given_up() or self._others_unwell():
+        if self._is_removed() or self._must_wait_for_others():
             return
         with lock.hold(PURPOSE, LOCK_SECONDS):
             # Check again with the lock held, because the previous holder may have left a machine unhealthy.
-            if self._others_unwell():
+            if self._must_wait_for_others():
                 return
             downgrade.prepare(context)
             context.log("rolling", f"{reason}, and all other machines are healthy: requesting a replacement")
-            self._go(lambda: self._ask(reason))
+            self._leave_and_terminate(lambda: self._request_replacement(reason))
 
-    def _ask(self, reason: str) -> None:
+    def _request_replacement(self, reason: str) -> None:
         """Request a replacement. An earlier request may have succeeded even though its response was lost."""
         cloud = self._context.cloud
         if cloud.ending():
@@ -152,11 +152,11 @@ class Rolling:
             self._context.lock.confirm()
             cloud.replace_me(reason)
 
-    def _go(self, ask: Callable[[], None]) -> NoReturn:
+    def _leave_and_terminate(self, ask: Callable[[], None]) -> NoReturn:
         """Leave the cluster and call `ask` to request termination. If the machine survives, restart the agent."""
         self._left = True
         self._leave()
-        deadline = time.monotonic() + ASK_SECONDS
+        deadline = time.monotonic() + REQUEST_RETRY_SECONDS
         while True:
             try:
                 ask()
@@ -165,9 +165,11 @@ class Rolling:
                 if time.monotonic() > deadline:
                     raise
                 self._context.log.changed("rolling", f"left the cluster; retrying the termination request: {error}")
-                time.sleep(ASK_PAUSE_SECONDS)
-        time.sleep(END_SECONDS)
-        raise SystemExit(f"the cloud did not terminate this machine within {END_SECONDS:.0f} s of the request")
+                time.sleep(REQUEST_PAUSE_SECONDS)
+        time.sleep(TERMINATION_TIMEOUT_SECONDS)
+        raise SystemExit(
+            f"the cloud did not terminate this machine within {TERMINATION_TIMEOUT_SECONDS:.0f} s of the request"
+        )
 
     def _never_served(self) -> bool:
         """Return whether this machine booted from a broken template and can be replaced without affecting anything.
@@ -176,18 +178,18 @@ class Rolling:
         machines would wait for each other forever.
         """
         context, machine = self._context, self._context.machine
-        if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._begun < BOOT_SECONDS:
+        if context.booted or self._reason() != TEMPLATE_CHANGED or time.monotonic() - self._started_at < BOOT_SECONDS:
             return False
         if machine.role is Role.BALANCER or not_ready(machine.address, context.paths.authority) is None:
             return False
-        if not machine.carries_member or not answers(metrics_url(machine.address, LIVING), timeout=2):
+        if not machine.carries_member or not responds_ok(metrics_url(machine.address, LIVENESS_PATH), timeout=2):
             return True
-        return all(votes(member.address) for member in machine.etcd.members if member.name != machine.name)
+        return all(is_healthy_voter(member.address) for member in machine.etcd.members if member.name != machine.name)
 
-    def _others_unwell(self) -> bool:
+    def _must_wait_for_others(self) -> bool:
         if self._never_served():
             return False
-        if others := self._unwell() or self._without_network():
+        if others := self._unhealthy_machines() or self._without_network():
             self._context.log.changed(
                 "rolling", f"{self._reason()}; waiting until all other machines are healthy: {others}"
             )
@@ -199,22 +201,22 @@ class Rolling:
         This node's replacement might lack the plugin too.
         """
         machine = self._context.machine
-        if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement:
+        if machine.role is not Role.MASTER or machine.kubernetes.pod_network or self._context.replacement_reason:
             return ""
         try:
-            listed = local(self._context, 5).items("nodes", f"--selector={nodes.CONTROL_PLANE}")
+            listed = local_kubectl(self._context, 5).items("nodes", f"--selector={nodes.CONTROL_PLANE}")
         except KubectlError:
             return ""
         lacking = [nodes.name(node) for node in listed if nodes.lacks_network(node)]
         return "" if machine.name in lacking else ", ".join(f"{name} has no pod network yet" for name in lacking)
 
-    def _unwell(self) -> str:
+    def _unhealthy_machines(self) -> str:
         """Describe the other machines that are not ready. Return an empty string if all are ready."""
         context, machine = self._context, self._context.machine
         stack = size.read(context.cloud)
-        if stack is not None and (listed := [name for name in self._members() or () if stack.gives_up(name)]):
+        if stack is not None and (listed := [name for name in self._members() or () if stack.is_removed(name)]):
             return f"etcd still lists members that were removed from the stack: {', '.join(listed)}"
-        registrations = self._known(stack)
+        registrations = self._registrations(stack)
         ready = {entry["machine"]: entry["machine"] == machine.name or _ready(entry) for entry in registrations}
         desired_count = machine.kubernetes.masters if stack is None else stack.masters
         masters = {entry["machine"] for entry in registrations if entry["role"] == Role.MASTER}
@@ -223,18 +225,18 @@ class Rolling:
             removed = {name for name in masters if not ready[name] and machine.etcd.member(name) is None}
             masters -= removed
             for name in removed:
-                self._forget(name)
+                self._delete_records(name)
                 del ready[name]
         problems = [f"{name} is not ready" for name, is_ready in ready.items() if not is_ready]
         if len(masters) < desired_count:
             problems.append(f"only {len(masters)} of {desired_count} control plane nodes are registered")
         for member in machine.etcd.members:
-            stays = member.name != machine.name and not (stack and stack.gives_up(member.name))
-            if stays and not votes(member.address):
+            stays = member.name != machine.name and not (stack and stack.is_removed(member.name))
+            if stays and not is_healthy_voter(member.address):
                 problems.append(f"etcd member {member.name} is unhealthy or still a learner")
         return ", ".join(problems)
 
-    def _known(self, stack: size.Size | None) -> list[dict[str, Any]]:
+    def _registrations(self, stack: size.Size | None) -> list[dict[str, Any]]:
         """Return the machines' registrations, after deleting those of members that were removed from the stack."""
         prefix = Keys(self._context.machine.uid).presence("").removesuffix(".json")
         registrations = [
@@ -243,10 +245,10 @@ class Rolling:
         removed = [
             entry["machine"]
             for entry in registrations
-            if stack and entry.get("member") and stack.gives_up(entry["machine"])
+            if stack and entry.get("member") and stack.is_removed(entry["machine"])
         ]
         for name in removed:
-            self._forget(name)
+            self._delete_records(name)
         return [entry for entry in registrations if entry["machine"] not in removed]
 
     def _members(self) -> list[str] | None:
@@ -254,12 +256,12 @@ class Rolling:
         record, _ = read_record(self._context.cloud, self._context.machine.uid)
         return None if record is None else sorted(record.members)
 
-    def _given_up(self) -> bool:
+    def _is_removed(self) -> bool:
         """Return whether this machine runs an etcd member that was removed from the stack."""
         machine, stack = self._context.machine, size.read(self._context.cloud)
-        return stack is not None and machine.carries_member and stack.gives_up(machine.name)
+        return stack is not None and machine.carries_member and stack.is_removed(machine.name)
 
-    def _forget(self, name: str) -> None:
+    def _delete_records(self, name: str) -> None:
         """Delete a removed machine's records. If the machine still exists, it registers again."""
         keys = Keys(self._context.machine.uid)
         for key in (keys.presence(name), keys.healed(name)):
@@ -267,9 +269,9 @@ class Rolling:
         self._context.log("rolling", f"deleted the records of {name}, which is no longer in the stack")
 
 
-def votes(address: str) -> bool:
+def is_healthy_voter(address: str) -> bool:
     """Return whether the member at `address` is healthy and not a learner. Learners also pass `/health`."""
-    return all(answers(metrics_url(address, path), timeout=2) for path in ("/health", "/readyz/non_learner"))
+    return all(responds_ok(metrics_url(address, path), timeout=2) for path in ("/health", "/readyz/non_learner"))
 
 
 def _ready(entry: dict[str, str]) -> bool:

@@ -23,17 +23,17 @@ from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import kubeadm
 from kube_ha.node.kubernetes import kubelet as kubelet_unit
 
-LOOK_SECONDS: Final = 60.0
+CHECK_SECONDS: Final = 60.0
 STARTING_PAUSES: Final = (5.0, 5.0, 10.0, 10.0, 20.0)
 """Seconds between the first checks, while components are starting. `kube-ha cis` waits for a complete report."""
 REPEAT_SECONDS: Final = 3600.0
 """Interval for rewriting an unchanged report, so that reports of deleted machines can be recognized by their age."""
-FORGET_SECONDS: Final = 86400.0
+STALE_REPORT_SECONDS: Final = 86400.0
 
 PROGRAMS: Final = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "etcd")
 PROXY: Final = "http://127.0.0.1:10249/configz"
 
-WHERE: Final = (
+AUDITED_PATHS: Final = (
     "etc/kubernetes/**/*",
     "etc/kubernetes/pki",
     "etc/cni/net.d/*",
@@ -57,7 +57,7 @@ class SettingsInForce(Step):
 
     def run(self, context: Context) -> None:
         self._background = self._background or Background(
-            context, self.name, lambda: self._round(context), LOOK_SECONDS
+            context, self.name, lambda: self._round(context), CHECK_SECONDS
         )
         self._background.start()
 
@@ -82,7 +82,7 @@ class SettingsInForce(Step):
         reports = context.cloud.list(keys.all_settings)
         newest = max((entry.modified for entry in reports), default=0.0)
         for entry in reports:
-            if newest - entry.modified > FORGET_SECONDS:
+            if newest - entry.modified > STALE_REPORT_SECONDS:
                 context.cloud.delete(entry.key)
 
 
@@ -93,8 +93,8 @@ def gather(context: Context) -> dict[str, Any]:
         "flags": {name: flags(name, root / "proc") for name in PROGRAMS},
         "files": dict(files(root)),
         "etcd": read(Files(context.paths.etcd_configuration).configuration),
-        "kubelet": kubelet(context) if context.machine.role is Role.MASTER else {},
-        "kube-proxy": proxy() if context.machine.role is Role.MASTER else {},
+        "kubelet": kubelet_config(context) if context.machine.role is Role.MASTER else {},
+        "kube-proxy": kube_proxy_config() if context.machine.role is Role.MASTER else {},
         "audit": read(root / kubeadm.AUDIT_FILE.lstrip("/")).get("rules", []),
         "encryption": [
             # Report only the provider names, because their values contain keys.
@@ -116,16 +116,19 @@ def flags(program: str, proc: Path) -> dict[str, str] | None:
 
 def files(root: Path) -> Iterator[tuple[str, dict[str, str]]]:
     """Yield each file's path with its owner and mode, and with its SHA-256 if it is a certificate."""
-    for path in (path for pattern in WHERE for path in root.glob(pattern)):
+    for path in (path for pattern in AUDITED_PATHS for path in root.glob(pattern)):
         # The file may be replaced during the scan.
         with suppress(FileNotFoundError):
-            details = {"owner": f"{named(path.owner)}:{named(path.group)}", "mode": f"{path.stat().st_mode & 0o7777:o}"}
+            details = {
+                "owner": f"{name_or_unknown(path.owner)}:{name_or_unknown(path.group)}",
+                "mode": f"{path.stat().st_mode & 0o7777:o}",
+            }
             if path.suffix == ".crt":
                 details["sha256"] = hashlib.sha256(path.read_bytes()).hexdigest()
             yield f"/{path.relative_to(root)}", details
 
 
-def named(owner: Callable[[], str]) -> str:
+def name_or_unknown(owner: Callable[[], str]) -> str:
     """Return a user or group name, or "?" if the ID has no name on this machine."""
     try:
         return owner()
@@ -142,7 +145,7 @@ def read(path: Path) -> dict[str, Any]:
     return content
 
 
-def kubelet(context: Context) -> dict[str, Any]:
+def kubelet_config(context: Context) -> dict[str, Any]:
     """Return the kubelet's effective configuration, including defaults."""
     with suppress(ReadError):
         response = Reader(context).get(f"/api/v1/nodes/{context.machine.name}/proxy/configz") or {}
@@ -150,7 +153,7 @@ def kubelet(context: Context) -> dict[str, Any]:
     return {}
 
 
-def proxy() -> dict[str, Any]:
+def kube_proxy_config() -> dict[str, Any]:
     """Return kube-proxy's effective configuration, which is served only on loopback."""
     with suppress(OSError, ValueError), urllib.request.urlopen(PROXY, timeout=2) as response:
         return dict(json.load(response).get("kubeproxy.config.k8s.io", {}))

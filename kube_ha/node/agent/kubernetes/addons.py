@@ -11,9 +11,9 @@ from itertools import chain
 from typing import Any, Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local
+from kube_ha.node.agent.base.kubectl import Kubectl, KubectlError, local_kubectl
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.kubernetes import dns_version, metrics, nodes, of_aws, storage
+from kube_ha.node.agent.kubernetes import aws_addons, dns_version, metrics, nodes, storage
 from kube_ha.node.agent.kubernetes.master_keys import secret
 from kube_ha.node.agent.kubernetes.phases import KubeadmError, kubeadm_init
 from kube_ha.node.agent.kubernetes.pod_network import configure
@@ -35,13 +35,13 @@ from kube_ha.node.kubernetes import (
 )
 
 CHECK_SECONDS: Final = 60.0
-UNWELL_CHECK_SECONDS: Final = 5.0
+UNHEALTHY_CHECK_SECONDS: Final = 5.0
 NODE_SECONDS: Final = 5.0
 """Time that one run waits for the Node before raising `NotYetError`."""
 ABSENT_ROUNDS: Final = 4
 """Runs without a Node before the kubelet is restarted. A kubelet normally registers within seconds."""
 SUBJECT: Final = "node"
-OURS: Final = (
+MANAGED_ADDONS: Final = (
     "kube-proxy",
     "coredns",
     network_policies.NAME,
@@ -63,7 +63,7 @@ class Addons(Step):
 
     def __init__(self) -> None:
         self._checked = 0.0
-        self._unwell: str | None = None
+        self._unhealthy_reason: str | None = None
         self._lock: ClusterLock | None = None
         self._absent = 0
         """Number of consecutive runs in which this machine's Node was missing."""
@@ -72,24 +72,24 @@ class Addons(Step):
         return machine.role is Role.MASTER
 
     def run(self, context: Context) -> None:
-        kubectl = local(context)
+        kubectl = local_kubectl(context)
         try:
             node = self._own_node(context, kubectl)
-            if nodes.of_another_machine(node, context.machine.provider_id):
-                raise NotYetError(register_anew(context, kubectl))
+            if nodes.belongs_to_another_machine(node, context.machine.provider_id):
+                raise NotYetError(reregister(context, kubectl))
             join_pod_network(context, node)
             mark_control_plane(context, node)
             self._install(context, kubectl)
-            images.borrow(context, of_addons(kubectl))
+            images.substitute_missing(context, addon_images(kubectl))
             if context.machine.kubernetes.pod_network:
                 wait_until_ready(kubectl, context.machine.name)
         except (KubectlError, KubeadmError, NotYetError) as error:
             # A retry fixes the usual causes: a write conflict with another node, or a brief loss of etcd.
-            if context.refusal is None:
+            if context.write_rejection is None:
                 raise NotYetError(str(error)) from None
             # A user's webhook rejects writes. This node can still serve, and must not block the replacement of other
             # nodes.
-            self._unwell = str(error)
+            self._unhealthy_reason = str(error)
             context.log(self.name, f"postponed until the API server accepts writes: {error}")
         self._checked = time.monotonic()
 
@@ -110,55 +110,55 @@ class Addons(Step):
         return node
 
     def tick(self, context: Context) -> str | None:
-        interval = CHECK_SECONDS if self._unwell is None else UNWELL_CHECK_SECONDS
+        interval = CHECK_SECONDS if self._unhealthy_reason is None else UNHEALTHY_CHECK_SECONDS
         if time.monotonic() - self._checked > interval:
             self._checked = time.monotonic()
-            kubectl = local(context)
+            kubectl = local_kubectl(context)
             try:
                 all_nodes = kubectl.items("nodes")
-                self._unwell = self._look_after(context, kubectl, all_nodes)
+                self._unhealthy_reason = self._reconcile(context, kubectl, all_nodes)
             except (KubectlError, KubeadmError, CloudError, NotYetError) as error:
-                self._unwell = str(error)
+                self._unhealthy_reason = str(error)
         # The `leaders` step reports rejected writes as a warning. Replacing the machine would not help.
-        return None if context.refusal is not None else self._unwell
+        return None if context.write_rejection is not None else self._unhealthy_reason
 
-    def _look_after(self, context: Context, kubectl: Kubectl, found: Sequence[nodes.Node]) -> str | None:
-        own_node = next((node for node in found if nodes.name(node) == context.machine.name), None)
+    def _reconcile(self, context: Context, kubectl: Kubectl, all_nodes: Sequence[nodes.Node]) -> str | None:
+        own_node = next((node for node in all_nodes if nodes.name(node) == context.machine.name), None)
         if own_node is None:
             # The Node was deleted manually, or while this machine was unreachable for a long time.
             return register(context)
-        if nodes.of_another_machine(own_node, context.machine.provider_id):
-            return register_anew(context, kubectl)
+        if nodes.belongs_to_another_machine(own_node, context.machine.provider_id):
+            return reregister(context, kubectl)
         join_pod_network(context, own_node)
         mark_control_plane(context, own_node)
         kept = [context.machine.name, *(member.name for member in context.machine.etcd.members)]
-        for name in nodes.gone(found, kept, datetime.now(UTC)):
+        for name in nodes.lost_control_plane_nodes(all_nodes, kept, datetime.now(UTC)):
             kubectl("delete", "node", name, "--wait=false")
             context.log(self.name, f"deleted Node {name}: its machine no longer exists")
         # After a restore, the add-ons are outdated or belong to the stack that took the snapshot.
         self._install(context, kubectl)
-        if len(nodes.versions(filter(nodes.has_agent, found))) > 1:
+        if len(nodes.versions(filter(nodes.has_agent, all_nodes))) > 1:
             # During a downgrade, other nodes may have installed older add-ons since this machine started.
-            images.borrow(context, of_addons(kubectl))
-        return unready(context, own_node)
+            images.substitute_missing(context, addon_images(kubectl))
+        return check_node_ready(context, own_node)
 
     def _install(self, context: Context, kubectl: Kubectl) -> None:
         """Install the add-ons under a lock, unless they are up to date."""
         token = secret(context, "bootstrap-token", "token")["token"]
         expected_fingerprint = fingerprint(context, token)
-        if not wants_install(context, kubectl, expected_fingerprint):
+        if not should_install(context, kubectl, expected_fingerprint):
             return
-        self._lock = self._lock or lock_of(context)
+        self._lock = self._lock or addons_lock(context)
         try:
             with self._lock.hold("install addons", seconds=60):
-                if wants_install(context, kubectl, expected_fingerprint):
+                if should_install(context, kubectl, expected_fingerprint):
                     install(context, kubectl, token, expected_fingerprint)
                     context.log(self.name, f"installed add-ons for {context.machine.kubernetes.version}")
         except LockedError as error:
             raise NotYetError(str(error)) from None
 
 
-def lock_of(context: Context) -> ClusterLock:
+def addons_lock(context: Context) -> ClusterLock:
     """Return a separate lock for add-ons, because an operation that waits for this node may hold the cluster lock."""
     return ClusterLock(context.cloud, f"clusters/{context.machine.uid}/addons-lock.json", context.machine.name)
 
@@ -173,7 +173,7 @@ def fingerprint(context: Context, token: str) -> str:
         manifests(machine),
         [machine.kubernetes.metrics_server, metrics_server.objects(machine)],
         [machine.kubernetes.storage, storage.offered(machine)],
-        of_aws.offered(machine),
+        aws_addons.offered(machine),
         hashlib.sha256(json.dumps(kubeadm.token(token)).encode()).hexdigest(),
         # The CA is published in cluster-info, which workers use to join.
         context.paths.authority.read_text(),
@@ -191,21 +191,21 @@ def manifests(machine: Machine) -> list[dict[str, Any]]:
     ]
 
 
-def of_addons(kubectl: Kubectl) -> list[str]:
+def addon_images(kubectl: Kubectl) -> list[str]:
     workloads = kubectl.items("daemonsets,deployments", f"--namespace={addons.NAMESPACE}")
     return [
         container["image"]
         for workload in workloads
-        if workload["metadata"]["name"] in OURS
+        if workload["metadata"]["name"] in MANAGED_ADDONS
         for container in workload["spec"]["template"]["spec"]["containers"]
     ]
 
 
-def wants_install(context: Context, kubectl: Kubectl, wanted: str) -> bool:
+def should_install(context: Context, kubectl: Kubectl, expected_fingerprint: str) -> bool:
     """Return whether the installed add-ons are outdated and this machine is allowed to update them."""
     marker = kubectl.get("configmap", addons.MARKER, f"--namespace={addons.NAMESPACE}")
     installed = (marker or {}).get("data", {})
-    if installed.get("fingerprint") == wanted:
+    if installed.get("fingerprint") == expected_fingerprint:
         return False
     if marker is not None and context.instance.template != context.instance.desired_template:
         # A node that is about to be replaced must not revert the add-ons that newer nodes installed.
@@ -215,19 +215,19 @@ def wants_install(context: Context, kubectl: Kubectl, wanted: str) -> bool:
     return addons.may_install(context.machine.kubernetes.version, versions)
 
 
-def install(context: Context, kubectl: Kubectl, token: str, wanted: str) -> None:
+def install(context: Context, kubectl: Kubectl, token: str, expected_fingerprint: str) -> None:
     """Run kubeadm's upload and add-on phases, apply kube-ha's objects, then write the marker ConfigMap."""
     # The file contains the bootstrap token, so it is kept in memory and deleted afterwards.
     configuration = context.paths.run / "kubeadm-with-token.yaml"
     write(configuration, kubeadm.render(context.machine, host.detect(context.paths.root), token).encode())
     try:
-        dns_version.go_back(context, kubectl, configuration)
+        dns_version.prepare_downgrade(context, kubectl, configuration)
         for phase in (*PHASES, ("addon", "coredns" if proxy_replaced(kubectl, context.machine) else "all")):
             kubeadm_init(context, phase, configuration)
     finally:
         configuration.unlink()
-    put_objects(kubectl, context.machine)
-    kubectl.apply([addons.marker(context.machine.kubernetes.version, wanted)])
+    apply_objects(kubectl, context.machine)
+    kubectl.apply([addons.marker(context.machine.kubernetes.version, expected_fingerprint)])
 
 
 def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
@@ -240,9 +240,9 @@ def proxy_replaced(kubectl: Kubectl, machine: Machine) -> bool:
     )
 
 
-def put_objects(kubectl: Kubectl, machine: Machine) -> None:
+def apply_objects(kubectl: Kubectl, machine: Machine) -> None:
     """Apply kube-ha's objects and delete disabled ones, in batches because kubectl is slow during boot."""
-    optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, of_aws)]
+    optional = [add_on.changes(kubectl, machine) for add_on in (metrics, storage, aws_addons)]
     unwanted = [] if network_policies.enforced(machine) else network_policies.objects()
     kubectl.apply([*manifests(machine), *chain.from_iterable(to_apply for to_apply, _ in optional)])
     if to_delete := [*unwanted, *chain.from_iterable(to_delete for _, to_delete in optional)]:
@@ -269,7 +269,7 @@ def register(context: Context) -> str:
     return "this machine's Node was missing; restarted the kubelet"
 
 
-def register_anew(context: Context, kubectl: Kubectl) -> str:
+def reregister(context: Context, kubectl: Kubectl) -> str:
     """Delete the previous machine's Node and make the kubelet register again. Return a log message."""
     kubectl("delete", "node", context.machine.name, "--wait=false")
     # The kubelet registers only at startup.
@@ -289,19 +289,19 @@ def wait_until_ready(kubectl: Kubectl, name: str) -> None:
         time.sleep(0.5)
 
 
-def unready(context: Context, node: nodes.Node) -> str | None:
+def check_node_ready(context: Context, node: nodes.Node) -> str | None:
     """Return the reason why the Node makes this machine unhealthy, or None.
 
     If the user provides the network plugin, a NotReady Node is only a warning, because the machine can still serve the
     API.
     """
-    context.concerns.pop(SUBJECT, None)
+    context.warnings.pop(SUBJECT, None)
     if nodes.ready(node):
         return None
     reason = f"Node: {nodes.why_not_ready(node)}"
     if context.machine.kubernetes.pod_network:
         return reason
-    context.concerns[SUBJECT] = reason
+    context.warnings[SUBJECT] = reason
     return None
 
 

@@ -26,10 +26,10 @@ def not_ready(address: str, authority: Path) -> str | None:
         connection.close()
     if response.status == http.client.OK:
         return None
-    return unmet(response.status, body)
+    return describe_failed_checks(response.status, body)
 
 
-def unmet(status: int, body: str) -> str:
+def describe_failed_checks(status: int, body: str) -> str:
     """Summarize a failed health response, which lists both passed and failed checks."""
     failed = [line.split()[0].removeprefix("[-]") for line in body.splitlines() if line.startswith("[-]")]
     if status == http.client.FORBIDDEN:

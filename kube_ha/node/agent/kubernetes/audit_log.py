@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, day
+from kube_ha.node.agent.backup.cluster_inventory import DAY_SECONDS, utc_date
 from kube_ha.node.agent.base.background import Background
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.step import Context, Step
@@ -20,7 +20,7 @@ from kube_ha.node.etcd.record import Keys
 from kube_ha.node.kubernetes import audit
 
 SHIP_SECONDS: Final = 60.0
-PIECE_BYTES: Final = 8 * 1024**2
+CHUNK_BYTES: Final = 8 * 1024**2
 """Maximum amount of log data per object, because each chunk is held in memory."""
 
 
@@ -31,7 +31,7 @@ class AuditLog(Step):
 
     def __init__(self) -> None:
         self._background: Background | None = None
-        self._forgot = ""
+        self._last_pruned_day = ""
 
     def applies(self, machine: Machine) -> bool:
         return machine.role is Role.MASTER
@@ -50,17 +50,17 @@ class AuditLog(Step):
         sent: dict[str, int] = json.loads(offsets_file.read_text()) if offsets_file.is_file() else {}
         files = {str(file.stat().st_ino): file for file in logs(context.paths.root)}
         for inode, file in files.items():
-            for chunk, end in pieces(file, sent.get(inode, 0)):
-                key = f"{keys.audit}{day(now)}/{context.machine.name}-{time.time_ns()}.log.gz"
+            for chunk, end in read_chunks(file, sent.get(inode, 0)):
+                key = f"{keys.audit}{utc_date(now)}/{context.machine.name}-{time.time_ns()}.log.gz"
                 context.cloud.put(key, gzip.compress(chunk))
                 sent = {known: offset for known, offset in sent.items() if known in files} | {inode: end}
                 write(offsets_file, json.dumps(sent).encode())
-        if self._forgot != day(now):
-            oldest = day(now - audit.MAX_AGE_DAYS * DAY_SECONDS)
+        if self._last_pruned_day != utc_date(now):
+            oldest = utc_date(now - audit.MAX_AGE_DAYS * DAY_SECONDS)
             for stored in context.cloud.list(keys.audit):
                 if stored.key.removeprefix(keys.audit) < oldest:
                     context.cloud.delete(stored.key)
-            self._forgot = day(now)
+            self._last_pruned_day = utc_date(now)
 
 
 def logs(root: Path) -> list[Path]:
@@ -72,11 +72,11 @@ def logs(root: Path) -> list[Path]:
     ]
 
 
-def pieces(file: Path, start: int) -> Iterator[tuple[bytes, int]]:
+def read_chunks(file: Path, start: int) -> Iterator[tuple[bytes, int]]:
     """Yield chunks of complete lines from offset `start`, each with its end offset."""
     with file.open("rb") as log:
         log.seek(start)
-        while lines := log.readlines(PIECE_BYTES):
+        while lines := log.readlines(CHUNK_BYTES):
             if not lines[-1].endswith(b"\n"):
                 lines.pop()
             if not lines:

@@ -6,26 +6,26 @@ runs this step without leader election, because deleting is idempotent.
 
 from collections.abc import Collection, Iterable
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import local
-from kube_ha.node.agent.cloud import Directory
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import local_kubectl
+from kube_ha.node.agent.cloud import InstanceLister
 from kube_ha.node.agent.kubernetes import nodes
-from kube_ha.node.agent.kubernetes.ended_workers import take_over
+from kube_ha.node.agent.kubernetes.ended_workers import release_workloads
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import LOCAL_PROVIDER
 
 
-def departed(found: Iterable[nodes.Node], instances: Collection[str]) -> list[str]:
+def orphaned_nodes(all_nodes: Iterable[nodes.Node], instances: Collection[str]) -> list[str]:
     """Return the names of Nodes whose provider ID refers to a deleted machine of the local cloud."""
     return [
         nodes.name(node)
-        for node in found
+        for node in all_nodes
         if str(node["spec"].get("providerID", "")).startswith(LOCAL_PROVIDER) and nodes.instance(node) not in instances
     ]
 
 
-class Departed(Looking):
+class Departed(PeriodicStep):
     """Step that queries the API server only when the list of machines changes, which is cheap to check."""
 
     name = "departed"
@@ -39,12 +39,12 @@ class Departed(Looking):
         return super().applies(machine) and machine.platform.lists_machines
 
     def look(self, context: Context) -> None:
-        assert isinstance(context.cloud, Directory)  # noqa: S101 - by `applies`
+        assert isinstance(context.cloud, InstanceLister)  # noqa: S101 - by `applies`
         instances = context.cloud.instances()
         if instances == self._seen:
             return
-        kubectl = local(context)
-        if gone := departed(kubectl.items("nodes"), instances):
-            take_over(kubectl, gone, gone, ())
+        kubectl = local_kubectl(context)
+        if gone := orphaned_nodes(kubectl.items("nodes"), instances):
+            release_workloads(kubectl, gone, gone, ())
             context.log(self.name, f"{', '.join(gone)}: the machine no longer exists; its pods will be rescheduled")
         self._seen = instances

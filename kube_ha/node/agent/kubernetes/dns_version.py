@@ -14,7 +14,7 @@ from kube_ha.node.kubernetes.addons import NAMESPACE, VersionError, parse_versio
 NAME: Final = "coredns"
 
 
-def go_back(context: Context, kubectl: Kubectl, configuration: Path) -> None:
+def prepare_downgrade(context: Context, kubectl: Kubectl, configuration: Path) -> None:
     """Set a newer CoreDNS Deployment to kubeadm's image, so that kubeadm agrees to replace the Deployment.
 
     The Deployment is paused until then, so its pods are replaced only once.
@@ -24,19 +24,19 @@ def go_back(context: Context, kubectl: Kubectl, configuration: Path) -> None:
         return
     images = run_kubeadm(context, "config", "images", "list", f"--config={configuration}").split()
     kubeadm_image = next(image for image in images if f"/{NAME}:" in image)
-    if older(kubeadm_image, deployment):
+    if is_older(kubeadm_image, deployment):
         container = {"name": NAME, "image": kubeadm_image}
         patch = {"spec": {"paused": True, "template": {"spec": {"containers": [container]}}}}
         kubectl("patch", "deployment", NAME, f"--namespace={NAMESPACE}", f"--patch={json.dumps(patch)}")
 
 
-def older(own: str, deployment: dict[str, Any]) -> bool:
+def is_older(kubeadm_image: str, deployment: dict[str, Any]) -> bool:
     """Return whether the image is older than the Deployment's image. Return False for a custom tag that is not a
     version.
     """
     running = deployment["spec"]["template"]["spec"]["containers"][0]["image"]
     try:
-        return parse_version(tag(own)) < parse_version(tag(running))
+        return parse_version(tag(kubeadm_image)) < parse_version(tag(running))
     except VersionError:
         return False
 

@@ -7,12 +7,12 @@ two minutes, and the volumes attached for six more minutes.
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import Kubectl, local
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
 from kube_ha.node.agent.base.reader import Reader
-from kube_ha.node.agent.cloud import Ended
+from kube_ha.node.agent.cloud import TerminationLookup
 from kube_ha.node.agent.kubernetes import nodes
-from kube_ha.node.agent.kubernetes.unready_workers import acting
+from kube_ha.node.agent.kubernetes.unready_workers import responsible_node
 from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
 
@@ -28,7 +28,7 @@ def attached_to(attachment: Attachment) -> str:
     return str(attachment["metadata"].get("annotations", {}).get(INSTANCE, ""))
 
 
-class EndedWorkers(Looking):
+class EndedWorkers(PeriodicStep):
     """Step that acts on only one control plane node at a time."""
 
     name = "ended-workers"
@@ -38,10 +38,10 @@ class EndedWorkers(Looking):
         return super().applies(machine) and machine.platform.remembers_ended_machines
 
     def look(self, context: Context) -> None:
-        assert isinstance(context.cloud, Ended)  # noqa: S101 - by `applies`
+        assert isinstance(context.cloud, TerminationLookup)  # noqa: S101 - by `applies`
         reader = Reader(context)
         all_nodes = reader.items("/api/v1/nodes")
-        if acting(all_nodes) != context.machine.name:
+        if responsible_node(all_nodes) != context.machine.name:
             return
         workers = {nodes.name(node): nodes.instance(node) for node in all_nodes if not nodes.has_agent(node)}
         attachments = reader.items(ATTACHMENTS)
@@ -53,22 +53,24 @@ class EndedWorkers(Looking):
             deleted = {attachment["spec"]["nodeName"] for attachment in stale_attachments} - {
                 nodes.name(node) for node in all_nodes
             }
-            take_over(local(context), gone_nodes, gone_nodes | deleted, stale_attachments)
+            release_workloads(local_kubectl(context), gone_nodes, gone_nodes | deleted, stale_attachments)
             context.log(
                 self.name,
                 f"{', '.join(sorted(gone_nodes | deleted))} terminated: moving pods and volumes to other nodes",
             )
 
 
-def take_over(kubectl: Kubectl, gone: Iterable[str], pods_of: Iterable[str], left: Iterable[Attachment]) -> None:
+def release_workloads(
+    kubectl: Kubectl, gone_nodes: Iterable[str], pod_nodes: Iterable[str], stale_attachments: Iterable[Attachment]
+) -> None:
     """Delete the Nodes, pods and volume attachments that prevent pods from starting on other machines.
 
     The order matters: while a Node exists, pods can be scheduled to it and volumes attached to it again.
     """
-    for name in gone:
+    for name in gone_nodes:
         kubectl("delete", "node", name, "--ignore-not-found", "--wait=false")
-    for name in pods_of:
+    for name in pod_nodes:
         selector = ("--all-namespaces", f"--field-selector=spec.nodeName={name}")
         kubectl("delete", "pods", *selector, "--grace-period=0", "--force", "--wait=false")
-    for attachment in left:
+    for attachment in stale_attachments:
         kubectl("delete", "volumeattachment", attachment["metadata"]["name"], "--ignore-not-found", "--wait=false")

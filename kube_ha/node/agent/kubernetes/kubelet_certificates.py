@@ -8,8 +8,8 @@ import time
 from contextlib import suppress
 from typing import Final
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import local
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import local_kubectl
 from kube_ha.node.agent.base.reader import Reader, ReadError
 from kube_ha.node.agent.kubernetes import verified_kubelets
 from kube_ha.node.agent.step import Context
@@ -26,7 +26,7 @@ class RefusedError(Exception):
     """A certificate signing request was not approved. The message gives the reason."""
 
 
-class KubeletCertificates(Looking):
+class KubeletCertificates(PeriodicStep):
     """Step that approves a kubelet's request if the request covers only the kubelet's own Node."""
 
     name = "kubelet-certificates"
@@ -41,10 +41,10 @@ class KubeletCertificates(Looking):
         approve(context)
         if not self._verified and time.monotonic() - self._tried > VERIFY_SECONDS:
             self._tried = time.monotonic()
-            self._verified = verified_kubelets.known(context)
+            self._verified = verified_kubelets.all_verified(context)
             with suppress(ReadError):
                 if not self._verified and not verified_kubelets.unverified(context, Reader(context)):
-                    verified_kubelets.tell(context)
+                    verified_kubelets.record_all_verified(context)
 
 
 def approve(context: Context) -> None:
@@ -60,8 +60,10 @@ def approve(context: Context) -> None:
         refused = []
         for request in pending:
             name = request["metadata"]["name"]
-            if (reason := serving_requests.refusal(request, nodes, reserved(context.machine))) is None:
-                local(context)("certificate", "approve", name)
+            if (
+                reason := serving_requests.rejection_reason(request, nodes, reserved_addresses(context.machine))
+            ) is None:
+                local_kubectl(context)("certificate", "approve", name)
                 context.log(
                     KubeletCertificates.name, f"approved certificate request {name} of {request['spec']['username']}"
                 )
@@ -71,7 +73,7 @@ def approve(context: Context) -> None:
             raise RefusedError("; ".join(refused))
 
 
-def reserved(machine: Machine) -> dict[str, str]:
+def reserved_addresses(machine: Machine) -> dict[str, str]:
     """Return a map from each control plane address to its owner."""
     endpoint = machine.kubernetes.endpoint.rpartition(":")[0]
     members = {member.address: member.name for member in machine.etcd.members}

@@ -8,14 +8,14 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError, local, others
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import KUBECONFIG, Kubectl, KubectlError, endpoint_kubectl, local_kubectl
 from kube_ha.node.agent.base.reader import Reader, ReadError
 from kube_ha.node.agent.step import Context, StepError
 from kube_ha.node.kubernetes import cloud_controller
 from kube_ha.node.remedies import Part
 
-LED: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
+ELECTED_COMPONENTS: Final = (Part.CONTROLLER_MANAGER, Part.SCHEDULER, cloud_controller.NAME)
 """Components that use leader election, which are also the lease names. Not every platform has a cloud controller
 manager.
 """
@@ -25,7 +25,7 @@ NAMESPACE: Final = "kube-system"
 
 LOOK_SECONDS: Final = 4.0
 
-ANSWER_SECONDS: Final = 5
+REQUEST_TIMEOUT_SECONDS: Final = 5
 """Time that a leader waits for a renewal: half of its renew deadline (see client-go's `NewFromKubeconfig`)."""
 
 TRY_AFTER: Final = 1
@@ -37,7 +37,7 @@ takes up to 24 s, and a container that crashed repeatedly, as during an API outa
 """
 
 
-class Leaders(Looking):
+class Leaders(PeriodicStep):
     """Step that runs on every control plane node and prefers the local API server."""
 
     name = "leaders"
@@ -49,21 +49,23 @@ class Leaders(Looking):
 
     def look(self, context: Context) -> None:
         """Raise `StepError` if a lease is not being renewed. Other steps report an unreachable API server."""
-        kubectl, versions = read(context)
-        context.refusal = None
-        self._unchanged = counted(self._unchanged, versions)
+        kubectl, versions = read_leases(context)
+        context.write_rejection = None
+        self._unchanged = count_unchanged(self._unchanged, versions)
         late = [name for name, (_, checks) in self._unchanged.items() if checks >= TRY_AFTER]
         if kubectl is None or not late:
             return
         names = ", ".join(late)
-        context.refusal = refused(kubectl, late[0])
-        if context.refusal is not None:
-            raise StepError(f"the lease of {names} is not being renewed because writes fail: {context.refusal}")
+        context.write_rejection = try_lease_write(kubectl, late[0])
+        if context.write_rejection is not None:
+            raise StepError(f"the lease of {names} is not being renewed because writes fail: {context.write_rejection}")
         if idle := [name for name in late if self._unchanged[name][1] >= IDLE_AFTER]:
             raise StepError(f"the lease of {', '.join(idle)} is not being renewed, although writes work")
 
 
-def counted(before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]) -> Mapping[str, tuple[str, int]]:
+def count_unchanged(
+    before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]
+) -> Mapping[str, tuple[str, int]]:
     """Return each lease's version and the number of consecutive checks in which it was unchanged.
 
     Checks are counted instead of seconds, because clocks differ and a paused machine observes nothing.
@@ -74,26 +76,28 @@ def counted(before: Mapping[str, tuple[str, int]], versions: Mapping[str, str]) 
     }
 
 
-def read(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
+def read_leases(context: Context) -> tuple[Kubectl | None, Mapping[str, str]]:
     """Return a client for a reachable API server and the resource version of each existing lease, or `(None, {})`."""
     if (context.paths.root / KUBECONFIG).is_file():
-        for is_remote, kubectl in enumerate((local(context, ANSWER_SECONDS), others(context, ANSWER_SECONDS))):
+        for is_remote, kubectl in enumerate(
+            (local_kubectl(context, REQUEST_TIMEOUT_SECONDS), endpoint_kubectl(context, REQUEST_TIMEOUT_SECONDS))
+        ):
             with suppress(ReadError):
                 leases = Reader(context, others=bool(is_remote)).items(
                     f"/apis/{GROUP}/v1/namespaces/{NAMESPACE}/leases"
                 )
                 versions = {lease["metadata"]["name"]: lease["metadata"]["resourceVersion"] for lease in leases}
-                return kubectl, {name: versions[name] for name in LED if name in versions}
+                return kubectl, {name: versions[name] for name in ELECTED_COMPONENTS if name in versions}
     return None, {}
 
 
-def unwritable(context: Context) -> str | None:
+def lease_write_error(context: Context) -> str | None:
     """Return the reason why a reachable API server cannot write leases, or None."""
-    kubectl, versions = read(context)
-    return refused(kubectl, next(iter(versions))) if kubectl is not None and versions else None
+    kubectl, versions = read_leases(context)
+    return try_lease_write(kubectl, next(iter(versions))) if kubectl is not None and versions else None
 
 
-def refused(kubectl: Kubectl, lease: str) -> str | None:
+def try_lease_write(kubectl: Kubectl, lease: str) -> str | None:
     """Return the reason why a write to the lease fails or is too slow for a leader, or None.
 
     The write is a server-side dry run, which calls webhooks but does not change etcd.
@@ -106,12 +110,12 @@ def refused(kubectl: Kubectl, lease: str) -> str | None:
         return None
     with suppress(KubectlError):
         configurations = kubectl.items("validatingwebhookconfigurations,mutatingwebhookconfigurations")
-        if names := asked_about_leases(configurations):
+        if names := lease_webhooks(configurations):
             reason += f"; webhooks that match leases: {', '.join(names)}"
     return reason
 
 
-def asked_about_leases(configurations: Iterable[Mapping[str, Any]]) -> list[str]:
+def lease_webhooks(configurations: Iterable[Mapping[str, Any]]) -> list[str]:
     """Return the webhook configurations that match leases, as arguments for `kubectl delete`.
 
     The API server's error does not name a webhook that never responds.

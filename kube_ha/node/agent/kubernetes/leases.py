@@ -12,7 +12,10 @@ from pathlib import Path
 from typing import Final
 
 CONTROLLER_MANAGER: Final = "kube-controller-manager"
-HELD: Final = {CONTROLLER_MANAGER: CONTROLLER_MANAGER, "aws-cloud-controller-manager": "cloud-controller-manager"}
+UNRELEASED_LEASES: Final = {
+    CONTROLLER_MANAGER: CONTROLLER_MANAGER,
+    "aws-cloud-controller-manager": "cloud-controller-manager",
+}
 """Lease name for each program that does not release its lease on exit."""
 LEASES: Final = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
 KUBECONFIG: Final = Path("/etc/kubernetes/controller-manager.conf")
@@ -21,7 +24,7 @@ KUBECTL: Final = Path("/opt/kube-ha/bin/kubectl")
 TIMEOUT_SECONDS: Final = 3
 
 
-def give_back(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECONFIG) -> str:
+def release_lease(lease: str, kubectl: Path = KUBECTL, kubeconfig: Path = KUBECONFIG) -> str:
     """Release the lease if an exited process on this machine holds it. Return a log message."""
     command = (str(kubectl), f"--kubeconfig={kubeconfig}", f"--request-timeout={TIMEOUT_SECONDS}s")
     path = f"--raw={LEASES}/{lease}"

@@ -7,12 +7,12 @@ from typing import Final
 
 from kube_ha.node import shutdown
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import KubectlError, local
+from kube_ha.node.agent.base.kubectl import KubectlError, local_kubectl
 from kube_ha.node.agent.base.standalone import command
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import phases, pod_network
 from kube_ha.node.agent.kubernetes.api_server import not_ready
-from kube_ha.node.agent.kubernetes.master_keys import keep_etcd_client, write_authorities
+from kube_ha.node.agent.kubernetes.master_keys import ensure_etcd_client_certificate, write_cas
 from kube_ha.node.agent.kubernetes.renewal import Renewal, restart
 from kube_ha.node.agent.kubernetes.service_endpoints import withdraw
 from kube_ha.node.agent.kubernetes.shutdown import leave
@@ -27,7 +27,7 @@ from kube_ha.node.kubernetes.kubelet import Host
 READY_SECONDS: Final = 5.0
 """Time that one run waits for the API server before raising `NotYetError`. The agent then runs the step again."""
 
-ANSWER_SECONDS: Final = 5
+REQUEST_TIMEOUT_SECONDS: Final = 5
 """Timeout for requests to an API server that is about to stop."""
 
 BLACKHOLE_RETRY_SECONDS: Final = 60.0
@@ -71,8 +71,8 @@ class Kubernetes(Step):
         host_info = host.detect(context.paths.root)
         self._blackhole.ensure(context)
         start_containerd(context, host_info)
-        write_authorities(context)
-        keep_etcd_client(context)
+        write_cas(context)
+        ensure_etcd_client_certificate(context)
         images.import_missing(context)
         context.services.install(kubelet.UNIT, kubelet.service())
         if phases.run_local(context, host_info):
@@ -95,7 +95,7 @@ class Kubernetes(Step):
         # If the machine keeps running, the next run starts the kubelet again, and the kubelet starts the pods.
         context.services.stop(kubelet.UNIT)
         with contextlib.suppress(KubectlError):
-            withdraw(local(context, ANSWER_SECONDS), context.machine.name)
+            withdraw(local_kubectl(context, REQUEST_TIMEOUT_SECONDS), context.machine.name)
         context.log(self.name, leave(grace_period_seconds(context.machine.cloud)))
 
     def _wait(self, context: Context) -> None:
@@ -117,11 +117,11 @@ def restart_running(context: Context) -> None:
             restart(context, component)
 
 
-def start_containerd(context: Context, found: Host) -> None:
+def start_containerd(context: Context, host_info: Host) -> None:
     """Configure and start containerd. Restart it if its configuration changed."""
     kubernetes = context.machine.kubernetes
     files = {
-        containerd.CONFIGURATION: containerd.render(found, images=images.brought(context)),
+        containerd.CONFIGURATION: containerd.render(host_info, images=images.bundled_images(context)),
         cni.RULES: cni.rules(kubernetes.pod_cidr if kubernetes.pod_network else None, kubernetes.service_cidr),
     }
     written = [write(context.paths.root / path.lstrip("/"), text.encode(), mode=0o644) for path, text in files.items()]

@@ -8,11 +8,19 @@ from typing import Any, Final
 from kube_ha.node.agent.base.common_objects import read_encrypted
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.etcd.secrets import may_follow
+from kube_ha.node.agent.etcd.secrets import may_use_issuer
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import encryption
-from kube_ha.node.kubernetes.certificates import KeyPair, Request, authority, good, issue, renewal_time, signing
-from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE, SIGNING_AUTHORITY
+from kube_ha.node.kubernetes.certificates import (
+    KeyPair,
+    Request,
+    is_current,
+    issue,
+    parse_ca,
+    renewal_time,
+    signing_certificate,
+)
+from kube_ha.node.kubernetes.kubeadm import ENCRYPTION_FILE, SIGNING_CA
 
 PKI: Final = "etc/kubernetes/pki"
 ETCD_CLIENT: Final = Request(common_name="kube-apiserver-etcd-client", client=True)
@@ -41,18 +49,18 @@ def secret(context: Context, name: str, *fields: str) -> dict[str, str]:
         ) from None
 
 
-def write_authorities(context: Context) -> None:
+def write_cas(context: Context) -> None:
     """Write the CAs and service account keys under kubeadm's file names, so that kubeadm does not generate its own.
 
     kubeadm and the agent sign with the first certificate in `ca.crt` and trust all certificates in that file.
     """
     pki = context.paths.root / PKI
     for name, base in (("kubernetes-ca", "ca"), ("front-proxy-ca", "front-proxy-ca")):
-        pair = authority(context.cloud.secret(name), name)
-        if may_follow(pair, pki / f"{base}.crt"):
+        pair = parse_ca(context.cloud.secret(name), name)
+        if may_use_issuer(pair, pki / f"{base}.crt"):
             _write_pair(pki, base, pair)
     # The controller manager accepts only one signing certificate.
-    write(pki / Path(SIGNING_AUTHORITY).name, signing((pki / "ca.crt").read_bytes()), mode=0o644)
+    write(pki / Path(SIGNING_CA).name, signing_certificate((pki / "ca.crt").read_bytes()), mode=0o644)
     # A running machine also keeps its service account keys until it is replaced.
     if not (pki / "sa.pub").is_file():
         accounts = secret(context, "service-account", "public", "key")
@@ -66,7 +74,7 @@ def encryption_configuration(context: Context, *, every: bool = False) -> dict[s
     Retired keys are included if `every` is set, or if etcd may still hold data that they encrypted, as after the
     restore of an old snapshot.
     """
-    known = encryption.named(secret(context, "encryption-at-rest", "key"))
+    known = encryption.keys_by_name(secret(context, "encryption-at-rest", "key"))
     keys = context.machine.keys
     key_names = [encryption.name(number) for number in sorted(keys.trusted, key=lambda number: number != keys.signing)]
     if missing := ", ".join(name for name in key_names if name not in known):
@@ -94,27 +102,27 @@ def _encrypted_with(context: Context) -> str | None:
     return record.key if record else None
 
 
-def keep_etcd_client(context: Context) -> bool:
+def ensure_etcd_client_certificate(context: Context) -> bool:
     """Issue the API server's etcd client certificate if needed, and return whether a new one was issued.
 
     kubeadm does not issue this certificate for external etcd. The API server reads it at each TLS handshake, so no
     restart is needed.
     """
-    issuer = authority(context.cloud.secret("etcd-client-ca"), "etcd-client-ca")
+    issuer = parse_ca(context.cloud.secret("etcd-client-ca"), "etcd-client-ca")
     pki = context.paths.root / PKI
-    if not may_follow(issuer, pki / "etcd/ca.crt"):
+    if not may_use_issuer(issuer, pki / "etcd/ca.crt"):
         return False
     write(pki / "etcd/ca.crt", issuer.certificate, mode=0o644)
     certificate, key = pki / "apiserver-etcd-client.crt", pki / "apiserver-etcd-client.key"
     if certificate.is_file() and key.is_file():
         present = KeyPair(certificate.read_bytes(), key.read_bytes())
-        if good(present, issuer.certificate, ETCD_CLIENT):
+        if is_current(present, issuer.certificate, ETCD_CLIENT):
             return False
     _write_pair(pki, "apiserver-etcd-client", issue(issuer, ETCD_CLIENT))
     return True
 
 
-def due(pki: Path) -> bool:
+def renewal_due(pki: Path) -> bool:
     """Return whether any kubeadm leaf certificate is past two thirds of its lifetime. All renew together."""
     return any(renewal_time((pki / f"{leaf}.crt").read_bytes()).timestamp() < time.time() for leaf in LEAVES)
 

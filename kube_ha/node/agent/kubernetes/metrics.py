@@ -21,20 +21,20 @@ def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     their own.
     """
     api_service = kubectl.get("apiservice", metrics_server.API)
-    is_managed = api_service is None or metrics_server.ours(api_service)
+    is_managed = api_service is None or metrics_server.is_managed(api_service)
     if is_managed and machine.kubernetes.metrics_server:
         return metrics_server.objects(machine), []
     return [], [*([metrics_server.api_service()] if is_managed else []), *metrics_server.objects(machine)]
 
 
-def keep(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
+def reconcile(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
     """Recreate a deleted metrics-server, and register its APIService once it is available. Return a log message or
     None.
     """
     if not machine.kubernetes.metrics_server:
         return None
     api_service = reader.get(API_SERVICE)
-    if api_service is not None and not metrics_server.ours(api_service):
+    if api_service is not None and not metrics_server.is_managed(api_service):
         return None
     deployment = reader.get(DEPLOYMENT)
     if deployment is None:
@@ -46,10 +46,10 @@ def keep(machine: Machine, reader: Reader, kubectl: Kubectl) -> str | None:
     return None
 
 
-def starting(reader: Reader, name: str) -> bool:
+def is_starting(reader: Reader, name: str) -> bool:
     """Return whether the API `name` is kube-ha's metrics-server and has been unavailable for under `START`."""
     api_service = reader.get(API_SERVICE) if name == metrics_server.API else None
-    if api_service is None or not metrics_server.ours(api_service):
+    if api_service is None or not metrics_server.is_managed(api_service):
         return False
     since = [
         condition["lastTransitionTime"]

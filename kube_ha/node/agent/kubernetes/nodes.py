@@ -32,7 +32,7 @@ def address(node: Node) -> str | None:
     return next((str(entry["address"]) for entry in addresses if entry["type"] == "InternalIP"), None)
 
 
-def of_another_machine(node: Node, provider_id: str) -> bool:
+def belongs_to_another_machine(node: Node, provider_id: str) -> bool:
     """Return whether the Node belongs to a previous machine with the same name. A Node's provider ID is immutable.
 
     `provider_id` is this machine's ID, or "" on platforms without a cloud controller manager.
@@ -50,8 +50,8 @@ def version(node: Node) -> str:
     return str(node["status"]["nodeInfo"]["kubeletVersion"])
 
 
-def versions(found: Iterable[Node]) -> set[str]:
-    return {version(node) for node in found}
+def versions(all_nodes: Iterable[Node]) -> set[str]:
+    return {version(node) for node in all_nodes}
 
 
 def ready(node: Node) -> bool:
@@ -68,7 +68,7 @@ def lacks_network(node: Node) -> bool:
     return "NetworkPluginNotReady" in why_not_ready(node)
 
 
-def gone(found: Iterable[Node], keep: Iterable[str], now: datetime) -> list[str]:
+def lost_control_plane_nodes(all_nodes: Iterable[Node], keep: Iterable[str], now: datetime) -> list[str]:
     """Return the names of control plane Nodes that have been unreachable for more than `NODE_GONE_SECONDS`.
 
     Nodes in `keep` are excluded, because a replacement machine reuses the Node and its pod CIDR. If a machine does come
@@ -77,7 +77,7 @@ def gone(found: Iterable[Node], keep: Iterable[str], now: datetime) -> list[str]
     kept = set(keep)
     return [
         name(node)
-        for node in found
+        for node in all_nodes
         if has_agent(node) and name(node) not in kept and _silent_seconds(node, now) > NODE_GONE_SECONDS
     ]
 

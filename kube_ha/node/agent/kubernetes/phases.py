@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.kubernetes.master_keys import PKI, due, encryption_configuration
-from kube_ha.node.agent.kubernetes.verified_kubelets import insists
+from kube_ha.node.agent.kubernetes.master_keys import PKI, encryption_configuration, renewal_due
+from kube_ha.node.agent.kubernetes.verified_kubelets import verification_enabled
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import audit, authentication, kubeadm, kubelet
 from kube_ha.node.kubernetes.kubelet import Host
@@ -44,7 +44,7 @@ def files(context: Context, host: Host) -> Mapping[str, str]:
         kubeadm.AUTHENTICATION_FILE: json.dumps(authentication.render(machine.kubernetes.oidc)),
         kubeadm.AUDIT_FILE: json.dumps(audit.render()),
         kubeadm.ENCRYPTION_FILE: json.dumps(encryption_configuration(context)),
-        **({path: json.dumps(patch)} if insists(context) else {}),
+        **({path: json.dumps(patch)} if verification_enabled(context) else {}),
     }
 
 
@@ -58,7 +58,7 @@ def fingerprint(context: Context, contents: Mapping[str, str]) -> str:
     return hashlib.sha256(json.dumps([contents, cas], sort_keys=True).encode()).hexdigest()
 
 
-def mark_of(context: Context) -> Path:
+def fingerprint_file(context: Context) -> Path:
     """Return the file that stores the fingerprint of the last successful run of the local phases."""
     return context.paths.state / "kubeadm.sha256"
 
@@ -76,8 +76,8 @@ def run_local(context: Context, host: Host) -> bool:
     for path, content in contents.items():
         # Only root may read these files, because one contains the encryption key.
         write(context.paths.root / path.lstrip("/"), content.encode())
-    marker, expected = mark_of(context), fingerprint(context, contents)
-    if marker.is_file() and marker.read_text() == expected and not due(context.paths.root / PKI):
+    marker, expected = fingerprint_file(context), fingerprint(context, contents)
+    if marker.is_file() and marker.read_text() == expected and not renewal_due(context.paths.root / PKI):
         return False
     marker.unlink(missing_ok=True)
     for leaf in _LEAVES:

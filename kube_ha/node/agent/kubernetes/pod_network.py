@@ -4,7 +4,7 @@ import json
 import subprocess
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.base.kubectl import KubectlError, others
+from kube_ha.node.agent.base.kubectl import KubectlError, endpoint_kubectl
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
 from kube_ha.node.kubernetes import cni
@@ -30,11 +30,11 @@ def resume(context: Context) -> None:
     if not context.machine.kubernetes.pod_network or (context.paths.root / cni.CONFIGURATION.lstrip("/")).is_file():
         return
     try:
-        node = others(context).get("node", context.machine.name)
+        node = endpoint_kubectl(context).get("node", context.machine.name)
     except KubectlError:
         # The first node of a cluster has no other API server to query. The `addons` step waits for its Node.
         return
-    if node is None or nodes.of_another_machine(node, context.machine.provider_id):
+    if node is None or nodes.belongs_to_another_machine(node, context.machine.provider_id):
         return
     if (cidr := nodes.pod_cidr(node)) is not None:
         configure(context, cidr)

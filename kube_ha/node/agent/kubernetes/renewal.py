@@ -3,8 +3,8 @@
 import time
 from typing import Final
 
-from kube_ha.node.agent.kubernetes.leases import HELD, give_back
-from kube_ha.node.agent.kubernetes.master_keys import PKI, due, keep_etcd_client
+from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
+from kube_ha.node.agent.kubernetes.master_keys import PKI, ensure_etcd_client_certificate, renewal_due
 from kube_ha.node.agent.kubernetes.phases import kubeadm_init, run_kubeadm, trust_every_generation
 from kube_ha.node.agent.kubernetes.static_pods import ELECTED, processes, terminate
 from kube_ha.node.agent.step import Context
@@ -14,7 +14,7 @@ CHECK_SECONDS: Final = 3600.0
 RESTART_SECONDS: Final = 60.0
 """Delay between component restarts, long enough for the first component to regain its lease."""
 
-END_SECONDS: Final = 2.0
+EXIT_TIMEOUT_SECONDS: Final = 2.0
 """Time to wait for a component to exit before its lease can be released."""
 
 
@@ -35,9 +35,9 @@ class Renewal:
         if now - self._checked < CHECK_SECONDS:
             return
         self._checked = now
-        if keep_etcd_client(context):
+        if ensure_etcd_client_certificate(context):
             context.log("kubernetes", "renewed the API server's etcd client certificate")
-        if due(context.paths.root / PKI):
+        if renewal_due(context.paths.root / PKI):
             run_kubeadm(context, "certs", "renew", "all")
             trust_every_generation(context)
             # The API server reloads its files. These components embed their certificate in a kubeconfig and need a
@@ -59,11 +59,11 @@ class Renewal:
 
 def restart(context: Context, component: str) -> None:
     """Stop a component so that the kubelet restarts it, and release its lease for a quick failover."""
-    old_pids, deadline = set(processes(component)), time.monotonic() + END_SECONDS
+    old_pids, deadline = set(processes(component)), time.monotonic() + EXIT_TIMEOUT_SECONDS
     terminate(component)
-    if (lease := HELD.get(component)) is None:
+    if (lease := UNRELEASED_LEASES.get(component)) is None:
         return
     while old_pids.intersection(processes(component)) and time.monotonic() < deadline:
         time.sleep(0.1)
     if not old_pids.intersection(processes(component)):
-        context.log("kubernetes", give_back(lease))
+        context.log("kubernetes", release_lease(lease))

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.kubectl import local
+from kube_ha.node.agent.base.kubectl import local_kubectl
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context, Step, StepError
@@ -26,13 +26,13 @@ ROUND_SECONDS: Final = 10.0
 class Changes:
     """Routes to create and delete, each as a map from CIDR to machine address."""
 
-    make: Mapping[str, str]
-    end: Mapping[str, str]
+    to_create: Mapping[str, str]
+    to_delete: Mapping[str, str]
     refused: Sequence[str]
     """Error messages for Nodes whose pod CIDR cannot be routed."""
 
 
-def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: str) -> Changes:
+def changes(routes: Mapping[str, str], all_nodes: Iterable[nodes.Node], pod_cidr: str) -> Changes:
     """Return the routes to create and delete. Routes outside the pod network are ignored.
 
     Control plane nodes manage their own routes, because a machine's address can change before its Node is updated. If
@@ -40,7 +40,7 @@ def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: st
     """
     pods, to_create, refused = ipaddress.ip_network(pod_cidr), {}, []
     claims = defaultdict(list)
-    for node in found:
+    for node in all_nodes:
         if (cidr := nodes.pod_cidr(node)) is not None:
             claims[cidr].append(node)
     for cidr, claimants in claims.items():
@@ -57,7 +57,9 @@ def changes(routes: Mapping[str, str], found: Iterable[nodes.Node], pod_cidr: st
             to_create[cidr] = address
     managed = {cidr: via for cidr, via in routes.items() if pods.supernet_of(ipaddress.ip_network(cidr))}  # type: ignore[arg-type]
     return Changes(
-        make=to_create, end={cidr: via for cidr, via in managed.items() if cidr not in claims}, refused=refused
+        to_create=to_create,
+        to_delete={cidr: via for cidr, via in managed.items() if cidr not in claims},
+        refused=refused,
     )
 
 
@@ -74,32 +76,32 @@ class Routes(Step):
 
     def run(self, context: Context) -> None:
         self._background = self._background or Background(
-            context, self.name, lambda: keep(context, lambda: nodes_of(context)), ROUND_SECONDS
+            context, self.name, lambda: reconcile(context, lambda: nodes_of(context)), ROUND_SECONDS
         )
         self._background.start()
 
 
 def nodes_of(context: Context) -> list[nodes.Node]:
     """Return all Nodes, using a quorum read."""
-    return list(local(context).items("nodes"))
+    return list(local_kubectl(context).items("nodes"))
 
 
-def keep(context: Context, found: Callable[[], list[nodes.Node]]) -> None:
+def reconcile(context: Context, list_nodes: Callable[[], list[nodes.Node]]) -> None:
     """Reconcile the routes once. `list_nodes` is called after the routes are listed.
 
     Raises:
         StepError: The cloud rejected a route, or a Node has an invalid pod CIDR. All other routes are still created.
     """
     routes = context.cloud.routes()
-    plan = changes(routes, found(), context.machine.kubernetes.pod_cidr)
+    plan = changes(routes, list_nodes(), context.machine.kubernetes.pod_cidr)
     failed = list(plan.refused)
-    for cidr, via in plan.make.items():
+    for cidr, via in plan.to_create.items():
         try:
             context.cloud.route(cidr, via)
             context.log(Routes.name, f"created route {cidr} via {via}")
         except CloudError as error:
             failed.append(f"{cidr} via {via}: {error}")
-    for cidr, via in plan.end.items():
+    for cidr, via in plan.to_delete.items():
         context.cloud.unroute(cidr, via)
         context.log(Routes.name, f"deleted route {cidr} via {via}: no Node has this pod CIDR")
     if failed:

@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from kube_ha.node.agent.base.background import Looking
-from kube_ha.node.agent.base.kubectl import local
+from kube_ha.node.agent.base.background import PeriodicStep
+from kube_ha.node.agent.base.kubectl import local_kubectl
 from kube_ha.node.agent.base.reader import Reader, ReadError
 from kube_ha.node.agent.kubernetes import nodes
 from kube_ha.node.agent.step import Context
@@ -19,25 +19,27 @@ from kube_ha.node.boot.machine import Machine
 
 Service = Mapping[str, Any]
 
-GIVEN: Final = "kube-ha/addresses"
+ADDRESSES_ANNOTATION: Final = "kube-ha/addresses"
 """Annotation with the addresses that this step last wrote. Other addresses belong to another controller, such as
 MetalLB.
 """
-NODES_OWN: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
+RESERVED_PORTS: Final = frozenset({("TCP", port) for port in (22, 10249, 10250, 10256)})
 """Ports that the worker itself uses for SSH, kube-proxy and the kubelet."""
 
 
-def wrong(services: Iterable[Service], found: Iterable[nodes.Node]) -> Iterator[tuple[Service, list[str]]]:
+def outdated_services(
+    services: Iterable[Service], all_nodes: Iterable[nodes.Node]
+) -> Iterator[tuple[Service, list[str]]]:
     """Yield each Service whose status has the wrong addresses, together with the correct addresses."""
-    workers = (node for node in found if nodes.ready(node) and not nodes.has_agent(node))
+    workers = (node for node in all_nodes if nodes.ready(node) and not nodes.has_agent(node))
     worker_addresses = sorted(address for node in workers if (address := nodes.address(node)))
-    taken = set(NODES_OWN)
+    taken = set(RESERVED_PORTS)
     for service in sorted(services, key=lambda item: (item["metadata"]["creationTimestamp"], item["metadata"]["uid"])):
         spec, metadata = service["spec"], service["metadata"]
         if spec["type"] != "LoadBalancer" or spec.get("loadBalancerClass"):
             continue
         current = [entry.get("ip", "") for entry in service["status"].get("loadBalancer", {}).get("ingress", ())]
-        if current and " ".join(current) != metadata.get("annotations", {}).get(GIVEN):
+        if current and " ".join(current) != metadata.get("annotations", {}).get(ADDRESSES_ANNOTATION):
             continue
         ports = {(port["protocol"], port["port"]) for port in spec["ports"]}
         desired = [] if ports & taken else worker_addresses
@@ -46,7 +48,7 @@ def wrong(services: Iterable[Service], found: Iterable[nodes.Node]) -> Iterator[
             yield service, desired
 
 
-class ServiceAddresses(Looking):
+class ServiceAddresses(PeriodicStep):
     """Step that runs on every control plane node without leader election, because the patches are idempotent."""
 
     name = "service-addresses"
@@ -62,15 +64,15 @@ class ServiceAddresses(Looking):
             services = reader.items("/api/v1/services")
             if not any(item["spec"]["type"] == "LoadBalancer" for item in services):
                 return
-            for service, addresses in wrong(services, reader.items("/api/v1/nodes")):
+            for service, addresses in outdated_services(services, reader.items("/api/v1/nodes")):
                 name, namespace = service["metadata"]["name"], service["metadata"]["namespace"]
                 patch = json.dumps(
                     {
-                        "metadata": {"annotations": {GIVEN: " ".join(addresses)}},
+                        "metadata": {"annotations": {ADDRESSES_ANNOTATION: " ".join(addresses)}},
                         "status": {"loadBalancer": {"ingress": [{"ip": address} for address in addresses]}},
                     }
                 )
                 options = (f"--namespace={namespace}", "--subresource=status", "--type=merge", f"--patch={patch}")
-                local(context)("patch", "service", name, *options)
+                local_kubectl(context)("patch", "service", name, *options)
                 summary = ", ".join(addresses) or "no address: another Service uses its port, or no worker is Ready"
                 context.log(self.name, f"{namespace}/{name}: {summary}")

@@ -12,15 +12,15 @@ import sys
 import time
 from typing import Final
 
-from kube_ha.node.agent.kubernetes.leases import HELD, give_back
+from kube_ha.node.agent.kubernetes.leases import UNRELEASED_LEASES, release_lease
 from kube_ha.node.agent.kubernetes.static_pods import (
     API_SERVER,
     ELECTED,
     StopError,
-    await_end,
-    end_pods,
     processes,
+    stop_pods,
     terminate,
+    wait_for_exit,
 )
 
 KUBELET: Final = "kubelet"
@@ -50,21 +50,21 @@ def leave(seconds: float) -> str:
     started = time.monotonic()
     # A running kubelet would restart the stopped components. A hung kubelet restarts nothing, so a timeout is ignored.
     with contextlib.suppress(StopError):
-        await_end(KUBELET, KUBELET_SECONDS)
-    lease_holders = [component for component in HELD if processes(component)]
+        wait_for_exit(KUBELET, KUBELET_SECONDS)
+    lease_holders = [component for component in UNRELEASED_LEASES if processes(component)]
     for component in dict.fromkeys((API_SERVER, *ELECTED, *lease_holders)):
         terminate(component)
     messages = []
     for component in lease_holders:
         with contextlib.suppress(StopError):
-            await_end(component, KUBELET_SECONDS)
-            messages.append(give_back(HELD[component]))
+            wait_for_exit(component, KUBELET_SECONDS)
+            messages.append(release_lease(UNRELEASED_LEASES[component]))
     try:
-        await_end(API_SERVER, max(0, seconds - (time.monotonic() - started)))
+        wait_for_exit(API_SERVER, max(0, seconds - (time.monotonic() - started)))
         messages.append(f"{API_SERVER} drained and exited in {time.monotonic() - started:.1f} s")
     except StopError as error:
         messages.append(str(error))
-    end_pods()
+    stop_pods()
     return "; ".join(messages)
 
 

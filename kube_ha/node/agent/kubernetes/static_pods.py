@@ -32,26 +32,26 @@ def terminate(component: str) -> None:
     _signal(processes(component), signal.SIGTERM)
 
 
-def end(component: str) -> None:
+def kill(component: str) -> None:
     """Send SIGKILL to a hung component. The kubelet restarts the component."""
     _signal(processes(component), signal.SIGKILL)
 
 
-def end_pods(proc: Path = Path("/proc")) -> None:
+def stop_pods(proc: Path = Path("/proc")) -> None:
     """Stop all pod processes. The kubelet must already be stopped."""
-    _signal(in_pods(proc), signal.SIGTERM)
+    _signal(pod_processes(proc), signal.SIGTERM)
     deadline = time.monotonic() + PODS_SECONDS
-    while (remaining := in_pods(proc)) and time.monotonic() < deadline:
+    while (remaining := pod_processes(proc)) and time.monotonic() < deadline:
         time.sleep(0.1)
     _signal(remaining, signal.SIGKILL)
 
 
-def in_pods(proc: Path = Path("/proc")) -> list[int]:
+def pod_processes(proc: Path = Path("/proc")) -> list[int]:
     """Return the IDs of all processes in the kubelet's pod cgroups."""
-    return [int(folder.name) for folder in proc.iterdir() if folder.name.isdigit() and b"/kubepods" in _group(folder)]
+    return [int(folder.name) for folder in proc.iterdir() if folder.name.isdigit() and b"/kubepods" in _cgroup(folder)]
 
 
-def await_end(component: str, seconds: float) -> None:
+def wait_for_exit(component: str, seconds: float) -> None:
     """Wait until the component has exited, or raise `StopError` after `seconds`."""
     deadline = time.monotonic() + seconds
     while processes(component):
@@ -67,7 +67,7 @@ def _signal(processes: Iterable[int], number: signal.Signals) -> None:
             os.kill(process, number)
 
 
-def _group(folder: Path) -> bytes:
+def _cgroup(folder: Path) -> bytes:
     try:
         return (folder / "cgroup").read_bytes()
     except OSError:

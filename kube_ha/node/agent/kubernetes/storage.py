@@ -6,7 +6,7 @@ from typing import Any
 from kube_ha.node.agent.base.kubectl import Changes, Kubectl
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import ebs, local_storage
-from kube_ha.node.kubernetes.storage_class import defaults, ours
+from kube_ha.node.kubernetes.storage_class import default_class_names, is_managed
 
 Document = dict[str, Any]
 
@@ -14,20 +14,24 @@ Document = dict[str, Any]
 def changes(kubectl: Kubectl, machine: Machine) -> Changes:
     """Return the objects to apply and delete. Volumes are never deleted, and the driver stays while a volume exists."""
     default_class, *objects = offered(machine)
-    if machine.platform.has_ebs and (driver := kubectl.get("csidriver", ebs.DRIVER)) is not None and not ours(driver):
+    if (
+        machine.platform.has_ebs
+        and (driver := kubectl.get("csidriver", ebs.DRIVER)) is not None
+        and not is_managed(driver)
+    ):
         return [], []
     classes = kubectl.items("storageclasses")
-    managed = [obj for obj in classes if ours(obj)]
+    managed = [obj for obj in classes if is_managed(obj)]
     user_classes = [obj for obj in classes if obj not in managed]
     if machine.kubernetes.storage:
-        user_has_class = defaults(user_classes) or default_class["metadata"]["name"] in {
+        user_has_class = default_class_names(user_classes) or default_class["metadata"]["name"] in {
             obj["metadata"]["name"] for obj in user_classes
         }
-        if user_has_class and not installed(kubectl, objects):
+        if user_has_class and not is_installed(kubectl, objects):
             return [], []
         # An existing StorageClass is not updated, because most of its fields are immutable.
         return ([*objects] if user_has_class or managed else [*objects, default_class]), []
-    in_use = used(default_class["provisioner"], user_classes, kubectl.items("persistentvolumes"))
+    in_use = is_in_use(default_class["provisioner"], user_classes, kubectl.items("persistentvolumes"))
     return [], [*managed, *([] if in_use else objects)]
 
 
@@ -38,13 +42,13 @@ def offered(machine: Machine) -> list[Document]:
     return [ebs.storage_class(machine), *ebs.objects(machine)]
 
 
-def installed(kubectl: Kubectl, objects: Iterable[Document]) -> bool:
+def is_installed(kubectl: Kubectl, objects: Iterable[Document]) -> bool:
     """Return whether the provisioner's Deployment exists."""
     names = [obj["metadata"]["name"] for obj in objects if obj["kind"] == "Deployment"]
     return kubectl.get("deployments", *names, "--namespace=kube-system") is not None
 
 
-def used(provisioner: str, classes: Iterable[Mapping[str, Any]], volumes: Iterable[Mapping[str, Any]]) -> bool:
+def is_in_use(provisioner: str, classes: Iterable[Mapping[str, Any]], volumes: Iterable[Mapping[str, Any]]) -> bool:
     """Return whether any volume or user-defined StorageClass uses the provisioner."""
     return any(obj["provisioner"] == provisioner for obj in classes) or any(
         provisioner == (obj["spec"].get("csi") or obj["metadata"].get("annotations", {})).get(key)

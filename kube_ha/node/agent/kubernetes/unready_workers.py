@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-from kube_ha.node.agent.base.background import Looking
+from kube_ha.node.agent.base.background import PeriodicStep
 from kube_ha.node.agent.base.reader import Reader
 from kube_ha.node.agent.cloud import WorkerGroups
 from kube_ha.node.agent.kubernetes import nodes
@@ -17,39 +17,39 @@ from kube_ha.node.agent.step import Context
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes.kubelet import GROUP_LABEL
 
-PATIENCE_SECONDS: Final = 600.0
+UNREADY_TIMEOUT_SECONDS: Final = 600.0
 """Time that a Node may be NotReady, long enough for a reboot or a manual kubelet upgrade."""
-MOST_SHARE: Final = 0.2
+MAX_UNREADY_FRACTION: Final = 0.2
 """Largest fraction of NotReady workers at which replacement continues. One NotReady worker is always allowed."""
 
 
-def due(found: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
+def next_to_replace(all_nodes: Sequence[nodes.Node], now: datetime, *, own_plugin: bool = False) -> nodes.Node | None:
     """Return the next worker to replace: it belongs to a group, has been NotReady for too long and is not cordoned.
 
     `own_plugin` means that the user installs the network plugin. A Node that waits for the plugin is then kept, because
     a new machine would wait too.
     """
-    workers = [node for node in found if GROUP_LABEL in node["metadata"].get("labels", {})]
+    workers = [node for node in all_nodes if GROUP_LABEL in node["metadata"].get("labels", {})]
     unready = [node for node in workers if not nodes.ready(node)]
-    if len(unready) > max(1, MOST_SHARE * len(workers)):
+    if len(unready) > max(1, MAX_UNREADY_FRACTION * len(workers)):
         return None
     unready_for = {nodes.name(node): nodes.unready_seconds(node, now) for node in unready}
     overdue = [
         node
         for node in unready
-        if unready_for[nodes.name(node)] > PATIENCE_SECONDS
+        if unready_for[nodes.name(node)] > UNREADY_TIMEOUT_SECONDS
         and not node["spec"].get("unschedulable")
         and not (own_plugin and nodes.lacks_network(node))
     ]
     return max(overdue, key=lambda node: unready_for[nodes.name(node)], default=None)
 
 
-def acting(found: Sequence[nodes.Node]) -> str | None:
+def responsible_node(all_nodes: Sequence[nodes.Node]) -> str | None:
     """Return the name of the control plane node that is currently responsible for workers."""
-    return min((nodes.name(node) for node in found if nodes.has_agent(node) and nodes.ready(node)), default=None)
+    return min((nodes.name(node) for node in all_nodes if nodes.has_agent(node) and nodes.ready(node)), default=None)
 
 
-class UnreadyWorkers(Looking):
+class UnreadyWorkers(PeriodicStep):
     """Step that requests each replacement only once, because a machine can take minutes to terminate."""
 
     name = "unready-workers"
@@ -57,7 +57,7 @@ class UnreadyWorkers(Looking):
 
     def __init__(self) -> None:
         super().__init__()
-        self._asked: set[str] = set()
+        self._requested: set[str] = set()
 
     def applies(self, machine: Machine) -> bool:
         return super().applies(machine) and machine.platform.replaces_workers
@@ -65,11 +65,11 @@ class UnreadyWorkers(Looking):
     def look(self, context: Context) -> None:
         assert isinstance(context.cloud, WorkerGroups)  # noqa: S101 - by `applies`
         all_nodes = Reader(context).items("/api/v1/nodes")
-        if acting(all_nodes) != context.machine.name:
+        if responsible_node(all_nodes) != context.machine.name:
             return
-        node = due(all_nodes, datetime.now(UTC), own_plugin=not context.machine.kubernetes.pod_network)
-        if node is None or (instance := nodes.instance(node)) in self._asked:
+        node = next_to_replace(all_nodes, datetime.now(UTC), own_plugin=not context.machine.kubernetes.pod_network)
+        if node is None or (instance := nodes.instance(node)) in self._requested:
             return
         context.cloud.replace_worker(instance)
-        self._asked.add(instance)
+        self._requested.add(instance)
         context.log(self.name, f"replacing {nodes.name(node)}: {nodes.why_not_ready(node)}")

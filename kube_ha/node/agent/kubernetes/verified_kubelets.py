@@ -15,28 +15,28 @@ from kube_ha.node.agent.etcd.etcdctl import Etcdctl, EtcdctlError
 from kube_ha.node.agent.kubernetes.master_keys import PKI
 from kube_ha.node.agent.kubernetes.nodes import address
 from kube_ha.node.agent.step import Context
-from kube_ha.node.etcd.passthrough import ENDPOINT
+from kube_ha.node.etcd.local_proxy import ENDPOINT
 
 PORT: Final = 10250
 TIMEOUT_SECONDS: Final = 3
 
 
-def insists(context: Context) -> bool:
+def verification_enabled(context: Context) -> bool:
     """Return whether this machine's API server verifies kubelets. Once enabled, verification stays enabled."""
     marker = context.paths.state / "kubelets-verified"
     if not marker.is_file():
         try:
-            if not known(context):
+            if not all_verified(context):
                 if has_nodes(context):
                     return False
-                tell(context)
+                record_all_verified(context)
         except CloudError:
             return False
         write(marker, b"")
     return True
 
 
-def known(context: Context) -> bool:
+def all_verified(context: Context) -> bool:
     """Return whether the bucket records that all kubelets have a signed certificate. Raises `CloudError`."""
     try:
         context.cloud.get(_key(context))
@@ -45,7 +45,7 @@ def known(context: Context) -> bool:
     return True
 
 
-def tell(context: Context) -> None:
+def record_all_verified(context: Context) -> None:
     """Record in the bucket that new API servers must verify kubelets. Raises `CloudError`."""
     context.cloud.put(_key(context), b"{}")
 
@@ -60,7 +60,7 @@ def has_nodes(context: Context) -> bool:
         pki / "apiserver-etcd-client.key",
     )
     try:
-        return etcdctl.holds(ENDPOINT, "/registry/minions/")
+        return etcdctl.has_prefix(ENDPOINT, "/registry/minions/")
     except EtcdctlError:
         return True
 
@@ -72,10 +72,10 @@ def unverified(context: Context, reader: Reader) -> list[str]:
     return [node["metadata"]["name"] for node in nodes if not _verified(address(node), tls_context)]
 
 
-def _verified(host: str | None, trusting: ssl.SSLContext) -> bool:
+def _verified(host: str | None, tls_context: ssl.SSLContext) -> bool:
     if host is None:
         return False
-    connection = http.client.HTTPSConnection(host, PORT, timeout=TIMEOUT_SECONDS, context=trusting)
+    connection = http.client.HTTPSConnection(host, PORT, timeout=TIMEOUT_SECONDS, context=tls_context)
     try:
         connection.connect()
     except OSError:

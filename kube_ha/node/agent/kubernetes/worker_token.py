@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from typing import Final
 
 from kube_ha.node.agent.base.background import Background
-from kube_ha.node.agent.base.kubectl import Kubectl, local
-from kube_ha.node.agent.cloud import NotFoundError, SecretKeeper
+from kube_ha.node.agent.base.kubectl import Kubectl, local_kubectl
+from kube_ha.node.agent.cloud import NotFoundError, SecretWriter
 from kube_ha.node.agent.step import Context, Step
 from kube_ha.node.boot.machine import Machine, Role
 from kube_ha.node.kubernetes import bootstrap_token
@@ -30,40 +30,40 @@ class WorkerToken(Step):
         return machine.role is Role.MASTER and bool(machine.platform.worker_boot)
 
     def run(self, context: Context) -> None:
-        assert isinstance(context.cloud, SecretKeeper), context.machine.cloud  # noqa: S101 - by `applies`
+        assert isinstance(context.cloud, SecretWriter), context.machine.cloud  # noqa: S101 - by `applies`
         secret_store = context.cloud
         self._background = self._background or Background(
             context, self.name, lambda: self._round(context, secret_store), ROUND_SECONDS
         )
         self._background.start()
 
-    def _round(self, context: Context, keeper: SecretKeeper) -> None:
-        if renew(keeper, local(context), datetime.now(UTC)):
-            context.log(self.name, f"renewed the bootstrap token, valid for {bootstrap_token.LIFE}")
+    def _round(self, context: Context, secret_store: SecretWriter) -> None:
+        if renew(secret_store, local_kubectl(context), datetime.now(UTC)):
+            context.log(self.name, f"renewed the bootstrap token, valid for {bootstrap_token.LIFETIME}")
 
 
-def renew(keeper: SecretKeeper, kubectl: Kubectl, now: datetime) -> bool:
+def renew(secret_store: SecretWriter, kubectl: Kubectl, now: datetime) -> bool:
     """Store a new token unless the current token is valid for long enough. Return whether a token was stored.
 
     Validity is checked against the API server, because a restore can remove a token that has not expired.
     """
-    current = stored(keeper)
-    if current is not None and bootstrap_token.lasts(current, known(kubectl, current), now):
+    current = stored_token(secret_store)
+    if current is not None and bootstrap_token.is_fresh(current, token_secret(kubectl, current), now):
         return False
-    token = bootstrap_token.make()
-    kubectl.apply([bootstrap_token.manifest(token, now + bootstrap_token.LIFE)])
-    keeper.keep_secret(SECRET, token.encode())
+    token = bootstrap_token.generate()
+    kubectl.apply([bootstrap_token.manifest(token, now + bootstrap_token.LIFETIME)])
+    secret_store.keep_secret(SECRET, token.encode())
     return True
 
 
-def stored(keeper: SecretKeeper) -> str | None:
+def stored_token(secret_store: SecretWriter) -> str | None:
     """Return the token in the secret store, or None if there is none yet."""
     try:
-        return keeper.secret(SECRET).decode()
+        return secret_store.secret(SECRET).decode()
     except NotFoundError:
         return None
 
 
-def known(kubectl: Kubectl, token: str) -> dict[str, object] | None:
+def token_secret(kubectl: Kubectl, token: str) -> dict[str, object] | None:
     """Return the token's Secret, or None if the API server does not have it."""
     return kubectl.get("secret", bootstrap_token.name(token), f"--namespace={bootstrap_token.NAMESPACE}")

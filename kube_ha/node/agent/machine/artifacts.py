@@ -15,19 +15,19 @@ class Artifacts(Step):
     name = "artifacts"
 
     def run(self, context: Context) -> None:
-        checksums = Ledger(context.paths.state / "artifacts.json")
+        checksums = ChecksumCache(context.paths.state / "artifacts.json")
         for artifact in context.machine.artifacts:
             path = context.paths.root / artifact.path.lstrip("/")
             if not context.machine.kubernetes.pod_network and cni.replaceable(artifact.path) and path.is_file():
                 continue
-            if not checksums.vouches(path, artifact.sha256):
+            if not checksums.matches(path, artifact.sha256):
                 fetch(context.cloud, artifact, path)
-                checksums.enter(path, artifact.sha256)
+                checksums.record(path, artifact.sha256)
                 context.log(self.name, f"downloaded {artifact.name} to {path}")
         checksums.save()
 
 
-class Ledger:
+class ChecksumCache:
     """Cache of verified files, by size and modification time. Hashing 600 MB at every start would take seconds.
 
     The machine image includes a cache for its preinstalled files. Any other file is hashed once.
@@ -37,7 +37,7 @@ class Ledger:
         self._path = path
         self._entries: dict[str, dict[str, Any]] = json.loads(path.read_text()) if path.is_file() else {}
 
-    def vouches(self, path: Path, sha256: str) -> bool:
+    def matches(self, path: Path, sha256: str) -> bool:
         """Return whether the file has this SHA-256, hashing it only if it is not cached."""
         if not path.is_file():
             return False
@@ -45,10 +45,10 @@ class Ledger:
             return True
         if sha256_of(path) != sha256:
             return False
-        self.enter(path, sha256)
+        self.record(path, sha256)
         return True
 
-    def enter(self, path: Path, sha256: str) -> None:
+    def record(self, path: Path, sha256: str) -> None:
         self._entries[str(path)] = _entry(path, sha256)
 
     def save(self) -> None:

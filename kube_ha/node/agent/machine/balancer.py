@@ -7,7 +7,7 @@ from typing import Final, Protocol
 from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.machine.envoy import Envoy
 from kube_ha.node.agent.machine.nginx import Nginx
-from kube_ha.node.agent.machine.proxy import ask, install, start
+from kube_ha.node.agent.machine.proxy import install, query_haproxy, start
 from kube_ha.node.agent.step import Context, NotYetError, Step
 from kube_ha.node.balancers import dead_sessions, haproxy, keepalived
 from kube_ha.node.boot.machine import Machine, Proxy, Role
@@ -44,10 +44,10 @@ class Haproxy:
         start(context, haproxy.UNIT, changed=changed, restart=restart)
 
     def up(self) -> Collection[str]:
-        return haproxy.up_servers(ask("show stat"))
+        return haproxy.up_servers(query_haproxy("show stat"))
 
 
-def front(context: Context) -> Front:
+def create_proxy(context: Context) -> Front:
     """Return the proxy that the machine document selects."""
     balancing = context.machine.balancing
     if balancing and balancing.proxy is Proxy.NGINX:
@@ -72,26 +72,26 @@ class Balancer(Step):
 
     def run(self, context: Context) -> None:
         services, machine = context.services, context.machine
-        self._before(context).run()
+        self._get_proxy(context).run()
         changed = install(context, keepalived.CONFIGURATION, keepalived.render(machine), ("keepalived", "-t", "-f"))
         restart = services.install(keepalived.UNIT, keepalived.service(machine))
         start(context, keepalived.UNIT, changed=changed, restart=restart)
         # Wait within this run, because the other load balancer must not stop until this one is ready.
         deadline = time.monotonic() + LISTENING_SECONDS
-        while not self._stands_by(context) and time.monotonic() < deadline:
+        while not self._is_standing_by(context) and time.monotonic() < deadline:
             time.sleep(POLL_SECONDS)
         if (reason := self.tick(context)) is not None:
             raise NotYetError(reason)
 
     def tick(self, context: Context) -> str | None:
-        stands_by = self._stands_by(context)
+        stands_by = self._is_standing_by(context)
         context.metrics.set(keepalived.STANDS_BY, stands_by)
         try:
-            up = self._before(context).up()
+            up = self._get_proxy(context).up()
         except OSError as error:
             return f"load balancer does not respond: {error}"
         context.metrics.set("balancer_masters_up", len(up))
-        write(context.paths.root / keepalived.REACHES_NONE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
+        write(context.paths.root / keepalived.NO_BACKEND_FILE.lstrip("/"), b"0\n" if up else b"1\n", mode=0o644)
         if not up:
             return "no control plane node is ready"
         return (
@@ -103,15 +103,18 @@ class Balancer(Step):
         context.services.stop(keepalived.UNIT)
         context.services.stop(haproxy.UNIT)
 
-    def _before(self, context: Context) -> Front:
-        self._front = self._front or front(context)
+    def _get_proxy(self, context: Context) -> Front:
+        self._front = self._front or create_proxy(context)
         return self._front
 
-    def _stands_by(self, context: Context) -> bool:
+    def _is_standing_by(self, context: Context) -> bool:
         """Return whether Keepalived has listened long enough to have heard the other load balancer or taken the virtual
         IP.
         """
-        now, sockets = time.monotonic(), keepalived.listening((context.paths.root / keepalived.RAW_SOCKETS).read_text())
+        now, sockets = (
+            time.monotonic(),
+            keepalived.vrrp_sockets((context.paths.root / keepalived.RAW_SOCKETS).read_text()),
+        )
         if sockets != self._sockets:
             self._sockets, self._listening_since = sockets, now
         return bool(sockets) and now - self._listening_since >= keepalived.TAKEOVER_SECONDS

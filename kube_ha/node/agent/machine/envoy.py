@@ -8,13 +8,13 @@ import socket
 from collections.abc import Collection
 
 from kube_ha.node.agent.base.files import write
-from kube_ha.node.agent.machine.checked import Checked
+from kube_ha.node.agent.machine.checked_proxy import AgentCheckedProxy
 from kube_ha.node.agent.machine.proxy import SOCKET_SECONDS, install, start
 from kube_ha.node.balancers import envoy
 from kube_ha.node.balancers.haproxy import METRICS_PORT, UNIT
 
 
-class Envoy(Checked):
+class Envoy(AgentCheckedProxy):
     """Envoy, which reloads its backends from an endpoints file without a restart."""
 
     name = "Envoy"
@@ -24,7 +24,7 @@ class Envoy(Checked):
         # Write the endpoints file first, because Envoy rejects a configuration whose endpoints file is missing.
         self._lead(up)
         configuration = envoy.render(context.machine, context.paths.root)
-        changed = install(context, envoy.CONFIGURATION, configuration, envoy.JUDGE)
+        changed = install(context, envoy.CONFIGURATION, configuration, envoy.VALIDATE_COMMAND)
         changed |= context.services.install(UNIT, envoy.service(context.machine))
         start(context, UNIT, changed=False, restart=changed)
 

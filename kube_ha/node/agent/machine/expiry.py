@@ -20,7 +20,7 @@ PATTERNS: Final = (
 DAY: Final = 86400
 
 
-def ends(root: Path) -> Mapping[str, float]:
+def expiry_times(root: Path) -> Mapping[str, float]:
     """Return each certificate's expiry as Unix time, by path relative to `root`. Unreadable files are skipped."""
     expiries = {}
     for path in (path for pattern in PATTERNS for path in sorted(root.glob(pattern))):
@@ -37,7 +37,7 @@ def ends(root: Path) -> Mapping[str, float]:
 
 def days_left(root: Path, metrics: Metrics) -> float | None:
     """Export each expiry as a metric. Return the days until the first expiry, or None if there are no certificates."""
-    expiries = ends(root)
+    expiries = expiry_times(root)
     for path, expiry in expiries.items():
         metrics.set("certificate_end_timestamp_seconds", expiry, {"file": path})
     return (min(expiries.values()) - time.time()) / DAY if expiries else None

@@ -19,7 +19,7 @@ class Kernel(Step):
 
     def run(self, context: Context) -> None:
         prepare(detect(context.paths.root), context.log)
-        make_user(etcd.USER)
+        create_user(etcd.USER)
 
 
 def detect(root: Path = Path("/")) -> Host:
@@ -41,7 +41,7 @@ def container() -> Host:
 def prepare(host: Host, log: Log) -> None:
     """Apply the kernel settings. In a container, also remount the paths that the kubelet and runc write to."""
     if host.container:
-        _unlock(Path("/proc/self/mounts").read_text())
+        _remount_writable(Path("/proc/self/mounts").read_text())
     for module in MODULES:
         subprocess.run(["modprobe", "--quiet", module], check=False, capture_output=True)
     lines = []
@@ -56,7 +56,7 @@ def prepare(host: Host, log: Log) -> None:
     write(Path("/etc/sysctl.d/90-kube-ha.conf"), "".join(lines).encode(), mode=0o644)
 
 
-def make_user(name: str) -> None:
+def create_user(name: str) -> None:
     """Create a system user and a group with the same name, unless the user exists."""
     try:
         pwd.getpwnam(name)
@@ -67,7 +67,7 @@ def make_user(name: str) -> None:
         )  # fmt: skip
 
 
-def read_only(mounts: str) -> list[str]:
+def read_only_mounts(mounts: str) -> list[str]:
     """Return the read-only mount points in /proc/self/mounts that runc and the kubelet must write to."""
     points = []
     for line in mounts.splitlines():
@@ -78,8 +78,8 @@ def read_only(mounts: str) -> list[str]:
     return points
 
 
-def _unlock(mounts: str) -> None:
-    for point in read_only(mounts):
+def _remount_writable(mounts: str) -> None:
+    for point in read_only_mounts(mounts):
         # A plain remount would change the host's superblock and fail with EBUSY.
         subprocess.run(["mount", "-o", "remount,bind,rw", point], check=True, capture_output=True)
     # The kubelet must see the volumes that pods mount.

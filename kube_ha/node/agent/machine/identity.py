@@ -28,7 +28,7 @@ def complete(machine: Machine, instance: Instance) -> Machine:
     )
 
 
-def instance_of(cloud: Cloud, state: Path) -> Instance:
+def load_instance(cloud: Cloud, state: Path) -> Instance:
     """Return this machine's instance metadata, using a cached copy if the cloud API is unavailable.
 
     Raises:
@@ -54,7 +54,7 @@ class Identity(Step):
         machine = context.machine
         context.log(self.name, f"{machine.role.value} {machine.name} in {machine.zone} at {machine.address}")
         if machine.address != context.instance.address:
-            networkd.leave_static_addresses(context.paths.root, context.log)
+            networkd.keep_static_addresses(context.paths.root, context.log)
             context.cloud.take_address(machine.address)
 
     def tick(self, context: Context) -> str | None:

@@ -21,7 +21,7 @@ def archives(context: Context) -> list[Path]:
     ]
 
 
-def brought(context: Context) -> set[str]:
+def bundled_images(context: Context) -> set[str]:
     return {name for archive in archives(context) for name in names(archive)}
 
 
@@ -47,25 +47,25 @@ def import_missing(context: Context) -> None:
             context.log("images", f"imported {archive.name}")
 
 
-def borrow(context: Context, wanted: Iterable[str]) -> None:
+def substitute_missing(context: Context, required: Iterable[str]) -> None:
     """Tag a local version of each missing image with the missing image's name.
 
     During an upgrade or downgrade, the add-ons can need a version that this machine does not have, and a registry may
     be unreachable.
     """
-    missing = set(wanted)
+    missing = set(required)
     present = set(_ctr(context, "images", "ls", "--quiet").split()) if missing else set()
     for name, substitute in other_versions(missing, present).items():
         _ctr(context, "images", "tag", substitute, name)
         context.log("images", f"{name}: using {substitute} instead until all control plane nodes run the same version")
 
 
-def other_versions(wanted: Collection[str], present: Collection[str]) -> dict[str, str]:
+def other_versions(required: Collection[str], present: Collection[str]) -> dict[str, str]:
     """Return a map from each missing image to another version of the same image that is present."""
     by_repository = {image.rpartition(":")[0]: image for image in present if "@" not in image}
     return {
         image: by_repository[repository]
-        for image in wanted
+        for image in required
         if image not in present and (repository := image.rpartition(":")[0]) in by_repository
     }
 

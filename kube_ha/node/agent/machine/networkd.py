@@ -16,7 +16,7 @@ DROP_INS: Final = "etc/systemd/network"
 KEEP: Final = "[Network]\nKeepConfiguration=static\n"
 
 
-def leave_static_addresses(root: Path, log: Log) -> None:
+def keep_static_addresses(root: Path, log: Log) -> None:
     """Configure networkd to keep static addresses and routes on all managed interfaces.
 
     The setting applies at the next start or reload. Reloading now would briefly remove the primary address.

@@ -9,12 +9,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from kube_ha.node.agent.machine.checked import Checked
+from kube_ha.node.agent.machine.checked_proxy import AgentCheckedProxy
 from kube_ha.node.agent.machine.proxy import SOCKET_SECONDS, install, start
 from kube_ha.node.balancers import nginx
 from kube_ha.node.balancers.haproxy import UNIT
 
-MOST_WORKERS: Final = 16
+MAX_WORKERS: Final = 16
 """Maximum number of worker processes. Above this limit, the oldest worker is stopped with its connections.
 
 Each reload leaves an old worker of 5 to 6 MiB (measured), overloaded nodes cause many reloads, and the machine has 256
@@ -22,7 +22,7 @@ MiB.
 """
 
 
-class Nginx(Checked):
+class Nginx(AgentCheckedProxy):
     """Nginx, which is reloaded to change its backends."""
 
     name = "Nginx"
@@ -33,9 +33,11 @@ class Nginx(Checked):
     def _lead(self, up: Collection[str], *, restart: bool = False) -> None:
         configuration = nginx.render(self._context.machine, up)
         # Also reload if the last configuration was written but not applied because Nginx was still starting.
-        changed = install(self._context, nginx.CONFIGURATION, configuration, nginx.JUDGE) or self._leads_to is None
+        changed = (
+            install(self._context, nginx.CONFIGURATION, configuration, nginx.VALIDATE_COMMAND) or self._leads_to is None
+        )
         if changed:
-            end_old_workers(self._context.paths.root / nginx.PID_FILE.lstrip("/"))
+            stop_old_workers(self._context.paths.root / nginx.PID_FILE.lstrip("/"))
         start(self._context, UNIT, changed=changed, restart=restart)
 
     def _ping(self) -> None:
@@ -44,7 +46,7 @@ class Nginx(Checked):
                 raise ConnectionError("Nginx sent an empty response")
 
 
-def end_old_workers(pid_file: Path) -> None:
+def stop_old_workers(pid_file: Path) -> None:
     """Stop the oldest workers to make room for one more. Call this before a reload, as the new worker starts with a
     delay.
     """
@@ -53,6 +55,6 @@ def end_old_workers(pid_file: Path) -> None:
     result = subprocess.run(
         ["pgrep", "--parent", pid_file.read_text().strip()], capture_output=True, text=True, check=False
     )
-    for worker in result.stdout.split()[: 1 - MOST_WORKERS]:
+    for worker in result.stdout.split()[: 1 - MAX_WORKERS]:
         with suppress(ProcessLookupError):
             os.kill(int(worker), signal.SIGTERM)

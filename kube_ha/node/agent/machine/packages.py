@@ -11,10 +11,10 @@ from kube_ha.node.agent.step import Context, Step, StepError
 from kube_ha.node.boot.machine import Artifact, Machine
 
 FOLDER: Final = "/opt/kube-ha/packages/"
-WANTED: Final = "wanted"
+PACKAGE_LIST: Final = "wanted"
 """File in the archive that lists the packages to install, one per line."""
 
-OF_PACKAGES: Final = ("haproxy.service",)
+MASKED_SERVICES: Final = ("haproxy.service",)
 """Services that the packages would start. They are masked because the agent has its own units."""
 
 TIMEOUT_SECONDS: Final = 300
@@ -29,7 +29,7 @@ class Packages(Step):
         return bool(archives(machine))
 
     def run(self, context: Context) -> None:
-        for service in OF_PACKAGES:
+        for service in MASKED_SERVICES:
             mask(context.paths.units / service)
         for artifact in archives(context.machine):
             archive = context.paths.root / artifact.path.lstrip("/")
@@ -63,7 +63,7 @@ def install(archive: Path, folder: Path) -> list[str]:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     run("tar", "--extract", "--no-same-owner", "--file", str(archive), "--directory", str(folder))
-    names = (folder / WANTED).read_text().split()
+    names = (folder / PACKAGE_LIST).read_text().split()
     sources = folder / "sources.list"
     # The repository is trusted because the archive's SHA-256 was checked against the machine document.
     sources.write_text(f"deb [trusted=yes] file:{folder} ./\n")

@@ -13,7 +13,7 @@ from kube_ha.node.balancers import haproxy
 SOCKET_SECONDS: Final = 1.0
 
 
-def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -> bool:
+def install(context: Context, path: str, content: str, validator: tuple[str, ...]) -> bool:
     """Validate and write a configuration file, and return whether it changed.
 
     Raises:
@@ -27,9 +27,9 @@ def install(context: Context, path: str, content: str, judge: tuple[str, ...]) -
         candidate = Path(folder) / target.name
         # Keepalived rejects a file that other users can write, and warns about an executable file.
         write(candidate, content.encode(), mode=0o644)
-        result = subprocess.run([*judge, str(candidate)], capture_output=True, text=True, check=False, timeout=30)
+        result = subprocess.run([*validator, str(candidate)], capture_output=True, text=True, check=False, timeout=30)
     if result.returncode != 0:
-        raise StepError(f"{judge[0]} rejected {path}: {(result.stdout + result.stderr).strip()}")
+        raise StepError(f"{validator[0]} rejected {path}: {(result.stdout + result.stderr).strip()}")
     return write(target, content.encode(), mode=0o644)
 
 
@@ -44,7 +44,7 @@ def start(context: Context, unit: str, *, changed: bool, restart: bool) -> None:
         context.services.reload(unit)
 
 
-def ask(command: str, path: str = haproxy.SOCKET) -> str:
+def query_haproxy(command: str, path: str = haproxy.SOCKET) -> str:
     """Send a command to HAProxy's admin socket and return the response. Raises `OSError`."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection:
         connection.settimeout(SOCKET_SECONDS)

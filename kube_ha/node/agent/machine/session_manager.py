@@ -26,7 +26,7 @@ ARCHITECTURES: Final = {"x86_64": "amd64", "aarch64": "arm64"}
 SOURCE: Final = "https://amazon-ssm-{region}.s3.{region}.amazonaws.com/{version}/debian_{architecture}/{package}.deb"
 
 LOOK_SECONDS: Final = 600.0
-ANSWER_SECONDS: Final = 30.0
+REQUEST_TIMEOUT_SECONDS: Final = 30.0
 
 
 class SessionManager(Step):
@@ -41,11 +41,13 @@ class SessionManager(Step):
         return machine.platform.has_session_manager and machine.role is Role.MASTER
 
     def run(self, context: Context) -> None:
-        self._background = self._background or Background(context, self.name, lambda: provide(context), LOOK_SECONDS)
+        self._background = self._background or Background(
+            context, self.name, lambda: ensure_running(context), LOOK_SECONDS
+        )
         self._background.start()
 
 
-def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
+def ensure_running(context: Context, source: str = SOURCE, key: str = KEY) -> None:
     """Install and start the SSM agent, unless it is already running.
 
     Raises:
@@ -75,7 +77,7 @@ def provide(context: Context, source: str = SOURCE, key: str = KEY) -> None:
 def fetch(url: str, path: Path) -> None:
     """Download `url` to `path`. Raises `StepError`."""
     try:
-        with urllib.request.urlopen(url, timeout=ANSWER_SECONDS) as response, path.open("wb") as file:  # noqa: S310
+        with urllib.request.urlopen(url, timeout=REQUEST_TIMEOUT_SECONDS) as response, path.open("wb") as file:  # noqa: S310
             shutil.copyfileobj(response, file)
     except OSError as error:
         raise StepError(f"{url}: {error}") from None

@@ -11,7 +11,7 @@ from kube_ha.node.agent.base.files import write
 from kube_ha.node.agent.base.reader import ReadError
 from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.agent.health import component_metrics
-from kube_ha.node.agent.health.examination import PORTS
+from kube_ha.node.agent.health.component_checks import PORTS
 from kube_ha.node.agent.kubernetes.api_server import not_ready
 from kube_ha.node.agent.machine.expiry import days_left
 from kube_ha.node.agent.step import Context
@@ -41,24 +41,24 @@ class Reporter:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._said: Status | None = None
+        self._last_status: Status | None = None
         self._reported = 0.0
-        self._concerned: set[str] = set()
+        self._warning_subjects: set[str] = set()
 
     @property
-    def said(self) -> Status | None:
-        return self._said
+    def last_status(self) -> Status | None:
+        return self._last_status
 
-    def say(self, *, ready: bool, phase: str, message: str) -> None:
+    def publish(self, *, ready: bool, phase: str, message: str) -> None:
         """Publish the status if it changed. Also report it to the cloud every `REPORT_SECONDS`."""
         context, now = self._context, time.monotonic()
-        self._concerned.update(tuple(context.concerns))
-        for subject in self._concerned:
-            context.metrics.set("concern", subject in context.concerns, {"subject": subject})
+        self._warning_subjects.update(tuple(context.warnings))
+        for subject in self._warning_subjects:
+            context.metrics.set("concern", subject in context.warnings, {"subject": subject})
         instance = context.instance
-        fit = context.unfit is None
+        fit = context.probe_failure is None
         status = Status(context.machine.name, ready, phase, message, instance.template, instance.id, fit)
-        changed = status != self._said
+        changed = status != self._last_status
         if changed:
             # A full disk must not stop the agent or its reports to the cloud.
             try:
@@ -71,12 +71,12 @@ class Reporter:
             try:
                 days = days_left(context.paths.root, context.metrics)
                 context.cloud.report(
-                    ready=ready, phase=phase, message=message, certificate_days=days, concerns=tuple(context.concerns)
+                    ready=ready, phase=phase, message=message, certificate_days=days, concerns=tuple(context.warnings)
                 )
                 self._reported = now
             except CloudError as error:
                 context.log.changed("cloud", str(error))
-        self._said = status
+        self._last_status = status
 
 
 def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> ThreadingHTTPServer:
@@ -93,10 +93,10 @@ def serve(context: Context, reporter: Reporter, port: int = AGENT_PORT) -> Threa
             elif (component := self.path.removeprefix("/metrics/")) in PORTS:
                 self._relay(component)
             elif self.path == READINESS_PATH:
-                reason = context.unfit or not_ready(context.machine.address, context.paths.authority)
+                reason = context.probe_failure or not_ready(context.machine.address, context.paths.authority)
                 self.send_error(503) if reason else self._answer("text/plain", "ok")
-            elif self.path == "/status" and reporter.said is not None:
-                self._answer("application/json", json.dumps(asdict(reporter.said)))
+            elif self.path == "/status" and reporter.last_status is not None:
+                self._answer("application/json", json.dumps(asdict(reporter.last_status)))
             else:
                 self.send_error(404)
 

@@ -23,7 +23,7 @@ from .server import Host  # noqa: E402
 UNLIMITED = [("grpc.max_receive_message_length", -1), ("grpc.max_send_message_length", -1)]
 # Each policy pack and local provider uses one thread for as long as it runs.
 THREADS = 64
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 
 
 def main() -> None:
@@ -34,7 +34,7 @@ def main() -> None:
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: end(host))
+        signal.signal(number, lambda *_: shut_down(host))
     threading.Thread(target=follow_engine, args=(host,), daemon=True).start()
     print(port, flush=True)
     server.wait_for_termination()
@@ -43,12 +43,12 @@ def main() -> None:
 def follow_engine(host: Host) -> None:
     """Exit when the engine's process is gone. A killed engine sends no signal."""
     while os.getppid() == ENGINE:
-        time.sleep(LOOK_SECONDS)
-    end(host)
+        time.sleep(POLL_SECONDS)
+    shut_down(host)
 
 
-def end(host: Host) -> NoReturn:
-    host.children.end()
+def shut_down(host: Host) -> NoReturn:
+    host.children.terminate_all()
     os._exit(0)
 
 

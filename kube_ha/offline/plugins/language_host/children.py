@@ -40,7 +40,7 @@ class Children:
                     closed_pipes += 1
             yield child.wait()
 
-    def end(self) -> None:
+    def terminate_all(self) -> None:
         with self._lock:
             for child in self._running:
                 child.terminate()

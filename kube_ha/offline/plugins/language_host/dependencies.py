@@ -6,19 +6,19 @@ import re
 import sys
 
 
-def main(which: str) -> None:
+def main(scope: str) -> None:
     """Print `[[name, version], …]`. A package is direct if no other package requires it."""
     installed = {dist.metadata["Name"]: dist for dist in importlib.metadata.distributions()}
     required = {
-        normal(re.split(r"[\s<>=!~;\[(]", requirement, maxsplit=1)[0])
+        normalize(re.split(r"[\s<>=!~;\[(]", requirement, maxsplit=1)[0])
         for dist in installed.values()
         for requirement in dist.requires or ()
     }
-    names = sorted(name for name in installed if which == "all" or normal(name) not in required)
+    names = sorted(name for name in installed if scope == "all" or normalize(name) not in required)
     print(json.dumps([[name, installed[name].version] for name in names]))
 
 
-def normal(name: str) -> str:
+def normalize(name: str) -> str:
     """Normalize a package name as PyPI does."""
     return re.sub(r"[-_.]+", "-", name).lower()
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 
-def installation(options: Mapping[str, object], root: str, directory: str, python: str) -> list[list[str]]:
+def install_commands(options: Mapping[str, object], root: str, directory: str, python: str) -> list[list[str]]:
     """Return the commands to run in the program's `directory`. `root` is the directory of its Pulumi YAML file.
 
     A directory without requirements.txt, such as that of a local provider, gets only the virtual environment.

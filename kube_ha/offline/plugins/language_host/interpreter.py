@@ -17,7 +17,9 @@ class Interpreter:
     env: Mapping[str, str]
 
 
-def choose(options: Mapping[str, object], root: str, environ: Mapping[str, str] = os.environ) -> Interpreter:
+def select_interpreter(
+    options: Mapping[str, object], root: str, environ: Mapping[str, str] = os.environ
+) -> Interpreter:
     """Return the interpreter in `runtime.options.virtualenv` (relative to `root`), or the one on PATH if that is unset.
 
     Raises:
@@ -25,7 +27,7 @@ def choose(options: Mapping[str, object], root: str, environ: Mapping[str, str] 
     """
     virtualenv = options.get("virtualenv")
     if not virtualenv:
-        return Interpreter(ambient(environ), environ)
+        return Interpreter(system_python(environ), environ)
     folder = Path(root, str(virtualenv))
     python = folder / "bin" / "python"
     if not python.is_file():
@@ -38,7 +40,7 @@ def choose(options: Mapping[str, object], root: str, environ: Mapping[str, str] 
     return Interpreter(str(python), env)
 
 
-def ambient(environ: Mapping[str, str]) -> str:
+def system_python(environ: Mapping[str, str]) -> str:
     """Return the path of the command in PULUMI_PYTHON_CMD, or else of the Python on PATH."""
     names = [command] if (command := environ.get("PULUMI_PYTHON_CMD")) else ["python3", "python"]
     for name in names:

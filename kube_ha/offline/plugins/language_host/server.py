@@ -12,16 +12,16 @@ from google.protobuf import empty_pb2, json_format
 from pulumi.runtime.proto import language_pb2, language_pb2_grpc, plugin_pb2
 
 from .children import Children
-from .installation import installation
-from .interpreter import Interpreter, InterpreterError, ambient, choose
+from .installation import install_commands
+from .interpreter import Interpreter, InterpreterError, select_interpreter, system_python
 
 HERE = Path(__file__).parent
 LAUNCHER = "KUBE_HA_PYTHON_EXEC"
 """Environment variable with the path of Pulumi's own launcher, `pulumi-language-python-exec`."""
-SHOWN = 32
+ERROR_SHOWN_STATUS = 32
 """The launcher's exit status for an error that was already shown to the user."""
 # This delay lets the Cancel response reach the engine, which would otherwise report a broken connection.
-FAREWELL_SECONDS = 0.05
+EXIT_DELAY_SECONDS = 0.05
 
 Context = grpc.ServicerContext
 
@@ -56,7 +56,9 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         self, request: language_pb2.InstallDependenciesRequest, context: Context
     ) -> Iterator[language_pb2.InstallDependenciesResponse]:
         options = json_format.MessageToDict(request.info.options)
-        for command in installation(options, request.info.root_directory, request.directory, chosen_ambient(context)):
+        for command in install_commands(
+            options, request.info.root_directory, request.directory, require_system_python(context)
+        ):
             for event in self.children.stream(command, request.directory, os.environ):
                 if not isinstance(event, int):
                     yield language_pb2.InstallDependenciesResponse(**{event[0]: event[1]})
@@ -64,7 +66,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
                     context.abort(grpc.StatusCode.UNKNOWN, f"{' '.join(command)} failed with exit status {event}")
 
     def About(self, request: language_pb2.AboutRequest, context: Context) -> language_pb2.AboutResponse:
-        python = chosen(request.info, context)
+        python = require_interpreter(request.info, context)
         script = "import platform; print(platform.python_version())"
         version = self.children.output([python.python, "-c", script], request.info.root_directory, python.env)
         return language_pb2.AboutResponse(executable=python.python, version=version.strip())
@@ -72,7 +74,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
     def GetProgramDependencies(
         self, request: language_pb2.GetProgramDependenciesRequest, context: Context
     ) -> language_pb2.GetProgramDependenciesResponse:
-        python = chosen(request.info, context)
+        python = require_interpreter(request.info, context)
         scope = "all" if request.transitiveDependencies else "direct"
         command = [python.python, str(HERE / "dependencies.py"), scope]
         packages = json.loads(self.children.output(command, request.info.root_directory, python.env))
@@ -81,7 +83,7 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         )
 
     def Run(self, request: language_pb2.RunRequest, context: Context) -> language_pb2.RunResponse:
-        python = chosen(request.info, context)
+        python = require_interpreter(request.info, context)
         arguments = {
             "project": request.project,
             "stack": request.stack,
@@ -101,14 +103,14 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
         flags = [f"--{name}={value}" for name, value in arguments.items() if value != ""]
         command = [python.python, "-u", os.environ[LAUNCHER], *flags, request.info.entry_point, *request.args]
         status = self.children.run(command, request.pwd, env)
-        if status == SHOWN:
+        if status == ERROR_SHOWN_STATUS:
             return language_pb2.RunResponse(bail=True)
         return language_pb2.RunResponse(error=f"Program exited with non-zero exit code: {status}" if status else "")
 
     def RunPlugin(
         self, request: language_pb2.RunPluginRequest, context: Context
     ) -> Iterator[language_pb2.RunPluginResponse]:
-        python = chosen(request.info, context)
+        python = require_interpreter(request.info, context)
         folder = request.info.program_directory
         if request.kind == "analyzer":
             command, cwd = [python.python, "-u", "-m", "pulumi.policy", *request.args, folder], folder
@@ -126,20 +128,20 @@ class Host(language_pb2_grpc.LanguageRuntimeServicer):
                 yield language_pb2.RunPluginResponse(stderr=event[1])
 
     def Cancel(self, request: empty_pb2.Empty, context: Context) -> empty_pb2.Empty:
-        self.children.end()
-        threading.Timer(FAREWELL_SECONDS, os._exit, [0]).start()
+        self.children.terminate_all()
+        threading.Timer(EXIT_DELAY_SECONDS, os._exit, [0]).start()
         return empty_pb2.Empty()
 
 
-def chosen_ambient(context: Context) -> str:
+def require_system_python(context: Context) -> str:
     try:
-        return ambient(os.environ)
+        return system_python(os.environ)
     except InterpreterError as error:
         context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
 
 
-def chosen(info: language_pb2.ProgramInfo, context: Context) -> Interpreter:
+def require_interpreter(info: language_pb2.ProgramInfo, context: Context) -> Interpreter:
     try:
-        return choose(json_format.MessageToDict(info.options), info.root_directory)
+        return select_interpreter(json_format.MessageToDict(info.options), info.root_directory)
     except InterpreterError as error:
         context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))

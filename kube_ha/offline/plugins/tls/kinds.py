@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID, ObjectIdentifier
 
-from kube_ha.offline.plugins.stand_in import Kind, Properties
+from kube_ha.offline.plugins.mock_provider import Kind, Properties
 
 Key = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 Builder = TypeVar("Builder", x509.CertificateBuilder, x509.CertificateSigningRequestBuilder)
@@ -45,7 +45,7 @@ def pem(key: Key, form: serialization.PrivateFormat) -> str:
     return key.private_bytes(serialization.Encoding.PEM, form, serialization.NoEncryption()).decode()
 
 
-def loaded(text: str) -> Key:
+def load_private_key(text: str) -> Key:
     key = serialization.load_pem_private_key(text.encode(), None)
     if not isinstance(key, Key):
         raise ValueError(f"{type(key).__name__} is not supported; accepted: ECDSA, RSA")
@@ -87,15 +87,15 @@ def subject(inputs: Properties) -> x509.Name:
     return x509.Name([x509.NameAttribute(SUBJECT[name], value) for name, value in fields.items()])
 
 
-def with_names(builder: Builder, inputs: Properties) -> Builder:
+def with_alternative_names(builder: Builder, inputs: Properties) -> Builder:
     names: list[x509.GeneralName] = [x509.DNSName(name) for name in inputs.get("dnsNames") or []]
     names += [x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses") or []]
     return builder.add_extension(x509.SubjectAlternativeName(names), critical=False) if names else builder
 
 
 def make_request(inputs: Properties) -> Properties:
-    key = loaded(inputs["privateKeyPem"])
-    builder = with_names(x509.CertificateSigningRequestBuilder().subject_name(subject(inputs)), inputs)
+    key = load_private_key(inputs["privateKeyPem"])
+    builder = with_alternative_names(x509.CertificateSigningRequestBuilder().subject_name(subject(inputs)), inputs)
     text = builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM).decode()
     return {"id": sha256(text.encode()).hexdigest(), "certRequestPem": text, "keyAlgorithm": algorithm(key)}
 
@@ -138,15 +138,15 @@ def certificate_outputs(certificate: x509.Certificate) -> dict[str, Any]:
 
 
 def make_self_signed(inputs: Properties) -> Properties:
-    key = loaded(inputs["privateKeyPem"])
+    key = load_private_key(inputs["privateKeyPem"])
     name = subject(inputs)
-    builder = with_names(builder_for(inputs, name, key.public_key(), name), inputs)
+    builder = with_alternative_names(builder_for(inputs, name, key.public_key(), name), inputs)
     return {**certificate_outputs(builder.sign(key, hashes.SHA256())), "keyAlgorithm": algorithm(key)}
 
 
 def make_locally_signed(inputs: Properties) -> Properties:
     ca = x509.load_pem_x509_certificate(inputs["caCertPem"].encode())
-    key = loaded(inputs["caPrivateKeyPem"])
+    key = load_private_key(inputs["caPrivateKeyPem"])
     request = x509.load_pem_x509_csr(inputs["certRequestPem"].encode())
     builder = builder_for(inputs, request.subject, request.public_key(), ca.subject)
     for extension in request.extensions:
@@ -158,7 +158,7 @@ def make_locally_signed(inputs: Properties) -> Properties:
     return {**certificate_outputs(builder.sign(key, hashes.SHA256())), "caKeyAlgorithm": algorithm(key)}
 
 
-def due(state: Properties) -> bool:
+def needs_renewal(state: Properties) -> bool:
     expiry = datetime.fromisoformat(state["validityEndTime"])
     return datetime.now(UTC) >= expiry - timedelta(hours=float(state.get("earlyRenewalHours") or 0))
 
@@ -171,8 +171,8 @@ VALIDITY: Final = frozenset(
 KINDS: Final = {
     "tls:index/privateKey:PrivateKey": Kind(frozenset({"algorithm", "ecdsaCurve", "rsaBits"}), make_private_key),
     "tls:index/certRequest:CertRequest": Kind(IDENTITY, make_request),
-    "tls:index/selfSignedCert:SelfSignedCert": Kind(IDENTITY | VALIDITY, make_self_signed, due),
+    "tls:index/selfSignedCert:SelfSignedCert": Kind(IDENTITY | VALIDITY, make_self_signed, needs_renewal),
     "tls:index/locallySignedCert:LocallySignedCert": Kind(
-        VALIDITY | {"caCertPem", "caPrivateKeyPem", "certRequestPem"}, make_locally_signed, due
+        VALIDITY | {"caCertPem", "caPrivateKeyPem", "certRequestPem"}, make_locally_signed, needs_renewal
     ),
 }

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Machine
 from kube_ha.node.kubernetes import autoscaler
 from kube_ha.node.kubernetes.addons import NAMESPACE
@@ -22,9 +22,9 @@ def wanting(wanted: bool) -> Machine:
 
 @pytest.fixture
 def installed(api: ApiServer) -> Iterator[ApiServer]:
-    put_objects(api.kubectl, wanting(True))
+    apply_objects(api.kubectl, wanting(True))
     yield api
-    put_objects(api.kubectl, wanting(False))
+    apply_objects(api.kubectl, wanting(False))
 
 
 def test_it_goes_with_the_setting(installed: ApiServer) -> None:
@@ -34,7 +34,7 @@ def test_it_goes_with_the_setting(installed: ApiServer) -> None:
         return {one["kind"] for one in found if one["metadata"]["name"] == autoscaler.NAME}
 
     assert there() == {one["kind"] for one in autoscaler.objects(wanting(True))}
-    put_objects(installed.kubectl, wanting(False))
+    apply_objects(installed.kubectl, wanting(False))
     assert there() == set()
 
 

@@ -34,12 +34,14 @@ class Controlled:
     """A cluster whose Nodes the controller looks after."""
 
     api: ApiServer
-    world: World
+    public_source: World
     log: Path
 
     def register(self, name: str, instance: str, address: str) -> None:
         """What a kubelet does."""
-        found = self.world.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0]["Instances"][0]
+        found = self.public_source.ask("ec2", "describe_instances", InstanceIds=[instance])["Reservations"][0][
+            "Instances"
+        ][0]
         provider_id = f"aws:///{found['Placement']['AvailabilityZone']}/{instance}"
         given = {"alpha.kubernetes.io/provided-node-ip": address}
         metadata, spec = {"name": name, "annotations": given}, {"providerID": provider_id, "taints": [WAITING]}

@@ -8,7 +8,7 @@ import boto3
 import pytest
 
 from kube_ha.cli.engine import EngineError
-from kube_ha.cli.object_store import Memory, memory
+from kube_ha.cli.object_store import ClusterStorage, open_storage
 from kube_ha.node.agent.cloud import ConflictError, NotFoundError
 from tests.support.aws.agent.fixtures import Machine
 from tests.support.aws.agent.world import BUCKET, REGION, UID
@@ -25,15 +25,15 @@ def engine(*resources: dict[str, Any]) -> Any:
 
 
 @pytest.fixture
-def owned(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Memory:
+def owned(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> ClusterStorage:
     """The stack's memory, with the credentials of the account's owner in the environment."""
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "owner")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "owner")
     monkeypatch.setattr(boto3, "DEFAULT_SESSION", None)
-    return memory(engine(PLANE, PKI, STORE))
+    return open_storage(engine(PLANE, PKI, STORE))
 
 
-def test_the_owner_orders_what_nobody_ordered_before(owned: Memory) -> None:
+def test_the_owner_orders_what_nobody_ordered_before(owned: ClusterStorage) -> None:
     key = f"clusters/{owned.uid}/restore.json"
     with pytest.raises(NotFoundError):
         owned.store.get(key)
@@ -47,7 +47,9 @@ def test_the_owner_orders_what_nobody_ordered_before(owned: Memory) -> None:
     assert owned.store.list(key) == []
 
 
-def test_the_owner_fetches_and_unwraps_what_a_machine_wrapped(owned: Memory, machine: Machine, tmp_path: Path) -> None:
+def test_the_owner_fetches_and_unwraps_what_a_machine_wrapped(
+    owned: ClusterStorage, machine: Machine, tmp_path: Path
+) -> None:
     content = b"recovery key" * 1000
     key = f"clusters/{owned.uid}/keys/2026-11/0.wrapped"
     owned.store.put(key, machine.cloud.wrap(content))
@@ -62,11 +64,11 @@ def test_the_owner_fetches_and_unwraps_what_a_machine_wrapped(owned: Memory, mac
 def test_a_managed_stack_is_told_its_clouds_way(cloud: str, way: str) -> None:
     plane = {"type": f"kube-ha:{cloud}:ControlPlane", "inputs": {"cloud": cloud, "controlPlane": "managed"}}
     with pytest.raises(EngineError, match=way):
-        memory(engine(plane))
+        open_storage(engine(plane))
 
 
 def test_a_stack_without_a_store_that_is_reached_says_so() -> None:
     with pytest.raises(EngineError, match=r"is not deployed\. Run `kube-ha up --stack"):
-        memory(engine())
+        open_storage(engine())
     with pytest.raises(EngineError, match="its state has no bucket that kube-ha supports"):
-        memory(engine(PKI, {"type": "azure-native:storage:BlobContainer", "outputs": {}}))
+        open_storage(engine(PKI, {"type": "azure-native:storage:BlobContainer", "outputs": {}}))

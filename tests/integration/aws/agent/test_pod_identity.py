@@ -19,11 +19,11 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from kube_ha.control_plane import issuer_documents
 from kube_ha.node.agent.backup.throwaway import free_ports
 from kube_ha.node.agent.base.kubectl import Kubectl
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import kubeadm, pod_identity
-from kube_ha.offline.plugins.aws.connection import Aws
 from kube_ha.toolchain import cache
+from tests.emulation.providers.aws.connection import Aws
 from tests.support import api_server
 from tests.support.agent.processes import eventually
 from tests.support.api_server import ApiServer
@@ -51,11 +51,11 @@ def cluster(api: ApiServer) -> Iterator[ApiServer]:
     for name, annotations in ACCOUNTS.items():
         metadata = {"name": name, "namespace": "default", "annotations": annotations}
         api.kubectl.apply([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}])
-    put_objects(api.kubectl, ON)
+    apply_objects(api.kubectl, ON)
     # An API server reads its policies a moment after they were written.
     eventually(lambda: tokens(made(api, pod("orders"))) == [TOKEN], "the policy is in force")
     yield api
-    put_objects(api.kubectl, OFF)
+    apply_objects(api.kubectl, OFF)
 
 
 def pod(account: str, **spec: Any) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.kubernetes import service_balancers
 from tests.integration.aws.agent.test_cloud_controller import Controlled, a_master, require, running
 from tests.support.agent.processes import eventually
@@ -30,9 +30,9 @@ def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Control
     world.allow(machine.role, worlds.policy_with("master", addOns={"loadBalancers": True}))
     off = worlds.bare(a_master(machine.cloud.instance().provider_id))
     on = with_kubernetes(off, load_balancers=True)
-    put_objects(api.kubectl, off)
+    apply_objects(api.kubectl, off)
     api.kubectl("create", "--filename=-", stdin=json.dumps(service("before")))
-    put_objects(api.kubectl, on)
+    apply_objects(api.kubectl, on)
     with running(on, api, "balancing") as log:
         cluster = Controlled(api, world, log)
         (worker,) = world.launch("workers")
@@ -42,7 +42,7 @@ def balanced(machine: Machine, world: World, api: ApiServer) -> Iterator[Control
         ready = {"status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         api.kubectl("patch", "node", "worker", "--subresource=status", f"--patch={json.dumps(ready)}")
         yield cluster
-    put_objects(api.kubectl, off)
+    apply_objects(api.kubectl, off)
 
 
 def publish(world: World) -> None:
@@ -115,7 +115,7 @@ def test_what_others_look_after_stays_theirs(
     balanced: Controlled, spec: dict[str, Any], annotations: dict[str, bool]
 ) -> None:
     wanted = service("other", **spec)
-    given = {service_balancers.TYPE: "external"} if annotations else {}
+    given = {service_balancers.TYPE_ANNOTATION: "external"} if annotations else {}
     wanted["metadata"]["annotations"] = given
     create = ("create", "--dry-run=server", "--output=json", "--filename=-")
     made = json.loads(balanced.api.kubectl(*create, stdin=json.dumps(wanted)))

@@ -10,9 +10,9 @@ from types import SimpleNamespace
 import pytest
 
 from kube_ha.node.agent.cloud import CloudError
-from kube_ha.node.agent.clouds import aws, aws_silence
+from kube_ha.node.agent.clouds import aws, aws_circuit_breaker
 from kube_ha.node.agent.clouds.aws import Aws
-from kube_ha.offline.plugins.aws.metadata import serving
+from tests.emulation.providers.aws.metadata import serving
 from tests.support.aws.agent.fixtures import as_machine
 
 KEYS = {
@@ -41,7 +41,7 @@ def silent():
 @pytest.fixture
 def clock(monkeypatch):
     fake = SimpleNamespace(now=0.0, monotonic=lambda: fake.now)
-    monkeypatch.setattr(aws_silence, "time", fake)
+    monkeypatch.setattr(aws_circuit_breaker, "time", fake)
     return fake
 
 
@@ -74,7 +74,7 @@ def test_a_silent_store_is_waited_for_once_in_a_round(cloud: Aws, silent) -> Non
 
 def test_a_silent_store_is_asked_again_after_a_while(cloud: Aws, silent, clock) -> None:
     assert requests_of(lambda: cloud.get("a"), silent) == 1
-    clock.now += aws_silence.SILENT_SECONDS
+    clock.now += aws_circuit_breaker.OPEN_SECONDS
     assert requests_of(lambda: cloud.get("a"), silent) == 1
 
 

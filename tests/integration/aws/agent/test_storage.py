@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.node.agent.kubernetes.addons import put_objects
+from kube_ha.node.agent.kubernetes.addons import apply_objects
 from kube_ha.node.boot.machine import Role
 from kube_ha.node.kubernetes import ebs, storage_class
 from tests.support.api_server import ApiServer
@@ -22,7 +22,7 @@ def cluster(api: ApiServer) -> Iterator[ApiServer]:
     """Without any storage, before and after."""
     yield api
     api.kubectl("delete", "storageclasses,csidrivers", "--all")
-    put_objects(api.kubectl, OFF)
+    apply_objects(api.kubectl, OFF)
 
 
 def there(cluster: ApiServer) -> tuple[set[str], set[str]]:
@@ -37,13 +37,13 @@ WHOLE = ({"encrypted"}, {ebs.CONTROLLER, ebs.NODE})
 
 
 def test_claims_get_encrypted_volumes_under_the_stacks_key(cluster: ApiServer) -> None:
-    put_objects(cluster.kubectl, ON)
-    put_objects(cluster.kubectl, ON)
+    apply_objects(cluster.kubectl, ON)
+    apply_objects(cluster.kubectl, ON)
     assert there(cluster) == WHOLE
     (made,) = cluster.kubectl.items("storageclasses")
-    assert storage_class.defaults([made]) == {"encrypted"}
+    assert storage_class.default_class_names([made]) == {"encrypted"}
     assert made["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": "alias/kube-ha/prod-aws"}
-    put_objects(cluster.kubectl, OFF)
+    apply_objects(cluster.kubectl, OFF)
     assert there(cluster) == (set(), set())
     assert cluster.kubectl.get("csidriver", ebs.DRIVER) is None
 
@@ -55,13 +55,13 @@ def test_what_the_user_installed_stays_as_it_is(cluster: ApiServer, kind: str) -
     default["metadata"].pop("labels")
     cluster.kubectl.apply([driver if kind == "driver" else default])
     for machine in (ON, OFF):
-        put_objects(cluster.kubectl, machine)
+        apply_objects(cluster.kubectl, machine)
         assert there(cluster) == (({"mine"} if kind == "default" else set()), set())
     assert (cluster.kubectl.get("csidriver", ebs.DRIVER) is not None) is (kind == "driver")
 
 
 def test_the_driver_stays_for_as_long_as_there_are_volumes(cluster: ApiServer) -> None:
-    put_objects(cluster.kubectl, ON)
+    apply_objects(cluster.kubectl, ON)
     volume = {
         "apiVersion": "v1",
         "kind": "PersistentVolume",
@@ -73,15 +73,15 @@ def test_the_driver_stays_for_as_long_as_there_are_volumes(cluster: ApiServer) -
         },
     }
     cluster.kubectl.apply([volume])
-    put_objects(cluster.kubectl, OFF)
+    apply_objects(cluster.kubectl, OFF)
     assert there(cluster) == (set(), {ebs.CONTROLLER, ebs.NODE})
     assert cluster.kubectl.get("persistentvolume", "data") is not None
-    put_objects(cluster.kubectl, ON)
+    apply_objects(cluster.kubectl, ON)
     assert there(cluster) == WHOLE
     # What would let it go is a controller, and none runs here.
     cluster.kubectl("patch", "persistentvolume", "data", '--patch={"metadata": {"finalizers": null}}')
     cluster.kubectl("delete", "persistentvolume", "data")
-    put_objects(cluster.kubectl, OFF)
+    apply_objects(cluster.kubectl, OFF)
     assert there(cluster) == (set(), set())
 
 

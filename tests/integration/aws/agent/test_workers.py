@@ -11,7 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from kube_ha.node.agent.cloud import AccessDeniedError
-from kube_ha.node.agent.kubernetes.worker_token import known, renew
+from kube_ha.node.agent.kubernetes.worker_token import renew, token_secret
 from kube_ha.node.kubernetes import bootstrap_token, worker_drain
 from kube_ha.node.kubernetes.bootstrap_token import SECRET
 from tests.support.api_server import ApiServer
@@ -33,12 +33,12 @@ def test_masters_keep_a_token_that_the_api_server_knows_and_renew_it_before_it_e
     assert renew(machine.cloud, api.kubectl, NOW + timedelta(hours=13))
     second = machine.cloud.secret(SECRET).decode()
     assert first != second
-    assert known(api.kubectl, first) is not None, "a worker that has just read it can still join"
+    assert token_secret(api.kubectl, first) is not None, "a worker that has just read it can still join"
     api.kubectl("delete", "secret", bootstrap_token.name(second), "--namespace=kube-system")
     assert renew(machine.cloud, api.kubectl, NOW + timedelta(hours=13)), "as after a restore"
     third = machine.cloud.secret(SECRET).decode()
     assert third != second
-    assert known(api.kubectl, third) is not None
+    assert token_secret(api.kubectl, third) is not None
 
 
 def test_a_workers_role_reads_its_token_and_binaries_and_nothing_else(

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from botocore.exceptions import ClientError
 
-from kube_ha.offline.plugins.aws.kind import Request
-from kube_ha.offline.plugins.aws.kinds import KINDS
-from kube_ha.offline.plugins.stand_in import auto_name
+from kube_ha.offline.plugins.mock_provider import auto_name
+from tests.emulation.providers.aws.kind import Request
+from tests.emulation.providers.aws.kinds import KINDS
 from tests.support.agent.processes import eventually
 from tests.support.aws.emulator.fixtures import HOOK_SECONDS, Region
 

@@ -11,8 +11,8 @@ import pytest
 
 from kube_ha.node.agent.cloud import NotFoundError
 from kube_ha.node.agent.clouds.ec2_metadata import Metadata
-from kube_ha.offline.plugins.aws.instance_data import Records
-from kube_ha.offline.plugins.aws.metadata import serving
+from tests.emulation.providers.aws.instance_data import InstanceMetadata
+from tests.emulation.providers.aws.metadata import serving
 from tests.support.aws.agent.fixtures import METADATA_SECONDS
 from tests.support.aws.emulator.fixtures import HOOK_SECONDS, Region
 
@@ -34,7 +34,7 @@ def instance(region: Region, group: str) -> str:
 
 @pytest.fixture
 def service(region: Region, instance: str) -> Iterator[str]:
-    records = Records(region.aws)
+    records = InstanceMetadata(region.aws)
     with serving(lambda address: records(instance)) as url:
         yield url
 

@@ -9,7 +9,7 @@ from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from kube_ha.offline.plugins.stand_in import auto_name
+from kube_ha.offline.plugins.mock_provider import auto_name
 from tests.integration.aws.emulator.test_metadata import TRUST
 from tests.support.aws.emulator.fixtures import Region
 

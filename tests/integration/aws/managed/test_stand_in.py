@@ -5,17 +5,17 @@ from typing import Any
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
-from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.aws.kind import Made, Request
-from kube_ha.offline.plugins.aws.kinds import KINDS
-from kube_ha.offline.plugins.aws.lookups import LOOKUPS
-from kube_ha.offline.plugins.stand_in import auto_name
+from kube_ha.offline.plugins.mock_provider import auto_name
+from tests.emulation.providers.aws.connection import Aws
+from tests.emulation.providers.aws.kind import Created, Request
+from tests.emulation.providers.aws.kinds import KINDS
+from tests.emulation.providers.aws.lookups import LOOKUPS
 
 Refusal = (BotoCoreError, ClientError, ValueError)
 TRUST = '{"Version": "2012-10-17", "Statement": []}'
 
 
-def make(aws: Aws, token: str, **inputs: Any) -> Made:
+def make(aws: Aws, token: str, **inputs: Any) -> Created:
     kind = next(kind for name, kind in KINDS.items() if name.endswith(f":{token}"))
     assert set(inputs) <= kind.inputs
     return kind.create(aws, Request(inputs=inputs, tags={"kube-ha:cluster": "test"} if kind.taggable else {}))
@@ -44,11 +44,11 @@ def cluster(aws: Aws) -> dict[str, Any]:
 
 
 @pytest.fixture(scope="module")
-def made(aws: Aws, cluster: dict[str, Any]) -> Made:
+def made(aws: Aws, cluster: dict[str, Any]) -> Created:
     return make(aws, "Cluster", **cluster)
 
 
-def test_what_is_made_is_what_eks_describes(aws: Aws, made: Made) -> None:
+def test_what_is_made_is_what_eks_describes(aws: Aws, made: Created) -> None:
     found = aws("eks", "describe_cluster", name="prod")["cluster"]
     assert found["endpoint"] == made.outputs["endpoint"]
     assert found["logging"]["clusterLogging"] == [{"types": ["api", "audit"], "enabled": True}]
@@ -102,7 +102,7 @@ def test_a_policy_that_aws_does_not_keep_cannot_be_attached(aws: Aws, cluster: d
     ],
 )
 def test_nodes_that_eks_would_refuse_are_refused(
-    aws: Aws, cluster: dict[str, Any], made: Made, change: dict[str, Any], says: str
+    aws: Aws, cluster: dict[str, Any], made: Created, change: dict[str, Any], says: str
 ) -> None:
     nodes = {
         "nodeGroupName": auto_name("nodes"),
@@ -132,7 +132,7 @@ def test_nodes_that_eks_would_refuse_are_refused(
     ],
 )
 def test_what_the_emulator_lacks_of_eks_is_held_against_its_model(
-    aws: Aws, made: Made, token: str, inputs: dict[str, Any], says: str
+    aws: Aws, made: Created, token: str, inputs: dict[str, Any], says: str
 ) -> None:
     assert not next(kind for name, kind in KINDS.items() if name.endswith(f":{token}")).emulated
     with pytest.raises(BotoCoreError, match=says):

@@ -12,8 +12,8 @@ from botocore.stub import Stubber
 from kube_ha.cli.aws import check, plugin, quotas
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.finding import Kind
-from kube_ha.components.aws.needs import needs
-from kube_ha.node.kubernetes.certificates import authority
+from kube_ha.components.aws.needs import requirements
+from kube_ha.node.kubernetes.certificates import parse_ca
 from tests.support.agent.authorities import authority_secret
 from tests.support.aws.published.variants import CERTIFICATE
 from tests.support.cli.aws.fixtures import REGION, launch, pretend
@@ -21,7 +21,7 @@ from tests.support.cli.engines import said
 from tests.support.program.stacks import settings_of
 
 PROD = settings_of("prod-aws")
-NEEDS = needs(PROD)
+NEEDS = requirements(PROD)
 
 
 def denied(operation: str) -> ClientError:
@@ -108,7 +108,7 @@ def test_a_right_that_is_missing_is_a_note(account: Any, monkeypatch: pytest.Mon
     assert not said(found, Kind.PROBLEM)
     (line,) = said(found, Kind.NOTE)
     assert "a new account may have 5; this one's quota cannot be read (GetServiceQuota: AccessDenied)" in line
-    monkeypatch.setattr(quotas.Account, "others", Mock(side_effect=denied("DescribeInstances")))
+    monkeypatch.setattr(quotas.Account, "other_resources", Mock(side_effect=denied("DescribeInstances")))
     found = list(quotas.findings(account(), "prod-aws", NEEDS))
     assert {one.kind for one in found} == {Kind.NOTE}
     assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in found[0].text
@@ -155,7 +155,7 @@ def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pyte
 
 def test_whether_a_public_endpoint_answers_this_desk_is_the_users_to_find_out() -> None:
     settings = settings_of("small-aws", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
-    assert "will answer 203.0.113.0/24" in check.reached("small-aws", settings).text
+    assert "will answer 203.0.113.0/24" in check.describe_api_access("small-aws", settings).text
 
 
 @pytest.mark.parametrize(
@@ -177,17 +177,21 @@ def test_an_account_without_public_buckets_is_named_where_pods_are_to_have_roles
         return {"PublicAccessBlockConfiguration": blocked}
 
     aws: Any = SimpleNamespace(client=lambda _: SimpleNamespace(get_public_access_block=get_public_access_block))
-    found = list(check.public_buckets(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True})))
+    found = list(
+        check.check_public_access_block(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True}))
+    )
     assert [one.kind for one in found] == ([Kind.PROBLEM] if says else [])
     assert all(says in one.text for one in found if says)
-    assert not list(check.public_buckets(aws, "123456789012", settings_of("small-aws")))
+    assert not list(check.check_public_access_block(aws, "123456789012", settings_of("small-aws")))
 
 
 def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:
     def problems(arn: str) -> list[str]:
-        return said(check.certificate(aws, settings_of("small-aws", loadBalancer={"certificate": arn})), Kind.PROBLEM)
+        return said(
+            check.check_certificate(aws, settings_of("small-aws", loadBalancer={"certificate": arn})), Kind.PROBLEM
+        )
 
-    pair = authority(authority_secret("acm"), "api.example.com")
+    pair = parse_ca(authority_secret("acm"), "api.example.com")
     made = aws.client("acm").import_certificate(Certificate=pair.certificate, PrivateKey=pair.key)["CertificateArn"]
     assert not problems(made)
     (line,) = problems(CERTIFICATE)
@@ -202,5 +206,5 @@ def test_an_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, 
     pretend(aws, "ec2", ec2)
     with Stubber(ec2) as stub:
         stub.add_response("describe_images", {"Images": [{"RootDeviceName": root}]}, {"ImageIds": [named]})
-        found = check.image(aws, settings_of("dev-aws", machines={"image": named}))
+        found = check.check_image(aws, settings_of("dev-aws", machines={"image": named}))
         assert len(said(found, Kind.PROBLEM)) == problems

@@ -53,7 +53,7 @@ def test_a_version_is_one_that_the_region_has(
     region: Aws, stack: str, version: str | None, kind: Kind, says: str
 ) -> None:
     settings = settings_of(stack, **({"kubernetesVersion": version} if version else {}))
-    found, costs_more = eks.version(region, settings)
+    found, costs_more = eks.check_version(region, settings)
     assert (found.kind, costs_more) == (kind, kind is Kind.NOTE)
     assert says in found.text
 
@@ -78,15 +78,21 @@ def zone_id(aws: Aws, name: str) -> str:
 
 def test_nothing_is_said_where_an_update_has_room(region: Aws) -> None:
     settings = settings_of("dev-eks")
-    assert needs.needs(settings).machines == {"t3a.large": 2}
-    assert not [one for one in eks.surge(region, "dev-eks", needs.needs(settings)) if one.kind is not Kind.FACT]
+    assert needs.requirements(settings).machines == {"t3a.large": 2}
+    assert not [
+        one
+        for one in eks.check_surge_quota(region, "dev-eks", needs.requirements(settings))
+        if one.kind is not Kind.FACT
+    ]
 
 
 def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(
     region: Aws, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(shutil, "which", lambda name: name)
-    monkeypatch.setattr(check, "offered", lambda _, names: {name: OFFERS.get(name, ZONES) for name in names})
+    monkeypatch.setattr(
+        check, "zones_by_instance_type", lambda _, names: {name: OFFERS.get(name, ZONES) for name in names}
+    )
 
     def found(*group: str) -> Iterable[Finding]:
         return check.findings("dev-eks", settings_of("dev-eks", **workers(*group)), {})

@@ -27,7 +27,7 @@ def occupy(aws: Aws, subnet: dict[str, Any], address: str, cluster: str) -> str:
 
 def test_an_address_in_use_is_named_with_its_interface(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(quotas, "findings", lambda *_: ())
-    monkeypatch.setattr(check, "machines", lambda *_: ())
+    monkeypatch.setattr(check, "check_instance_types", lambda *_: ())
     interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
     assert [one.text for one in check.findings(STACK, within(subnet), {}) if one.kind is Kind.PROBLEM] == [
         f"{ADDRESS}, the fixed address of master-1, is in use by {interface}; free it, or name another subnet in"
@@ -44,8 +44,8 @@ def test_its_own_machines_neighbours_and_other_networks_are_not_in_the_way(aws: 
 
 def test_an_address_within_a_delegated_prefix_is_in_use() -> None:
     interface = {"PrivateIpAddresses": [], "Ipv4Prefixes": [{"Ipv4Prefix": "172.20.0.16/28"}]}
-    assert existing_network.holds(interface, "172.20.0.17")
-    assert not existing_network.holds(interface, "172.20.0.32")
+    assert existing_network.has_address(interface, "172.20.0.17")
+    assert not existing_network.has_address(interface, "172.20.0.32")
 
 
 def test_a_subnet_that_is_too_small_or_missing_is_a_problem(aws: Aws) -> None:

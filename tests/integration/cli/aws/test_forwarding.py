@@ -14,14 +14,14 @@ from typing import Any
 import pytest
 import yaml
 
-from kube_ha.cli import kubeconfig, way_in
+from kube_ha.cli import api_access, kubeconfig
 from kube_ha.cli.aws import plugin
 from kube_ha.cli.aws.forwarding import SessionManager
 from kube_ha.cli.aws.session import Aws
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import kubeconfig as written
-from kube_ha.node.kubernetes.certificates import Request, authority, issue
-from kube_ha.waiting import comes_true
+from kube_ha.node.kubernetes.certificates import Request, issue, parse_ca
+from kube_ha.waiting import wait_until
 from tests.support.agent.authorities import authority_secret
 from tests.support.cli.api_nodes import Node
 from tests.support.cli.aws.fixtures import launch, pretend
@@ -57,7 +57,7 @@ while True:
 @pytest.fixture
 def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
     """The port of a server with the API's certificate, and the administrator's kubeconfig."""
-    issuer = authority(authority_secret("kubernetes"), "kubernetes")
+    issuer = parse_ca(authority_secret("kubernetes"), "kubernetes")
     leaf = issue(issuer, Request(common_name="kube-apiserver", names=(HOST,), server=True))
     (tmp_path / "api.pem").write_bytes(leaf.certificate + leaf.key)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -105,15 +105,15 @@ def sessions(
     aws: Aws, ssm: Ssm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Callable[..., SessionManager]:
     """A way to the API; `broken` is a machine that carries no session."""
-    monkeypatch.setattr(way_in, "LOOK_SECONDS", 0.2)
-    monkeypatch.setattr(way_in, "OPENING_SECONDS", 120.0)  # on a host that is busy with other things
+    monkeypatch.setattr(api_access, "CHECK_INTERVAL_SECONDS", 0.2)
+    monkeypatch.setattr(api_access, "OPENING_SECONDS", 120.0)  # on a host that is busy with other things
 
     def with_plugin(broken: str = "") -> SessionManager:
         program = tmp_path / plugin.NAME
         program.write_text(PLUGIN.format(python=sys.executable, log=tmp_path / "log", api=api[0], broken=broken))
         program.chmod(0o755)
         monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-        return SessionManager(aws, "prod-aws", plugin.checked(), (HOST, 6443))
+        return SessionManager(aws, "prod-aws", plugin.require(), (HOST, 6443))
 
     return with_plugin
 
@@ -125,12 +125,12 @@ def started(tmp_path: Path) -> list[dict[str, Any]]:
 def test_the_api_answers_at_a_port_of_this_machine_and_its_certificate_is_checked(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
-    with way_in.Way(api[1], sessions(), way_in.preferred_port("prod-aws")) as way:
+    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws")) as way:
         cluster = yaml.safe_load(way.kubeconfig)["clusters"][0]["cluster"]
         assert (cluster["server"], cluster["tls-server-name"]) == (f"https://127.0.0.1:{way.port}", HOST)
-        assert kubeconfig.answers(way.kubeconfig)
-        assert not kubeconfig.answers(way.kubeconfig.replace(HOST, "another.example.com"))
-    assert not kubeconfig.answers(way.kubeconfig)
+        assert kubeconfig.is_api_reachable(way.kubeconfig)
+        assert not kubeconfig.is_api_reachable(way.kubeconfig.replace(HOST, "another.example.com"))
+    assert not kubeconfig.is_api_reachable(way.kubeconfig)
     (session,) = started(tmp_path)
     assert session["asked"]["Target"] == ssm.online[1], "masters first"
     assert session["asked"]["Parameters"] == {
@@ -145,10 +145,10 @@ def test_another_machine_carries_it_when_one_goes_away(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
     news: list[str] = []
-    with way_in.Way(api[1], sessions(), way_in.preferred_port("prod-aws"), news.append) as way:
+    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws"), news.append) as way:
         os.kill(started(tmp_path)[0]["pid"], signal.SIGKILL)
-        comes_true(lambda: len(news) >= 3, 120, 0.1)
-        assert kubeconfig.answers(way.kubeconfig)
+        wait_until(lambda: len(news) >= 3, 120, 0.1)
+        assert kubeconfig.is_api_reachable(way.kubeconfig)
     first, second = ssm.online[1:]
     assert news == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
 
@@ -156,12 +156,12 @@ def test_another_machine_carries_it_when_one_goes_away(
 def test_a_first_machine_that_carries_none_is_passed_over(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
-    with way_in.Way(api[1], sessions(ssm.online[1]), way_in.preferred_port("prod-aws")):
+    with api_access.Tunnel(api[1], sessions(ssm.online[1]), api_access.preferred_port("prod-aws")):
         assert [one["asked"]["Target"] for one in started(tmp_path)] == ssm.online[1:]
     ssm.online = ssm.online[1:2]
     with (
         pytest.raises(RefusedError, match="Cannot perform start session: TargetNotConnected"),
-        way_in.Way(api[1], sessions(ssm.online[0]), way_in.preferred_port("prod-aws")),
+        api_access.Tunnel(api[1], sessions(ssm.online[0]), api_access.preferred_port("prod-aws")),
     ):
         pass
 
@@ -176,7 +176,7 @@ def test_nodes_of_eks_lead_to_its_private_endpoint(aws: Aws, ssm: Ssm, tmp_path:
     finally:
         aws.client("ec2").terminate_instances(InstanceIds=nodes)
     assert manager.target == ("0a1b.gr7.eu-west-1.eks.amazonaws.com", 443)
-    cluster = yaml.safe_load(kubeconfig.through(text, 16443))["clusters"][0]["cluster"]
+    cluster = yaml.safe_load(kubeconfig.via_local_port(text, 16443))["clusters"][0]["cluster"]
     assert (cluster["server"], cluster["tls-server-name"]) == ("https://127.0.0.1:16443", manager.target[0])
 
 
@@ -194,16 +194,16 @@ def test_a_plugin_that_shows_tokens_to_others_is_too_old(
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(RefusedError, match=r"session-manager-plugin is not installed, .*(dpkg -i|brew install)"):
-        plugin.checked()
+        plugin.require()
     (tmp_path / plugin.NAME).write_text(f"#!/bin/sh\necho {version}\n")
     (tmp_path / plugin.NAME).chmod(0o755)
     if refused:
         with pytest.raises(RefusedError, match="is too old"):
-            plugin.checked()
+            plugin.require()
     else:
-        assert plugin.checked() == tmp_path / plugin.NAME
+        assert plugin.require() == tmp_path / plugin.NAME
 
 
 def test_the_plugin_is_got_as_each_system_does() -> None:
-    assert plugin.how_to_get("Darwin", "arm64") == "brew install --cask session-manager-plugin"
-    assert "ubuntu_arm64/session-manager-plugin.deb" in plugin.how_to_get("Linux", "aarch64")
+    assert plugin.install_command("Darwin", "arm64") == "brew install --cask session-manager-plugin"
+    assert "ubuntu_arm64/session-manager-plugin.deb" in plugin.install_command("Linux", "aarch64")

@@ -68,7 +68,7 @@ def test_volumes_of_pods_are_named_with_what_removes_them(aws: Aws) -> None:
     made = ec2.create_volume(AvailabilityZone="eu-west-1a", Size=1, **tagged("volume", tags))["VolumeId"]
     try:
         (line,) = leftovers.sweep(aws, STACK, [])
-        assert list(leftovers.of_pods(aws, STACK)) == [line]
+        assert list(leftovers.pod_volumes(aws, STACK)) == [line]
     finally:
         ec2.delete_volume(VolumeId=made)
     assert line == (

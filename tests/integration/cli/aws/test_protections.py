@@ -14,11 +14,11 @@ def test_a_load_balancer_can_be_deleted_afterwards_and_one_that_is_gone_is_fine(
     on = [{"Key": "deletion_protection.enabled", "Value": "true"}]
     elb.modify_load_balancer_attributes(LoadBalancerArn=arn, Attributes=on)
     stack = [resource("aws:ec2/vpc:Vpc", "prod-aws"), resource("aws:lb/loadBalancer:LoadBalancer", "prod-aws", arn=arn)]
-    protections.lift(aws, stack)
+    protections.disable(aws, stack)
     found = elb.describe_load_balancer_attributes(LoadBalancerArn=arn)["Attributes"]
     assert {"Key": "deletion_protection.enabled", "Value": "false"} in found
     elb.delete_load_balancer(LoadBalancerArn=arn)
-    protections.lift(aws, stack)
+    protections.disable(aws, stack)
 
 
 def test_no_machine_of_a_stack_that_goes_is_held_and_a_hook_that_is_gone_is_fine(aws: Aws) -> None:
@@ -36,7 +36,7 @@ def test_no_machine_of_a_stack_that_goes_is_held_and_a_hook_that_is_gone_is_fine
         )
     ]
     for _ in range(2):
-        protections.lift(aws, stack)
+        protections.disable(aws, stack)
         assert scaling.describe_lifecycle_hooks(**group)["LifecycleHooks"] == []
 
 
@@ -47,7 +47,7 @@ def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
         resource("aws:s3/bucketPolicy:BucketPolicy", "prod-aws", kept=True),
         resource("aws:kms/key:Key", "prod-aws", keyId="goes-with-the-stack"),
     ]
-    bucket, key = protections.kept("eu-west-1", stack)
+    bucket, key = protections.describe_retained("eu-west-1", stack)
     assert bucket.startswith("bucket prod-aws-1a2b: `aws s3 rb s3://prod-aws-1a2b`, once it was emptied")
     assert "`aws kms schedule-key-deletion --region eu-west-1 --key-id k-1`" in key
 
@@ -60,9 +60,9 @@ def test_load_balancers_of_services_go_first(aws: Aws, plane: str) -> None:
     arn = new_balancer(aws, "shop", tags)
     stack = [{**resource("kube-ha:aws:ControlPlane", "prod-aws"), "inputs": {"controlPlane": plane}}]
     with pytest.raises(RefusedError, match="delete the Services"):
-        protections.lift(aws, stack)
+        protections.disable(aws, stack)
     elb.delete_load_balancer(LoadBalancerArn=arn)
-    protections.lift(aws, stack)
+    protections.disable(aws, stack)
     left = [one["GroupId"] for one in ec2.describe_security_groups()["SecurityGroups"]]
     assert (group["GroupId"] in left) is (plane == "managed"), "EKS has one of its own"
     if plane == "managed":

@@ -45,5 +45,5 @@ def test_an_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
     ],
 )
 def test_refused_credentials_are_said_with_the_remedy(code: str, said: str) -> None:
-    with pytest.raises(RefusedError, match=said), session.explained("p"):
+    with pytest.raises(RefusedError, match=said), session.explain_errors("p"):
         raise ClientError({"Error": {"Code": code, "Message": ""}}, "GetCallerIdentity")

@@ -12,7 +12,7 @@ from kube_ha.cli import connect, kubeconfig, up, upgrade
 from kube_ha.cli.engine import Engine
 from kube_ha.cli.refused import RefusedError
 from kube_ha.policy.clusters import AKS
-from kube_ha.settings.memory import STACK
+from kube_ha.settings.saved_settings import STACK
 from tests.support.cli.azure.fixtures import SUBSCRIPTION, Az
 from tests.support.cli.engines import Up, resource
 from tests.support.program.stacks import ROOT
@@ -51,7 +51,7 @@ def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
     for name in ("refuse_known_passphrase", "check.refuse", "interrupted.release_lock", "authorities.check", "judge"):
         monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine: None)
     monkeypatch.setattr("kube_ha.cli.up.kubeconfig_path", lambda stack: tmp_path / stack)
-    monkeypatch.setattr(kubeconfig, "answers", lambda text: False)
+    monkeypatch.setattr(kubeconfig, "is_api_reachable", lambda text: False)
     return Running()
 
 
@@ -101,13 +101,13 @@ def test_the_checks_of_an_upgrade_run_through_azure(
         (tmp_path / name).write_text(json.dumps({"exitCode": 0, "logs": text}))
     which = 'case "$*" in */version*) f=version;; */metrics*grep*) f=metrics;; *) f=list;; esac'
     told = az(f"{which}; cat {tmp_path}/$f")
-    monkeypatch.setattr(upgrade, "choose", lambda *_: pytest.fail("went on"))
+    monkeypatch.setattr(upgrade, "set_version", lambda *_: pytest.fail("went on"))
     with pytest.raises(RefusedError, match=r"stack dev-aks stays with 1\.35"):
-        upgrade.of_cloud(engine, "1.36")
+        upgrade.upgrade_managed(engine, "1.36")
     assert any("kubectl get poddisruptionbudgets --all-namespaces --output=json" in one for one in told())
     (tmp_path / "list").write_text(json.dumps({"exitCode": 0, "logs": '{"items": [{"meta'}))
     with pytest.raises(RefusedError, match="Azure cut its answer short"):
-        upgrade.of_cloud(engine, "1.36")
+        upgrade.upgrade_managed(engine, "1.36")
 
 
 def test_pods_of_a_new_cluster_are_kept_from_their_nodes_identities(engine: Any, az: Az, tmp_path: Path) -> None:

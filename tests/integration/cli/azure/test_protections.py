@@ -42,7 +42,7 @@ def test_locks_on_the_stacks_own_groups_are_lifted_and_backups_of_what_goes_end(
             lock(""),
         ]
     }
-    protections.lift(azure, STACK)
+    protections.disable(azure, STACK)
     assert subscription.changed == [
         ("DELETE", f"/resourcegroups/PROD{LOCKS}/keep"),
         ("DELETE", f"/resourceGroups/prod/providers/Microsoft.Network/virtualNetworks/prod{LOCKS}/keep"),
@@ -59,7 +59,7 @@ def test_a_lock_that_others_have_to_lift_is_named_before_anything_is_deleted(
     with pytest.raises(
         RefusedError, match=r"AuthorizationFailed\): have somebody who may run `az lock delete --ids /sub"
     ):
-        protections.lift(azure, STACK)
+        protections.disable(azure, STACK)
 
 
 def test_a_second_run_goes_on_where_the_first_one_stopped(
@@ -69,11 +69,11 @@ def test_a_second_run_goes_on_where_the_first_one_stopped(
         LOCKS: {"value": []},
         f"{VAULT.removeprefix(HERE)}/backupInstances/cluster/suspendBackups": 404,
     }
-    protections.lift(azure, STACK)
+    protections.disable(azure, STACK)
     assert "backups go on, and will fail: cluster (NotFound)" in capsys.readouterr().err
 
 
 def test_what_outlives_the_stack_is_named_with_what_removes_it_in_order() -> None:
-    backups, group = protections.kept("westeurope", STACK)
+    backups, group = protections.describe_retained("westeurope", STACK)
     assert "--resource-group prod-kept --vault-name safe --backup-instance-name cluster`" in backups
     assert group == "resource group prod-kept and all that is in it: `az group delete --name prod-kept`"

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pulumi
 
 from kube_ha.cli import snapshots
-from kube_ha.cli.object_store import memory
+from kube_ha.cli.object_store import open_storage
 from kube_ha.components.control_plane import ControlPlane
 from kube_ha.node.agent.clouds import connect
 from kube_ha.node.agent.steps import steps_of
@@ -33,4 +33,6 @@ print(*(step.name for step in steps_of(machine)))
 
 # A command
 state = [{"type": one.type, "inputs": one.inputs, "outputs": {"uid": "u"}} for one in result.resources]
-assert snapshots.show(memory(SimpleNamespace(stack="shop", cluster="shop", resources=lambda: state))) == 0
+assert (
+    snapshots.print_snapshots(open_storage(SimpleNamespace(stack="shop", cluster="shop", resources=lambda: state))) == 0
+)

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from kube_ha.offline.rehearsal.region.listing import LoadBalancer, Surroundings
-from kube_ha.offline.rehearsal.region.rules import ruleset
+from tests.emulation.runs.region.listing import LoadBalancer, NetworkResources
+from tests.emulation.runs.region.rules import ruleset
 from tests.support.rehearsal.region.instances import instance
 
 MASTERS = {
@@ -34,7 +34,7 @@ BALANCERS = {
     ],
     "IpPermissionsEgress": [],
 }
-AROUND = Surroundings([MASTERS, MEMBERS, BALANCERS], LISTS, [BALANCER], {})
+AROUND = NetworkResources([MASTERS, MEMBERS, BALANCERS], LISTS, [BALANCER], {})
 ONES = [instance(1, security_groups=("sg-masters",)), instance(2, security_groups=("sg-members",))]
 
 

@@ -22,7 +22,7 @@ NEW, OLD = list(ETCD)[:2]
 @pytest.fixture(scope="module", autouse=True)
 def _binaries() -> None:
     """The desk has the newest alone."""
-    with versions.of(NEWEST.kubernetes, OLD), store.lock(print):
+    with versions.use_release(NEWEST.kubernetes, OLD), store.lock(print):
         Installer().install(versions.tool("etcd"))
 
 
@@ -34,7 +34,7 @@ def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
 
 
 def boot(machines: Machines, etcd: str, *names: str) -> None:
-    with versions.of(NEWEST.kubernetes, etcd):
+    with versions.use_release(NEWEST.kubernetes, etcd):
         machines.boot(*names)
 
 
@@ -56,7 +56,7 @@ def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) ->
         return True
 
     eventually(ready, f"etcd {etcd} opens what {name} has")
-    machines.agents[name].dead = True
+    machines.agents[name].closed = True
     machines.agents[name].thread.join(30)
     machines.steps[name].leave(context)
     machines.die(name)

@@ -23,7 +23,7 @@ __all__ = ["kept", "quick"]
 def test_the_cost_of_500_writes_a_second_and_of_their_replay(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     """90,000 of 1 KiB that cannot be packed: as many as 100 a second are in 15 minutes."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", SEGMENT_SECONDS)
-    snapshot, context, clients = kept.world.snapshot(), kept.world.context("member-1"), 40
+    snapshot, context, clients = kept.public_source.snapshot(), kept.public_source.context("member-1"), 40
 
     def write(client: int) -> None:
         with connected(context.machine.address, Files(context.paths.etcd_configuration)) as etcd:

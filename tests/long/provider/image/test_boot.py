@@ -91,9 +91,9 @@ def booted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Booted]:
         (folder / name).mkdir()
     shutil.copytree(lower / "containerd", folder / "containerd", symlinks=True, copy_function=link_or_copy)
     overlay = f"lowerdir={lower}/root,upperdir={upper},workdir={folder}/work"
-    joins = " ".join(map(str, cgroups.make(NAME, MEMORY_MB)))
+    joins = " ".join(map(str, cgroups.create(NAME, MEMORY_MB)))
     # No machine serves beside it.
-    cgroups.yielding(NAME, only_idle=False)
+    cgroups.set_idle_priority(NAME, only_idle=False)
     boot = (
         f"for group in {joins}; do echo $$ > $group; done; "
         f"mount -t overlay overlay -o {overlay} {folder}/root && exec systemd-nspawn --quiet --boot --register=no"

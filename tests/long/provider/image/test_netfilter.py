@@ -7,16 +7,16 @@ import subprocess
 import pytest
 
 from kube_ha.offline.images import netfilter, plain_images
-from kube_ha.toolchain.image.build import bare_debian
+from kube_ha.toolchain.image.build import base_debian
 from kube_ha.toolchain.image.oci import Link
 
 RULES = "add table ip t; add set ip t s { type inet_proto . inet_service; elements = { tcp . 443, udp . 53 }; }"
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="chroot needs root")
-@pytest.mark.parametrize("content", [netfilter.content, plain_images.netfilter_of])
+@pytest.mark.parametrize("content", [netfilter.content, plain_images.netfilter_content])
 def test_protocols_are_listed_by_name(content, tmp_path):
-    for entry in content(bare_debian()):
+    for entry in content(base_debian()):
         path = tmp_path / entry.path
         path.parent.mkdir(parents=True, exist_ok=True)
         if isinstance(entry, Link):

@@ -15,7 +15,7 @@ import pytest
 from kube_ha.local.provider import processes
 from kube_ha.local.provider.client import Client
 from kube_ha.local.provider.purge import purge
-from kube_ha.waiting import comes_true
+from kube_ha.waiting import wait_until
 from tests.support.provider.fixtures import CIDR, STACK, Engine, owner
 
 pytestmark = pytest.mark.timeout(300)
@@ -55,7 +55,7 @@ def test_create_then_no_change_then_destroy(engine: Engine, image: Path, client:
     engine.program(program(image))
     preview = engine.run("preview")
     assert "+ 6 to create" in preview
-    assert not client.has_anything, "a preview made something"
+    assert not client.has_state, "a preview made something"
     engine.up()
     assert {view.machine for view in client.machines(stack=STACK) if view.started} == {"m1", "m2"}
     again = engine.run("up", "--yes", "--skip-preview", "--expect-no-changes")
@@ -134,7 +134,7 @@ def test_readiness_fails_with_what_each_machine_said_last(engine: Engine, image:
 
 def up_until_something_exists(engine: Engine, client: Client) -> subprocess.Popen[str]:
     process = engine.start("up", "--yes", "--skip-preview")
-    comes_true(lambda: client.socket.exists() and client.resources(), 60, 0.02)
+    wait_until(lambda: client.socket.exists() and client.resources(), 60, 0.02)
     return process
 
 
@@ -184,7 +184,7 @@ def test_a_provider_that_is_killed_while_it_creates_leaves_nothing(
         born = processes.process(creator.pid).model_dump()
         client.put("vol", {"kind": "Volume", "owner": owner("vol"), "spec": spec, "creator": born})
         creator.kill()
-    assert comes_true(lambda: client.read("vol") is None, 60, 0.05)
+    assert wait_until(lambda: client.read("vol") is None, 60, 0.05)
     assert client.read("net") is not None
 
 

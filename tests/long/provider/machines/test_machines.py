@@ -15,9 +15,9 @@ import pytest
 from kube_ha.local.provider import cgroups, netns, volumes
 from kube_ha.local.provider.client import Client, CloudRefusalError
 from kube_ha.local.provider.cuts import CutKind
+from kube_ha.local.provider.disks import mounts_below
 from kube_ha.local.provider.processes import arguments, process
-from kube_ha.local.provider.purge import purge, wait_until_ended
-from kube_ha.local.provider.roots import mounts_below
+from kube_ha.local.provider.purge import purge, wait_for_supervisor_exit
 from tests.support.agent.processes import eventually
 from tests.support.provider.fixtures import STACK
 from tests.support.provider.reaching import answers, reached
@@ -299,6 +299,6 @@ def test_purge_leaves_nothing_even_of_what_no_record_has(stack: Stack) -> None:
 def test_the_supervisor_ends_when_nothing_is_left(stack: Stack) -> None:
     supervisor = process(int((stack.client.root / "supervisor.lock").read_text()))
     purge(stack.client, STACK)
-    assert wait_until_ended(stack.client.root, 60)
+    assert wait_for_supervisor_exit(stack.client.root, 60)
     assert supervisor.wait(30)
     assert not stack.client.root.exists()

@@ -11,8 +11,8 @@ import pytest
 
 from kube_ha.node.agent.clouds import aws_network, ec2_metadata
 from kube_ha.node.agent.clouds.aws import Aws
-from kube_ha.offline.plugins.aws.instance_data import Records
-from kube_ha.offline.plugins.aws.metadata import serving
+from tests.emulation.providers.aws.instance_data import InstanceMetadata
+from tests.emulation.providers.aws.metadata import serving
 from tests.support.aws.agent import world as worlds
 from tests.support.aws.agent.world import World
 
@@ -57,7 +57,7 @@ def boot(
     """This process is the machine."""
     commands: list[list[str]] = []
     world.employ(instance, role, policy or worlds.policy(worlds.CLUSTER, "master"))
-    records = Records(world.owner)
+    records = InstanceMetadata(world.owner)
     # What never changes about a machine takes longer to look up than its agent waits.
     records(instance)
     with serving(lambda address: records(instance)) as service, pytest.MonkeyPatch.context() as patch:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from kube_ha.node.boot.machine import Machine as Document
-from kube_ha.offline.plugins.aws.connection import Aws
+from tests.emulation.providers.aws.connection import Aws
 from tests.support.aws.stacks import ACCOUNT, of, register
 from tests.support.program.stacks import settings_of
 from tests.support.rendering.fixtures import with_kubernetes

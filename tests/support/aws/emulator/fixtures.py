@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.plugins.aws.capacity import instances
-from kube_ha.offline.plugins.aws.connection import Aws
-from kube_ha.offline.plugins.stand_in import auto_name
+from kube_ha.offline.plugins.mock_provider import auto_name
+from tests.emulation.providers.aws.capacity import instances
+from tests.emulation.providers.aws.connection import Aws
 from tests.support.agent.processes import eventually
 
 HOOK_SECONDS = 3600

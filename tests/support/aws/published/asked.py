@@ -10,9 +10,9 @@ import pulumi
 from pulumi.runtime.mocks import MockResourceArgs
 from pulumi.runtime.rpc import _special_sig_key
 
-from kube_ha.offline.plugins.aws.kinds import KINDS
-from kube_ha.offline.plugins.messages import whole
+from kube_ha.offline.plugins.messages import restore_integers
 from kube_ha.settings.stack import Settings
+from tests.emulation.providers.aws.kinds import KINDS
 from tests.support.aws.existing_network import Existing
 from tests.support.aws.stacks import ACCOUNT, Aws, register
 
@@ -85,17 +85,17 @@ class Listening(Aws):
         _, module, title = args.typ.split(":")
         short = f"{module.split('/')[0]}:{title}"
         kind = KINDS[args.typ]
-        inputs = whole(plain(args.inputs))
-        if kind.named:
-            inputs.setdefault(kind.named, f"{args.name}-1a2b3c4")
+        inputs = restore_integers(plain(args.inputs))
+        if kind.name_property:
+            inputs.setdefault(kind.name_property, f"{args.name}-1a2b3c4")
         defaults = {} if "overrideProvider" in inputs else self.default_tags
         tagged = kind.taggable or short == "s3:BucketObjectv2"
         tags = {**defaults, **inputs.get("tags", {})} if tagged else {}
         _, outputs = super().new_resource(args)
-        identity, arn = self.identify(short, inputs.get(kind.named or "", args.name))
+        identity, arn = self.identify(short, inputs.get(kind.name_property or "", args.name))
         self.asked.append(Asked(short, args.typ, args.name, inputs, tags, identity))
         made = {"allocationId": identity, "arn": arn, "bucket": identity, "name": identity}
-        named = {kind.named: inputs[kind.named]} if kind.named else {}
+        named = {kind.name_property: inputs[kind.name_property]} if kind.name_property else {}
         return identity, {**outputs, **made, **args.inputs, **named}
 
     def identify(self, short: str, name: str) -> tuple[str, str]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from ipaddress import ip_network
 from typing import Any
 
-from kube_ha.offline.plugins.aws.kinds import KINDS
+from tests.emulation.providers.aws.kinds import KINDS
 from tests.support.aws.published.asked import Asked
 from tests.support.aws.published.violation import Violation
 from tests.support.program.name_limits import TAKEN
@@ -78,7 +78,7 @@ def user_data(asked: Asked) -> Iterator[Violation]:
 def automatic_names(asked: Asked) -> Iterator[Violation]:
     """With what Pulumi adds to them."""
     longest, taken = TAKEN.get(asked.token, (0, ""))
-    named = KINDS[asked.token].named
+    named = KINDS[asked.token].name_property
     if longest and named:
         name = asked.inputs[named]
         if len(name) > longest or not re.fullmatch(taken, name):

@@ -5,9 +5,9 @@ from typing import Any
 from botocore.exceptions import ParamValidationError
 
 from kube_ha.components.aws.regions import REGIONS
-from kube_ha.offline.plugins.aws.connection import LOOPBACK, Aws
-from kube_ha.offline.plugins.aws.kind import Request
-from kube_ha.offline.plugins.aws.kinds import KINDS
+from tests.emulation.providers.aws.connection import LOOPBACK, Aws
+from tests.emulation.providers.aws.kind import Request
+from tests.emulation.providers.aws.kinds import KINDS
 from tests.support.aws.published.asked import Asked
 
 ANSWERS: dict[str, Any] = {

@@ -5,13 +5,13 @@ from pathlib import Path
 from typing import Any
 
 from kube_ha.control_plane.managed import CLIENT_RANGES, SECURITY_GROUP_RANGES
-from kube_ha.control_plane.tagging import MOST
+from kube_ha.control_plane.tagging import MAX_TAGS
 from kube_ha.settings.stack import Settings
 from tests.support.aws.existing_network import SUBNETS
 from tests.support.aws.stacks import NAMES
 from tests.support.program.stacks import settings_of, varied, workers
 
-TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MOST)}
+TAGS = {f"Cost centre {number}".ljust(127, "x"): "é" * 255 for number in range(MAX_TAGS)}
 """As many as are accepted; the schemas of EKS have room for one character less than its API."""
 
 CERTIFICATE = "arn:aws:acm:eu-west-1:123456789012:certificate/0123abcd-0123-0123-0123-0123456789ab"

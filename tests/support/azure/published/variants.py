@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 
 from kube_ha.control_plane.managed import CLIENT_RANGES, NEWEST_MINOR
-from kube_ha.control_plane.tagging import MOST
+from kube_ha.control_plane.tagging import MAX_TAGS
 from kube_ha.settings.stack import Settings
 from tests.support.azure.stacks import NAMES
 from tests.support.program.stacks import settings_of, varied, workers
 
-TAGS = {f"Cost centre {number}".ljust(128, "x"): "é" * 256 for number in range(MOST)}
+TAGS = {f"Cost centre {number}".ljust(128, "x"): "é" * 256 for number in range(MAX_TAGS)}
 CLIENTS = [f"9.{number}.0.0/16" for number in range(CLIENT_RANGES["azure"])]
 
 

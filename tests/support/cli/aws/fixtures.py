@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.cli.aws import check
 from kube_ha.cli.aws.session import Aws
-from kube_ha.offline.plugins.aws.kind import tag_list, tag_specification
+from tests.emulation.providers.aws.kind import tag_list, tag_specification
 
 Ask = Callable[..., Aws]
 REGION = "eu-west-1"

@@ -15,7 +15,7 @@ from requests.adapters import BaseAdapter
 
 from kube_ha.cli.gcp import session
 from kube_ha.cli.gcp.session import Google
-from kube_ha.offline.plugins.gcp.discovery import Method, check_body, document
+from tests.emulation.providers.gcp.discovery import Method, check_body, document
 
 NAME = "shop-1234"
 REGION = "europe-west1"

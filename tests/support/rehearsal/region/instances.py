@@ -3,7 +3,7 @@
 from ipaddress import IPv4Network
 from typing import Any
 
-from kube_ha.offline.rehearsal.region.listing import Instance
+from tests.emulation.runs.region.listing import Instance
 
 SUBNET = IPv4Network("10.77.16.0/20")
 

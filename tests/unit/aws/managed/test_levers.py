@@ -6,7 +6,7 @@ import pulumi
 import pytest
 import yaml
 
-from kube_ha.components.aws.managed.levers import ALWAYS
+from kube_ha.components.aws.managed.availability_settings import ALWAYS_ENABLED
 from kube_ha.settings.managed import FailoverSettings
 from tests.support.aws.stacks import Aws, built, of, register
 from tests.support.program.recorder import Registration, only
@@ -151,10 +151,10 @@ def test_somebody_hears_what_goes_wrong(stack: str) -> None:
 
 
 def test_kubectl_is_whoever_made_the_cluster() -> None:
-    from kube_ha.components.aws.managed.control_plane import by_aws_cli
+    from kube_ha.components.aws.managed.control_plane import aws_cli_kubeconfig
 
     def user(**said: Any) -> dict[str, Any]:
-        written = by_aws_cli("dev-eks", "eu-west-1", "https://1.eks.amazonaws.com", "Q0E=", said)
+        written = aws_cli_kubeconfig("dev-eks", "eu-west-1", "https://1.eks.amazonaws.com", "Q0E=", said)
         found: dict[str, Any] = yaml.safe_load(written)["users"][0]["user"]["exec"]
         return found
 
@@ -228,4 +228,4 @@ def test_the_times_of_a_failover_that_are_written_down_are_those_that_are_comput
     from kube_ha.components.aws.managed.dns_failover import failover_seconds
 
     seconds = failover_seconds(FailoverSettings.model_validate(failover))
-    assert f"{seconds} s" in ALWAYS["DNS failover"].worth
+    assert f"{seconds} s" in ALWAYS_ENABLED["DNS failover"].benefit

@@ -166,9 +166,11 @@ def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pyte
 
 def test_a_missing_plugin_of_kubectl_is_told_with_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check.shutil, "which", lambda _: None)
-    assert "`gcloud components install gke-gcloud-auth-plugin`" in check.reached(settings_of("prod-gke")).text
+    assert (
+        "`gcloud components install gke-gcloud-auth-plugin`" in check.describe_api_access(settings_of("prod-gke")).text
+    )
     monkeypatch.setattr(check.shutil, "which", lambda name: name)
-    assert check.reached(settings_of("prod-gke")).kind is Kind.FACT
+    assert check.describe_api_access(settings_of("prod-gke")).kind is Kind.FACT
 
 
 HOST = "projects/network-1"

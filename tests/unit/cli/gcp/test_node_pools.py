@@ -7,7 +7,7 @@ import pytest
 
 from kube_ha.cli import configuration, upgrade
 from kube_ha.cli.refused import RefusedError
-from kube_ha.components.gcp.marks import CLUSTER_LABEL
+from kube_ha.components.gcp.ownership import CLUSTER_LABEL
 from tests.support.cli.gcp.fixtures import NAME, REGION, Project, refused
 from tests.support.cli.upgraded import Managed
 
@@ -38,10 +38,12 @@ def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
         UPDATE: {"name": "o", "status": "RUNNING"},
         OPERATION: {"name": "o", "status": "DONE"},
     }
-    monkeypatch.setattr(configuration, "of", lambda _, space: {"project": NAME} if space == "gcp" else made.config)
-    monkeypatch.setattr(upgrade, "administrator", nullcontext)
+    monkeypatch.setattr(
+        configuration, "read_namespace", lambda _, space: {"project": NAME} if space == "gcp" else made.config
+    )
+    monkeypatch.setattr(upgrade, "admin_kubectl", nullcontext)
     monkeypatch.setattr(upgrade, "up", up)
-    monkeypatch.setattr("kube_ha.cli.upgrade_checks.of_cluster", lambda *_, **__: [])
+    monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: [])
     monkeypatch.setattr("time.sleep", lambda _: None)
     return made
 

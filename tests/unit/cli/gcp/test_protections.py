@@ -30,7 +30,7 @@ def of(kind: str, **more: Any) -> dict[str, Any]:
 def test_backups_go_before_the_plan_that_made_them(
     project: Project, google: Google, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(protections, "LOOK_SECONDS", 0)
+    monkeypatch.setattr(protections, "POLL_SECONDS", 0)
     name = f"{PLAN}/backups/monday"
     project.answers = {BACKUPS: {"backups": [{"name": name}]}, f"DELETE gkebackup/v1/{name}": {"name": "operation"}}
 
@@ -42,13 +42,13 @@ def test_backups_go_before_the_plan_that_made_them(
             return {} if place == BACKUPS and deleted else super().__getitem__(place)
 
     project.answers = Ending(project.answers)
-    protections.lift(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
+    protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
     deleted = f"DELETE gkebackup/v1/{name}"
     assert [asked for asked, _ in project.asked] == [BACKUPS, BACKUPS, deleted, BACKUPS]
 
 
 def test_plans_that_outlive_the_stack_keep_their_backups(project: Project, google: Google) -> None:
-    protections.lift(google, [of("gkebackup/backupPlan:BackupPlan", kept=True, id=PLAN)])
+    protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", kept=True, id=PLAN)])
     assert project.asked == []
 
 
@@ -60,10 +60,10 @@ def test_a_second_down_finds_a_plan_gone_and_removes_what_its_cluster_left(proje
         f"DELETE {FIREWALLS}/k8s-fw-1": {"name": "operation"},
     }
     left = [of("gkebackup/backupPlan:BackupPlan", id=PLAN), of("compute/network:Network", selfLink=network)]
-    protections.lift(google, left)
+    protections.disable(google, left)
     assert [asked for asked, _ in project.asked if "DELETE" in asked] == [f"DELETE {FIREWALLS}/k8s-fw-1"]
     project.asked.clear()
-    protections.lift(google, [*left, of("container/cluster:Cluster")])
+    protections.disable(google, [*left, of("container/cluster:Cluster")])
     assert [asked for asked, _ in project.asked] == [BACKUPS], "a cluster that is there removes its own"
 
 
@@ -74,12 +74,12 @@ def test_a_backup_that_may_not_go_is_a_refusal(project: Project, google: Google)
         f"DELETE gkebackup/v1/{name}": (400, refused("Backup is locked until 2027")),
     }
     with pytest.raises(RefusedError, match="Backup is locked until 2027; `make down` again goes on from here"):
-        protections.lift(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
+        protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
 
 
 def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
     key = f"projects/{NAME}/locations/europe-west1/keyRings/r/cryptoKeys/k"
-    plan, lasting, ring = protections.kept(
+    plan, lasting, ring = protections.describe_retained(
         "europe-west1",
         [
             of("gkebackup/backupPlan:BackupPlan", kept=True, name="far", location="europe-west4", project=NAME),
@@ -126,9 +126,9 @@ def test_the_provider_finds_no_protection_in_the_state() -> None:
         return json.dumps({"version": 3, "deployment": {"resources": resources}})
 
     engine = SimpleNamespace(stack="prod-gke", read=read)
-    provider_guards.lift(engine, resources)
+    provider_guards.disable(engine, resources)
     assert [what for what, _ in told] == ["export", "import"]
     written = json.loads(told[1][1])["deployment"]["resources"][1]
     assert written["outputs"] == {"deletionProtection": False, "name": "c"}
-    provider_guards.lift(engine, json.loads(told[1][1])["deployment"]["resources"])
+    provider_guards.disable(engine, json.loads(told[1][1])["deployment"]["resources"])
     assert len(told) == 2, "nothing to write"

@@ -65,4 +65,4 @@ def test_who_is_nobody_is_told_what_to_do(
 def test_a_token_that_is_over_is_a_refusal(project: Project, google: Google) -> None:
     project.answers[f"GET cloudresourcemanager/v1/projects/{NAME}"] = (401, {"error": {"message": "expired"}})
     with pytest.raises(RefusedError, match="they have expired: `gcloud auth application-default login`"):
-        google.ask("cloudresourcemanager", google.home)
+        google.request("cloudresourcemanager", google.project_path)

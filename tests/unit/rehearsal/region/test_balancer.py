@@ -1,6 +1,6 @@
 """HAProxy checks targets as AWS would, and says how they are."""
 
-from kube_ha.offline.rehearsal.region.balancer import check, states
+from tests.emulation.runs.region.balancer import health_check_options, parse_server_states
 
 TABLE = """1
 # be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight
@@ -10,12 +10,12 @@ TABLE = """1
 
 
 def test_a_server_that_is_sent_to_is_a_healthy_target() -> None:
-    assert states(TABLE.splitlines()) == {"i-1": "healthy", "i-2": "unhealthy"}
+    assert parse_server_states(TABLE.splitlines()) == {"i-1": "healthy", "i-2": "unhealthy"}
 
 
 def test_without_servers_there_are_no_targets() -> None:
-    assert states(TABLE.splitlines()[:2]) == {}
-    assert states([]) == {}
+    assert parse_server_states(TABLE.splitlines()[:2]) == {}
+    assert parse_server_states([]) == {}
 
 
 def test_the_check_has_the_target_groups_own_numbers() -> None:
@@ -26,4 +26,4 @@ def test_the_check_has_the_target_groups_own_numbers() -> None:
         "UnhealthyThresholdCount": 2,
     }
     expected = "check check-ssl verify none inter 5s rise 3 fall 2 on-marked-down shutdown-sessions"
-    assert check(group) == expected
+    assert health_check_options(group) == expected

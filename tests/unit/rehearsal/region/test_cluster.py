@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kube_ha.offline.rehearsal.region.cluster import UNINITIALIZED, is_ready
+from tests.emulation.runs.region.cluster import UNINITIALIZED, is_ready
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 

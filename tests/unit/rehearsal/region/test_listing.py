@@ -3,7 +3,7 @@
 from ipaddress import IPv4Network
 from typing import Any
 
-from kube_ha.offline.rehearsal.region.listing import Volume, instances
+from tests.emulation.runs.region.listing import Volume, instances
 
 INTERFACE = {
     "NetworkInterfaceId": "eni-1",

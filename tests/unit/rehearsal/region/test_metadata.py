@@ -4,7 +4,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from unittest.mock import Mock
 
-from kube_ha.offline.rehearsal.region.loop import Region
+from tests.emulation.runs.region.loop import Region
 
 
 def test_requests_that_wait_for_the_emulator_share_its_answer():
@@ -13,5 +13,5 @@ def test_requests_that_wait_for_the_emulator_share_its_answer():
     region._powered.return_value = [Mock(id="i-1", addresses=("10.0.0.5",))]
     region._records.side_effect = lambda _: time.sleep(0.2) or tree
     with ThreadPoolExecutor(5) as pool:
-        assert list(pool.map(lambda _: Region.told(region, "10.0.0.5"), range(5))) == [tree] * 5
+        assert list(pool.map(lambda _: Region.metadata_for(region, "10.0.0.5"), range(5))) == [tree] * 5
     assert region._records.call_count == 1

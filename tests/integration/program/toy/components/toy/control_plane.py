@@ -13,7 +13,7 @@ AGENT = cloud_init.AgentSource(bundle_key="a", bundle_sha256="0" * 64, libraries
 class ControlPlane(SelfManaged):
     def __init__(self, name, args, opts=None):
         super().__init__(name, args, opts)
-        self.members_at = {one.name: f"192.0.2.{number}" for number, one in enumerate(self.topology.members, 11)}
+        self.member_addresses = {one.name: f"192.0.2.{number}" for number, one in enumerate(self.topology.members, 11)}
         self.create_pki()
         for group in machine_groups.groups(self.topology):
             inputs = {"userData": self.pki.uid.apply(lambda uid, group=group: self.user_data(uid, group))}
@@ -22,4 +22,4 @@ class ControlPlane(SelfManaged):
 
     def user_data(self, uid, group):
         cluster = self.describe(uid, "bucket", HOST, ["192.0.2.1"])
-        return cloud_init.render(machine_document.document(cluster, group.identity(self.members_at), ()), AGENT)
+        return cloud_init.render(machine_document.document(cluster, group.identity(self.member_addresses), ()), AGENT)

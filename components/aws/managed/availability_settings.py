@@ -1,0 +1,164 @@
+"""EKS availability settings and their values in each scenario.
+
+The control plane tier is defined in `kube_ha.control_plane.managed`.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from kube_ha.control_plane.managed import AvailabilitySetting
+from kube_ha.control_plane.scenarios import Scenario, Tier
+
+
+@dataclass(frozen=True, kw_only=True)
+class AvailabilitySettings:
+    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
+
+    zonal_shift: bool
+    support: str
+    """EKS support type. With STANDARD, AWS upgrades a version after 14 months. EXTENDED adds 12 months."""
+    deletion_protection: bool
+    private_endpoints: bool
+    """Whether each zone has its own NAT gateway and interface endpoints for the services that nodes call."""
+    container_insights: bool
+    log_days: int
+    backups: tuple[Tier, ...]
+    """Backup schedules. AWS Backup runs at most one backup per hour."""
+    backups_locked: bool
+    """Whether backups are protected from deletion until their retention period ends."""
+    node_types: tuple[str, ...]
+    """Candidate instance types. The stack uses the first type that all of its zones offer."""
+
+
+HOURLY: Final = Tier(timedelta(hours=1), timedelta(days=7))
+
+
+def daily(days: int) -> Tier:
+    return Tier(timedelta(days=1), timedelta(days=days))
+
+
+NON_BURSTABLE_TYPES: Final = ("m7a.large", "m7i.large", "m6a.large", "m6i.large", "m5.large")
+
+AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
+    Scenario.DEVELOPMENT: AvailabilitySettings(
+        zonal_shift=False,
+        support="STANDARD",
+        deletion_protection=False,
+        private_endpoints=False,
+        container_insights=False,
+        log_days=7,
+        backups=(daily(7),),
+        backups_locked=False,
+        node_types=("t3a.large", "t3.large"),
+    ),
+    Scenario.PRODUCTION: AvailabilitySettings(
+        zonal_shift=True,
+        support="STANDARD",
+        deletion_protection=True,
+        private_endpoints=True,
+        container_insights=True,
+        log_days=30,
+        backups=(HOURLY, daily(30)),
+        backups_locked=False,
+        node_types=NON_BURSTABLE_TYPES,
+    ),
+    Scenario.CRITICAL: AvailabilitySettings(
+        zonal_shift=True,
+        support="EXTENDED",
+        deletion_protection=True,
+        private_endpoints=True,
+        container_insights=True,
+        log_days=90,
+        backups=(HOURLY, daily(90)),
+        backups_locked=True,
+        node_types=NON_BURSTABLE_TYPES,
+    ),
+}
+
+TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
+    "zonal_shift": AvailabilitySetting(
+        benefit="AWS shifts traffic away from an impaired zone, and you can do the same with one command. A weekly"
+        " practice run shows that the other zones can carry the load.",
+        cost="No charge. The other zones need spare capacity for the pods.",
+    ),
+    "support": AvailabilitySetting(
+        benefit="Extended support gives you one more year before AWS upgrades the cluster automatically.",
+        cost="An hourly surcharge after standard support ends.",
+    ),
+    "deletion_protection": AvailabilitySetting(
+        benefit="A single command cannot delete the cluster and its objects.", cost="No charge."
+    ),
+    "private_endpoints": AvailabilitySetting(
+        benefit="Nodes can start and pull AWS images without internet access. A zone outage does not cut off the"
+        " other zones.",
+        cost="12 interface endpoints and one NAT gateway per zone, billed per hour and per gigabyte.",
+    ),
+    "container_insights": AvailabilitySetting(
+        benefit="Failed nodes raise an alarm. Pods and nodes have graphs.",
+        cost="CloudWatch metrics, billed per observation.",
+    ),
+    "log_days": AvailabilitySetting(
+        benefit="Control plane logs are available for this number of days.", cost="Log ingestion and storage."
+    ),
+    "backups": AvailabilitySetting(
+        benefit="You can restore objects and volumes after a deletion or a bad change. You lose at most one backup"
+        " interval.",
+        cost="AWS Backup storage per gigabyte-month, and volume snapshots.",
+    ),
+    "backups_locked": AvailabilitySetting(
+        benefit="An attacker who gains the account's backup role cannot delete existing backups.",
+        cost="No charge. You cannot delete a backup before its retention period ends.",
+    ),
+    "node_types": AvailabilitySetting(
+        benefit="The stack uses the first type that all zones offer. M types have constant CPU performance. T types"
+        " slow down when their CPU credits run out.",
+        cost="m7a costs about 50% more than t3a of the same size.",
+    ),
+}
+"""Benefit and cost of each availability setting, published in the reference documentation."""
+
+ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
+    "control plane subnets in every zone": AvailabilitySetting(
+        benefit="Nodes reach the API in their own zone, or in another zone during a zone outage.", cost="No charge."
+    ),
+    "private endpoint": AvailabilitySetting(
+        benefit="The API has no public address, unless `kube-ha:loadBalancer.public` enables one for the listed CIDR"
+        " ranges.",
+        cost="Clients need access to the network through a VPN, Direct Connect or VPC peering.",
+    ),
+    "all five control plane log types": AvailabilitySetting(
+        benefit="You can investigate past control plane activity.",
+        cost="CloudWatch Logs, billed per gigabyte. The audit log is the largest.",
+    ),
+    "Secrets encrypted with your own key": AvailabilitySetting(
+        benefit="Secrets in a copy of the cluster's database are unreadable without a key that you can revoke.",
+        cost="One KMS key and its requests. If you lose the key, you lose the cluster.",
+    ),
+    "access entries": AvailabilitySetting(
+        benefit="IAM and the EKS API control access, so a bad edit of a ConfigMap cannot lock you out.",
+        cost="No charge.",
+    ),
+    "managed nodes across zones, with auto repair": AvailabilitySetting(
+        benefit="EKS replaces an unhealthy node, even for faults that the kubelet does not detect. Updates replace"
+        " one node at a time.",
+        cost="`nodes.perZone` instances per zone (one by default), and traffic between zones.",
+    ),
+    "add-ons spread across zones": AvailabilitySetting(
+        benefit="CoreDNS has a pod in each zone and a disruption budget, so DNS survives node drains and zone outages.",
+        cost="One pod per zone.",
+    ),
+    "alarms": AvailabilitySetting(
+        benefit="One SNS topic receives alarms for missing API traffic, API errors, a nearly full etcd and"
+        " unschedulable pods.",
+        cost="A few cents per alarm.",
+    ),
+    "DNS failover": AvailabilitySetting(
+        benefit="If `dns.failover` is set, a workload's DNS name moves to another cluster when this cluster stops"
+        " responding. A public target fails over after 60 s (3 checks of 10 s, TTL 30 s). A private target"
+        " fails over after 90 s (alarm of 60 s, TTL 30 s), plus the delay of CloudWatch metrics.",
+        cost="A second cluster and a health check.",
+    ),
+}
+"""Availability features that every scenario enables."""

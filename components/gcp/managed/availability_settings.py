@@ -1,0 +1,217 @@
+"""GKE availability settings and their values in each scenario. Does not import the Google Cloud SDK.
+
+The tier (zonal or regional) and Google's SLA are defined in `kube_ha.control_plane.managed`.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from kube_ha.control_plane.managed import AvailabilitySetting
+from kube_ha.control_plane.scenarios import Scenario
+
+
+@dataclass(frozen=True, kw_only=True)
+class BackupTier:
+    """Schedule and retention of one Backup for GKE plan."""
+
+    name: str
+    every: timedelta
+    keep: timedelta
+    """Retention period. Google allows at most 360 times `every` (gkebackup v1, RetentionPolicy.backupRetainDays)."""
+    locked: bool = False
+    """Whether backups are protected from deletion until `keep` has passed."""
+    cross_region: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class AvailabilitySettings:
+    """Availability settings of one scenario. Each field name is a key of `TRADEOFFS`."""
+
+    release_channel: str
+    minor_upgrades_by_hand: bool
+    upgrade_interval: timedelta | None
+    """Minimum time between two minor upgrades of the control plane. For patches it is a quarter of this time."""
+    control_plane_logs: tuple[str, ...]
+    control_plane_metrics: tuple[str, ...]
+    global_access: bool
+    cluster_dns: bool
+    disks_under_own_key: bool
+    system_nodes: bool
+    machine_type: str
+    spot: bool
+    flow_logs: bool
+    deletion_protection: bool
+    backups: tuple[BackupTier, ...]
+
+
+SYSTEM: Final = ("SYSTEM_COMPONENTS", "APISERVER")
+CONTROL_PLANE: Final = (*SYSTEM, "SCHEDULER", "CONTROLLER_MANAGER")
+WORKLOADS: Final = ("STORAGE", "POD", "DAEMONSET", "DEPLOYMENT", "STATEFULSET", "HPA")
+
+AVAILABILITY_SETTINGS: Final[Mapping[Scenario, AvailabilitySettings]] = {
+    Scenario.DEVELOPMENT: AvailabilitySettings(
+        release_channel="REGULAR",
+        minor_upgrades_by_hand=False,
+        upgrade_interval=None,
+        control_plane_logs=SYSTEM,
+        control_plane_metrics=SYSTEM,
+        global_access=False,
+        cluster_dns=False,
+        disks_under_own_key=False,
+        system_nodes=False,
+        machine_type="e2-standard-2",
+        spot=True,
+        flow_logs=False,
+        deletion_protection=False,
+        backups=(BackupTier(name="daily", every=timedelta(days=1), keep=timedelta(days=7)),),
+    ),
+    Scenario.PRODUCTION: AvailabilitySettings(
+        release_channel="REGULAR",
+        minor_upgrades_by_hand=False,
+        upgrade_interval=timedelta(days=30),
+        control_plane_logs=(*CONTROL_PLANE, "WORKLOADS"),
+        control_plane_metrics=(*CONTROL_PLANE, *WORKLOADS),
+        global_access=False,
+        cluster_dns=True,
+        disks_under_own_key=True,
+        system_nodes=False,
+        machine_type="e2-standard-4",
+        spot=False,
+        flow_logs=True,
+        deletion_protection=True,
+        backups=(BackupTier(name="near", every=timedelta(hours=6), keep=timedelta(days=30)),),
+    ),
+    Scenario.CRITICAL: AvailabilitySettings(
+        release_channel="STABLE",
+        minor_upgrades_by_hand=True,
+        upgrade_interval=timedelta(days=30),
+        control_plane_logs=(*CONTROL_PLANE, "WORKLOADS"),
+        control_plane_metrics=(*CONTROL_PLANE, *WORKLOADS),
+        global_access=True,
+        cluster_dns=True,
+        disks_under_own_key=True,
+        system_nodes=True,
+        machine_type="n2d-standard-4",
+        spot=False,
+        flow_logs=True,
+        deletion_protection=True,
+        backups=(
+            BackupTier(name="near", every=timedelta(hours=1), keep=timedelta(days=14), locked=True),
+            BackupTier(name="far", every=timedelta(days=1), keep=timedelta(days=90), locked=True, cross_region=True),
+        ),
+    ),
+}
+
+TRADEOFFS: Final[Mapping[str, AvailabilitySetting]] = {
+    "release_channel": AvailabilitySetting(
+        benefit="You get versions that other users have already run for weeks. STABLE is two to three months behind"
+        " REGULAR.",
+        cost="No charge. Fixes also arrive later.",
+    ),
+    "minor_upgrades_by_hand": AvailabilitySetting(
+        benefit="You choose when a minor upgrade, which can remove APIs, takes place. Patches are still automatic.",
+        cost="You must upgrade before support for the version ends.",
+    ),
+    "upgrade_interval": AvailabilitySetting(
+        benefit="Control plane upgrades are far enough apart that you can see which one caused a problem.",
+        cost="No charge.",
+    ),
+    "control_plane_logs": AvailabilitySetting(
+        benefit="You can investigate past activity of the API server, the scheduler and the controllers.",
+        cost="Cloud Logging, billed by volume. The API server's logs are the largest.",
+    ),
+    "control_plane_metrics": AvailabilitySetting(
+        benefit="These metrics drive the alerts on errors, latency and unschedulable pods. Without them, only"
+        " missing data raises an alert.",
+        cost="Cloud Monitoring, billed per sample.",
+    ),
+    "global_access": AvailabilitySetting(
+        benefit="Clients can still reach the private API endpoint after they move to another region.",
+        cost="Traffic between regions.",
+    ),
+    "cluster_dns": AvailabilitySetting(
+        benefit="Cloud DNS and a cache on each node resolve names, so DNS does not depend on pods that a zone outage"
+        " can stop.",
+        cost="Cloud DNS, billed per query.",
+    ),
+    "disks_under_own_key": AvailabilitySetting(
+        benefit="A copy of a node's disk is unreadable without a key that you can revoke.",
+        cost="A Cloud KMS key and its requests.",
+    ),
+    "system_nodes": AvailabilitySetting(
+        benefit="Workloads cannot take resources from DNS, metrics or the network agents.",
+        cost="One more node per zone.",
+    ),
+    "machine_type": AvailabilitySetting(
+        benefit="n2d machines have dedicated CPUs. e2 machines share CPUs, which adds latency under load.",
+        cost="n2d costs about 25% more per hour than e2 of the same size, but almost the same for a full month.",
+    ),
+    "spot": AvailabilitySetting(
+        benefit="Spot VMs lower the cost of development clusters. They do not improve availability.",
+        cost="60 to 91% less than on-demand VMs. Google can stop a node at any time.",
+    ),
+    "flow_logs": AvailabilitySetting(
+        benefit="You can investigate network connections after an incident.",
+        cost="Cloud Logging, billed by volume. The sampling rate is 50%.",
+    ),
+    "deletion_protection": AvailabilitySetting(
+        benefit="A destroy or a replacement cannot delete the cluster by mistake.",
+        cost="No charge. `kube-ha down` removes the protection after you confirm.",
+    ),
+    "backups": AvailabilitySetting(
+        benefit="You can restore objects and volumes after a mistake or an attack. Cross-region backups also survive"
+        " the loss of the region.",
+        cost="Backup for GKE, billed per pod and by stored volume. You cannot delete locked backups early to save"
+        " money.",
+    ),
+}
+
+ALWAYS_ENABLED: Final[Mapping[str, AvailabilitySetting]] = {
+    "private nodes": AvailabilitySetting(
+        benefit="Nodes have no public address, so a wrong firewall rule cannot expose them to the internet.",
+        cost="Cloud NAT.",
+    ),
+    "private endpoint": AvailabilitySetting(
+        benefit="The API has an address in the stack's network (Private Service Connect). It has no public address,"
+        " unless `kube-ha:loadBalancer.public` enables one.",
+        cost="No charge. Users connect through the DNS endpoint.",
+    ),
+    "DNS endpoint": AvailabilitySetting(
+        benefit="If the API has no public address, principals with the `container.clusters.connect` permission can"
+        " connect from anywhere, without a VPN or a bastion host.",
+        cost="No charge. VPC Service Controls can restrict where clients connect from.",
+    ),
+    "authorized networks": AvailabilitySetting(
+        benefit="Only the listed CIDR ranges can connect, even to the private endpoint.", cost="No charge."
+    ),
+    "Secrets encrypted with your own key": AvailabilitySetting(
+        benefit="Secrets in a copy of the cluster's database are unreadable without a key that you can revoke.",
+        cost="A Cloud KMS key. The API stops working without the key.",
+    ),
+    "shielded nodes": AvailabilitySetting(
+        benefit="A node whose boot image was tampered with cannot join the cluster.", cost="No charge."
+    ),
+    "auto-repair": AvailabilitySetting(
+        benefit="GKE recreates a node that is not ready for ten minutes.", cost="No charge."
+    ),
+    "surge upgrades": AvailabilitySetting(
+        benefit="A new node is ready before an old node is drained, so capacity never drops.",
+        cost="One extra node for a few minutes.",
+    ),
+    "maintenance window": AvailabilitySetting(
+        benefit="Automatic upgrades run on Saturday and Sunday, from 00:00 to 06:00 UTC.", cost="No charge."
+    ),
+    "workload identity": AvailabilitySetting(
+        benefit="Pods have their own permissions instead of their node's.", cost="No charge."
+    ),
+    "Dataplane V2": AvailabilitySetting(
+        benefit="Network policies are enforced without another add-on.", cost="No charge."
+    ),
+    "alarms": AvailabilitySetting(
+        benefit="Alerts report errors, latency, missing API metrics, missing nodes and failed backups.",
+        cost="Cloud Monitoring, billed per alert condition.",
+    ),
+}
+"""Availability features that every scenario enables."""

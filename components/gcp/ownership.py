@@ -1,0 +1,10 @@
+"""Label and description that identify a stack's resources in a Google Cloud project."""
+
+from typing import Final
+
+CLUSTER_LABEL: Final = "kube-ha-cluster"
+
+
+def network_description(stack: str) -> str:
+    """Return the description that identifies a stack's network. Networks do not support labels."""
+    return f"kube-ha: {stack}"

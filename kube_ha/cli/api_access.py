@@ -1,0 +1,174 @@
+"""Gives the workstation access to a stack's API server, directly or through a tunnel."""
+
+import socket
+import threading
+import time
+import zlib
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from types import TracebackType
+from typing import Final, Protocol, Self
+
+from kube_ha.cli import cloud_commands, configuration, kubeconfig
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.kubectl import Kubectl, kubectl_for
+from kube_ha.cli.refused import RefusedError
+from kube_ha.components.registry import Cloud
+
+FIRST_PORT: Final = 16443
+PORTS: Final = 1000
+
+OPENING_SECONDS: Final = 30.0
+CHECK_INTERVAL_SECONDS: Final = 5.0
+"""Interval between health checks of a tunnel. The checks also prevent an idle timeout."""
+MAX_MISSES: Final = 2
+"""Number of consecutive failed checks after which the tunnel is reopened."""
+
+
+class ForwardingSession(Protocol):
+    """One port-forwarding session through one machine."""
+
+    via: str
+    """ID of the machine that forwards the port."""
+
+    def ended(self) -> str | None:
+        """Return the reason why the session ended, or None while it is active."""
+
+    def close(self) -> None: ...
+
+
+class Forwarding(Protocol):
+    """A cloud's port-forwarding service. Raises `RefusedError` if no session can be opened."""
+
+    def open(self, port: int, *, avoid: str) -> ForwardingSession:
+        """Forward a local port, preferably through a machine other than `avoid`."""
+
+
+def is_local(engine: Engine) -> bool:
+    return configuration.load_settings(engine).cloud is Cloud.LOCAL
+
+
+@contextmanager
+def open_kubeconfig(engine: Engine) -> Iterator[str]:
+    """Yield a kubeconfig that works from this workstation, opening a tunnel if needed.
+
+    Raises:
+        RefusedError: The API is unreachable, or kubectl's credential plugin is missing.
+    """
+    text = kubeconfig.admin_kubeconfig(engine)
+    local = is_local(engine)
+    if not local and (hint := kubeconfig.missing_plugin_hint(text)):
+        raise RefusedError(hint)
+    if local or kubeconfig.is_api_reachable(text):
+        yield text
+        return
+    with Tunnel(text, forwarding(engine, text), preferred_port(engine.cluster)) as tunnel:
+        yield tunnel.kubeconfig
+
+
+@contextmanager
+def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
+    """Yield a kubectl with administrator access. Raise `RefusedError` if the API is unreachable."""
+    with open_kubeconfig(engine) as text, kubectl_for(text) as kubectl:
+        yield kubectl
+
+
+def forwarding(engine: Engine, text: str) -> Forwarding:
+    return commands(engine).forwarding(engine, *kubeconfig.endpoint(text))
+
+
+def commands(engine: Engine) -> cloud_commands.CloudCommands:
+    return cloud_commands.for_cloud(configuration.load_settings(engine).cloud)
+
+
+def explain_remote_kubectl(engine: Engine, text: str) -> bool:
+    """Test and explain kubectl through the cloud if that is the only API access. Return whether it is.
+
+    Raises:
+        RefusedError: The cloud could not run kubectl.
+    """
+    return commands(engine).explain_remote_kubectl(engine, text)
+
+
+def describe_nodes(engine: Engine) -> str:
+    """Return the cloud's view of the control plane nodes as the start of a sentence, or "" if it is unavailable."""
+    try:
+        return commands(engine).describe_nodes(engine)
+    except RefusedError:
+        return ""
+
+
+def preferred_port(stack: str) -> int:
+    """Return a stable local port for the stack, so that its kubeconfig stays valid. If that port is in use, return any
+    free port.
+    """
+    preferred = FIRST_PORT + zlib.crc32(stack.encode()) % PORTS
+    for port in (preferred, 0):
+        with socket.socket() as probe, suppress(OSError):
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind(("127.0.0.1", port))
+            return int(probe.getsockname()[1])
+    raise RefusedError("cannot open a tunnel: no local port is free")
+
+
+class Tunnel:
+    """A tunnel from a local port to the API server. If its session fails, it reconnects through another machine."""
+
+    def __init__(
+        self, text: str, forwarding: Forwarding, port: int, report: Callable[[str], None] = lambda _: None
+    ) -> None:
+        self.port, self.kubeconfig = port, kubeconfig.via_local_port(text, port)
+        self._forwarding, self._report = forwarding, report
+        self._closed = threading.Event()
+        self._session: ForwardingSession | None = None
+        self._last_machine = ""
+        self._thread = threading.Thread(target=self._keep_open, daemon=True)
+
+    def __enter__(self) -> Self:
+        try:
+            self._open()
+        except RefusedError:
+            if not self._last_machine:
+                raise
+            # The first machine may be in the middle of a replacement, so try another.
+            self._open()
+        self._thread.start()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
+        self._closed.set()
+        self._thread.join()
+        self._close()
+
+    def _open(self) -> None:
+        """Open a session and wait until the API responds through it. Raise `RefusedError` on failure."""
+        session = self._forwarding.open(self.port, avoid=self._last_machine)
+        self._session, self._last_machine = session, session.via
+        deadline, reason = time.monotonic() + OPENING_SECONDS, None
+        while reason is None and time.monotonic() < deadline and not self._closed.wait(0.3):
+            if kubeconfig.is_api_reachable(self.kubeconfig):
+                self._report(f"connected through {session.via}")
+                return
+            reason = session.ended()
+        self._close()
+        raise RefusedError(f"cannot connect through {session.via}: {reason or 'the API server does not respond'}")
+
+    def _close(self) -> None:
+        if self._session:
+            self._session.close()
+        self._session = None
+
+    def _keep_open(self) -> None:
+        misses = 0
+        while not self._closed.wait(CHECK_INTERVAL_SECONDS):
+            misses = 0 if kubeconfig.is_api_reachable(self.kubeconfig) else misses + 1
+            if self._session and self._session.ended() is None and misses < MAX_MISSES:
+                continue
+            if self._session:
+                self._report(f"lost the connection through {self._last_machine}; reconnecting")
+                self._close()
+            try:
+                self._open()
+                misses = 0
+            except RefusedError as error:
+                self._report(str(error))

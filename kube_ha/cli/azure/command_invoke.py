@@ -1,0 +1,108 @@
+"""Runs kubectl on a private AKS cluster through `az aks command invoke`, which does not forward a port."""
+
+import json
+import shlex
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from kube_ha.cli import api_access, kubeconfig
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.kubectl import Kubectl
+from kube_ha.cli.refused import RefusedError
+from kube_ha.policy.clusters import AKS
+from kube_ha.toolchain.progress import print_info, step
+
+INSTALL_URL: Final = "https://learn.microsoft.com/cli/azure/install-azure-cli"
+METRICS_FILTER: Final = "grep -e process_start_time_seconds -e apiserver_requested_deprecated_apis"
+"""Keeps only the metrics that the upgrade checks read. The full output is several megabytes."""
+
+
+@dataclass(frozen=True)
+class Cluster:
+    subscription: str
+    group: str
+    name: str
+
+    def command(self, kubectl: str) -> list[str]:
+        scope = {"subscription": self.subscription, "resource-group": self.group, "name": self.name}
+        options = [word for option, value in scope.items() for word in (f"--{option}", value)]
+        return ["az", "aks", "command", "invoke", *options, "--command", kubectl]
+
+    def run(self, kubectl: str, *options: str) -> str:
+        """Run a kubectl command and return its output. `options` are for `az`. Raise `RefusedError` on failure."""
+        if shutil.which("az") is None:
+            raise RefusedError(f"the Azure CLI is not installed. See {INSTALL_URL}")
+        # Only the JSON output includes the command's exit code.
+        command_line = [*self.command(kubectl), *options, "--output", "json"]
+        process = subprocess.run(command_line, capture_output=True, text=True, check=False)
+        if process.returncode != 0:
+            raise RefusedError(f"az aks command invoke: {process.stderr.strip()}")
+        result = json.loads(process.stdout)
+        if result["exitCode"] != 0:
+            raise RefusedError(f"{kubectl}: {result.get('logs') or result.get('reason')}".strip())
+        return str(result["logs"])
+
+
+@dataclass(frozen=True)
+class RemoteKubectl(Kubectl):
+    """A kubectl that Azure runs, without a kubeconfig. Its output is limited in size and includes warnings."""
+
+    cluster: Cluster
+
+    def run(self, *arguments: str, typed: str | None = None) -> str:
+        command = shlex.join(("kubectl", *arguments))
+        if typed is None:
+            return self.cluster.run(command + (f" | {METRICS_FILTER}" if "--raw=/metrics" in arguments else ""))
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "typed.json")
+            file.write_text(typed)
+            return self.cluster.run(command.replace("--filename=-", f"--filename={file.name}"), "--file", str(file))
+
+    def get(self, *arguments: str) -> dict[str, Any]:
+        output = self.run("get", *arguments, "--output=json")
+        try:
+            parsed: dict[str, Any] = json.loads(
+                "\n".join(line for line in output.splitlines() if not line.startswith("Warning:"))
+            )
+        except ValueError:
+            raise RefusedError(
+                f"kubectl get {arguments[0]}: Azure truncated the output. Run this command from the cluster's"
+                " network, through a VPN or a bastion host"
+            ) from None
+        return parsed
+
+
+@contextmanager
+def admin_kubectl(engine: Engine) -> Iterator[Kubectl]:
+    """Yield a local kubectl if the API is reachable, otherwise one that Azure runs. May raise `RefusedError`."""
+    if kubeconfig.is_api_reachable(kubeconfig.admin_kubeconfig(engine)):
+        with api_access.admin_kubectl(engine) as kubectl:
+            yield kubectl
+    else:
+        yield RemoteKubectl("", cluster_of(engine))
+
+
+def cluster_of(engine: Engine) -> Cluster:
+    identity = next(resource["id"] for resource in engine.resources() if resource["type"] == AKS)
+    _, _, subscription, _, group, *_, name = identity.split("/")
+    return Cluster(subscription, group, name)
+
+
+def print_usage(engine: Engine) -> None:
+    """Test `az aks command invoke` and print an example. Raise `RefusedError` if it does not work."""
+    cluster = cluster_of(engine)
+    with step("running kubectl get nodes through Azure"):
+        nodes = cluster.run("kubectl get nodes")
+    print_info(nodes.rstrip())
+    example = shlex.join(cluster.command("kubectl get pods --all-namespaces"))
+    print_info(
+        f"\nThe API of {engine.stack} is private. Run kubectl and helm through Azure, for example:\n "
+        f" {example}\nAttach files with --file. The kubeconfig works only from machines that can reach the"
+        " stack's network."
+    )

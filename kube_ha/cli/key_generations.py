@@ -1,0 +1,84 @@
+"""Reads, validates and writes the generations of a stack's CAs and keys."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from kube_ha.cli import configuration
+from kube_ha.cli.engine import Engine
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import control_plane_inputs
+from kube_ha.components.registry import Management
+from kube_ha.settings.authorities import AuthoritySettings
+from kube_ha.settings.stack import NAMESPACE, Settings
+
+
+@dataclass(frozen=True)
+class KeySet:
+    """A set of keys that are rotated together."""
+
+    name: str
+    """Name of the setting. The control plane's declaration and the machines' records use the same name."""
+    machine_roles: tuple[str, ...]
+    """Roles of the machines that hold these keys, as named in the declaration."""
+
+    @property
+    def config_key(self) -> str:
+        return f"{NAMESPACE}:{self.name}"
+
+    @property
+    def command(self) -> str:
+        """The command that performs one step of this rotation."""
+        return "kube-ha rotate-cas" if self.name == "authorities" else f"kube-ha rotate-{self.name}"
+
+    def from_settings(self, settings: Settings) -> AuthoritySettings:
+        generations: AuthoritySettings = getattr(settings, self.name)
+        return generations
+
+    def from_record(self, record: Mapping[str, Any]) -> AuthoritySettings:
+        """Return the generations in a control plane's declaration or in a machine's record."""
+        return AuthoritySettings.model_validate(record.get(self.name, {}))
+
+
+CERTIFICATE_AUTHORITIES: Final = KeySet("authorities", machine_roles=("masters", "members"))
+SERVICE_KEYS: Final = KeySet("keys", machine_roles=("masters",))
+"""The keys that sign service account tokens and encrypt Secrets at rest."""
+
+
+def validate_rotation_step(engine: Engine) -> None:
+    """Check that an update advances each rotation by at most one step.
+
+    Raises:
+        RefusedError: The update skips a step, so old and new machines would not trust each other.
+    """
+    declaration, settings = deployed_declaration(engine), configuration.load_settings(engine)
+    if declaration is None or settings.control_plane is Management.MANAGED:
+        return
+    for key_set in (CERTIFICATE_AUTHORITIES, SERVICE_KEYS):
+        current, configured = key_set.from_record(declaration), key_set.from_settings(settings)
+        if not configured.reachable_from(current):
+            raise RefusedError(
+                f"cannot change {key_set.config_key} from ({describe_generations(current)}) to"
+                f" ({describe_generations(configured)}): old and new machines"
+                " would not trust each other. Keep the current value, or use the next step"
+                f" ({describe_generations(current.next_step)}). `{key_set.command} --stack {engine.stack}`"
+                " performs one step"
+            )
+
+
+def deployed_declaration(engine: Engine) -> Mapping[str, Any] | None:
+    """Return the declaration of the deployed self-managed control plane, or None if there is none."""
+    declaration = control_plane_inputs(engine.resources())
+    return declaration if declaration and declaration.get("controlPlane") == Management.SELF_MANAGED else None
+
+
+def describe_generations(generations: AuthoritySettings) -> str:
+    return f"signing {generations.signing}, trusted {list(generations.trusted)}"
+
+
+def write_generations(engine: Engine, key_set: KeySet, generations: AuthoritySettings) -> None:
+    engine.read("config", "rm", key_set.config_key, "--stack", engine.stack)
+    values = {f"{key_set.config_key}.signing": generations.signing}
+    values |= {f"{key_set.config_key}.trusted[{index}]": number for index, number in enumerate(generations.trusted)}
+    for path, value in values.items():
+        engine.read("config", "set", "--path", path, str(value), "--stack", engine.stack)

@@ -1,0 +1,120 @@
+"""Builds the source of a point-in-time restore by replaying recorded changes onto an earlier snapshot."""
+
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+from itertools import takewhile
+from pathlib import Path
+
+from kube_ha.cli.object_store import ClusterStorage
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.restore_source import Source, etcd_minor_version
+from kube_ha.node.agent.backup.change_store import BrokenSegmentError, ChangeStore
+from kube_ha.node.agent.backup.replay import ReplayError, Tools, replay
+from kube_ha.node.agent.backup.snapshot_file import TookTooLongError
+from kube_ha.node.agent.backup.throwaway import ThrowawayError
+from kube_ha.node.agent.base.files import sha256_of
+from kube_ha.node.etcd.changes import Change, Segment, following
+from kube_ha.node.etcd.snapshots import SnapshotKeys
+from kube_ha.toolchain import versions
+from kube_ha.toolchain.cache import MissingToolError, binary
+from kube_ha.toolchain.progress import step
+
+
+def replay_changes(storage: ClusterStorage, source: Source, at: float | None, folder: Path) -> Source:
+    """Return a source with the state at Unix time `at`, or with the latest recorded state if `at` is None.
+
+    Args:
+        source: An earlier snapshot. Its data is used unchanged if there is nothing to replay.
+        folder: Directory for temporary files. It must exist until the restore has started.
+
+    Raises:
+        RefusedError: The changes cannot be replayed onto the snapshot.
+    """
+    store = ChangeStore(storage.store, storage.uid)
+    segments = store.segments()
+    later_segments = following(segments, source.revision)
+    if not later_segments:
+        return replace(
+            source,
+            details=(
+                *source.details,
+                f"replay    {describe_gap(segments, source.revision, at) or 'no later changes are recorded'}",
+            ),
+        )
+    try:
+        # Use the stack's etcd version, because it cannot open data that a newer etcd has written.
+        with versions.use_release(versions.KUBERNETES, etcd_minor_version(storage)):
+            tools = Tools(binary("etcd"), binary("etcdutl"))
+    except MissingToolError as error:
+        return replace(
+            source, details=(*source.details, f"replay    skipped, because it needs etcd on this workstation: {error}")
+        )
+    last = ReplayPosition(source.revision, source.time or 0)
+    changes = last.track(
+        takewhile(lambda change: at is None or change.time <= at, store.read(later_segments, source.revision))
+    )
+    result = folder / f"{source.revision}.db"
+    try:
+        with step("replaying the changes recorded after the snapshot"):
+            replay(tools, download_snapshot(storage, source, folder), source.revision, changes, result)
+    except (ReplayError, ThrowawayError, TookTooLongError, OSError) as error:
+        raise RefusedError(f"{error}. To restore a snapshot without replaying changes, use --snapshot NAME") from None
+    if last.revision == source.revision:
+        return replace(
+            source,
+            details=(*source.details, f"replay    {last.damage or 'no changes between the snapshot and that time'}"),
+        )
+    digest = sha256_of(result)
+    replay_line = f"replay    all changes until {format_time(last.time)}, revision {last.revision}"
+    gap = last.damage or (describe_gap(segments, last.revision, at) if last.revision == later_segments[-1].last else "")
+    return replace(
+        source, key=SnapshotKeys(storage.uid).brought(digest), sha256=digest, revision=last.revision, time=last.time,
+        file=result, survivor=None, details=(*source.details, replay_line + (f"; {gap}" if gap else "")),
+    )  # fmt: skip
+
+
+class ReplayPosition:
+    def __init__(self, revision: int, time: float) -> None:
+        self.revision, self.time = revision, time
+        self.damage = ""
+        """Description of the damaged segment that ended the replay. Empty if there was none."""
+
+    def track(self, changes: Iterator[Change]) -> Iterator[Change]:
+        """Yield the changes and record the position. Stop at a damaged segment."""
+        try:
+            for change in changes:
+                self.revision, self.time = change.revision, change.time
+                yield change
+        except BrokenSegmentError as error:
+            self.damage = f"{error}, so later changes cannot be replayed"
+
+
+def describe_gap(segments: list[Segment], revision: int, at: float | None) -> str:
+    """Describe a gap in the recorded changes between `revision` and time `at`. Return "" if there is none."""
+    beyond = [
+        segment.first for segment in segments if segment.first > revision + 1 and segment.time <= (at or time.time())
+    ]
+    return (
+        f"revisions {revision + 1} to {min(beyond) - 1} were not recorded, so later changes cannot be replayed"
+        if beyond
+        else ""
+    )
+
+
+def download_snapshot(storage: ClusterStorage, source: Source, folder: Path) -> Path:
+    """Return the snapshot's file, downloading it if necessary. Raise `RefusedError` if its checksum is wrong."""
+    if source.file is not None:
+        return source.file
+    storage.store.download(source.key, str(file := folder / "snapshot.db"))
+    if (digest := sha256_of(file)) != source.sha256:
+        raise RefusedError(
+            f"{source.key} is damaged: its sha256 ({digest}) differs from the recorded value. Choose another"
+            " snapshot with --snapshot"
+        )
+    return file
+
+
+def format_time(moment: float) -> str:
+    return f"{datetime.fromtimestamp(moment).astimezone():%F %T}"

@@ -1,0 +1,128 @@
+"""Runs the checks and snapshot of `kube-ha upgrade` inside a plain `pulumi up` that changes the Kubernetes version."""
+
+import os
+import shutil
+from functools import cached_property, partial
+from itertools import pairwise
+from pathlib import Path
+from typing import Any
+
+import pulumi
+from pulumi.runtime.rpc import unwrap_rpc_secret
+
+from kube_ha import waiting
+from kube_ha.cli import upgrade
+from kube_ha.cli.component_engine import ComponentEngine
+from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.kubectl import install_kubectl
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.stack_state import CONTROL_PLANES
+from kube_ha.cli.upgrade_state import DesiredVersions, is_unfinished, require_first_step_done
+from kube_ha.node.agent.cloud import CloudError
+from kube_ha.places import adapt_commands
+from kube_ha.settings import saved_settings
+from kube_ha.settings.kubernetes_version import SKIP_CHECKS_HINT
+from kube_ha.toolchain import workstation
+from kube_ha.toolchain.install_method import InstallMethodError
+
+
+class RunningStack(Engine):
+    """An engine for the stack whose program is currently running, using that program's environment."""
+
+    def __init__(self) -> None:
+        super().__init__(pulumi.get_stack(), Path(pulumi.get_root_directory()))
+        self.env = dict(os.environ)
+
+    @cached_property
+    def pulumi(self) -> str:
+        return shutil.which("pulumi") or super().pulumi
+
+    def read(self, *arguments: str, typed: str | None = None) -> str:
+        """Run a command with the fully qualified stack name. Retry if the running engine is writing the state."""
+        qualified = (
+            saved_settings.current_stack() if previous == "--stack" else argument
+            for previous, argument in pairwise(("", *arguments))
+        )
+        attempt = partial(super().read, *qualified, typed=typed)
+        return waiting.retry_call(
+            attempt, EngineError, lambda error: saved_settings.PARTIAL_STATE_ERROR in str(error), 5, 0.2
+        )
+
+    def outputs(self) -> dict[str, Any]:
+        """Read the outputs from the running engine, because a new process would not know an interactively typed
+        passphrase.
+        """
+        values = next(
+            resource["outputs"]
+            for resource in saved_settings.read_state(saved_settings.current_stack()).values()
+            if resource["type"] == saved_settings.STACK
+        )
+        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(values).items()}
+
+
+class RunningComponent(RunningStack, ComponentEngine):
+    def __init__(self, cluster: str) -> None:
+        ComponentEngine.__init__(self, pulumi.get_stack(), Path(pulumi.get_root_directory() or "."), cluster)
+
+    def outputs(self) -> dict[str, Any]:
+        control_plane = next(resource for resource in self.resources() if resource["type"] in CONTROL_PLANES)
+        values = saved_settings.read_state(saved_settings.current_stack())[control_plane["urn"]]["outputs"]
+        return {name: unwrap_rpc_secret(value) for name, value in unwrap_rpc_secret(values).items()}
+
+
+def guard(target: str, component: str = "") -> None:
+    """Check an upgrade and take its snapshot. Call this before any resource is registered.
+
+    Raises:
+        RunError: A check failed, or no verified snapshot could be taken.
+    """
+    try:
+        prepare(
+            RunningComponent(component) if component else RunningStack(), target, preview=pulumi.runtime.is_dry_run()
+        )
+    except upgrade.UpgradeBlockedError as error:
+        raise pulumi.RunError(adapt_commands(str(error))) from None
+    except (RefusedError, EngineError, CloudError) as error:
+        raise pulumi.RunError(
+            adapt_commands(f"{error}\nTo skip the checks and the snapshot, {SKIP_CHECKS_HINT}")
+        ) from None
+
+
+def prepare(engine: Engine, target: str, *, preview: bool) -> None:
+    """Run the checks and take the snapshot. Only warn if the API is unreachable, because a pipeline may have no access.
+
+    Raises:
+        UpgradeBlockedError: The checks found a problem.
+        RefusedError: The previous upgrade step is incomplete, or the snapshot failed.
+    """
+    desired = DesiredVersions.from_state(engine)
+    try:
+        ensure_kubectl()
+        starts_upgrade = run_checks(engine, desired, target)
+    except upgrade.UpgradeBlockedError:
+        raise
+    except (RefusedError, EngineError, CloudError, InstallMethodError) as error:
+        pulumi.warn(adapt_commands(f"skipped the upgrade checks for Kubernetes {target}: {error}"))
+        starts_upgrade = not desired.managed and desired.control_plane == desired.workers != target
+    else:
+        require_first_step_done(engine)
+    if starts_upgrade and not preview:
+        upgrade.take_verified_snapshot(engine)
+
+
+def run_checks(engine: Engine, desired: DesiredVersions, target: str) -> bool:
+    """Run the checks unless an upgrade is already in progress. Return whether this update starts a self-managed
+    upgrade.
+    """
+    if desired.managed:
+        upgrade.check_managed(engine, target, by_hand=True)
+        return False
+    actual = upgrade.read_node_versions(engine, desired)
+    if is_unfinished(desired, actual):
+        return False
+    upgrade.check_self_managed(engine, desired, actual, target)
+    return True
+
+
+def ensure_kubectl() -> None:
+    install_kubectl(substitutes=workstation.allows_substitutes(pulumi.get_stack()), waiting=pulumi.info)

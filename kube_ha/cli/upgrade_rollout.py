@@ -1,0 +1,147 @@
+"""Rolls a Kubernetes version out to all machines, with as many updates as needed, and reports the progress."""
+
+import math
+import time
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, suppress
+from typing import Final
+
+from kube_ha.cli.api_access import admin_kubectl
+from kube_ha.cli.engine import Engine, EngineError
+from kube_ha.cli.refused import RefusedError
+from kube_ha.cli.up import up
+from kube_ha.cli.upgrade_state import DesiredVersions, NodeVersions, fetch_node_versions
+from kube_ha.settings.kubernetes_version import CHECKS, VERSION
+from kube_ha.settings.stack import NAMESPACE
+from kube_ha.toolchain.progress import print_info
+
+STEPS: Final = 2
+"""Maximum number of updates. Control plane nodes and worker groups may have to change one after the other."""
+STALL_SECONDS: Final = 1200.0
+"""Timeout without progress. A worker has 10 minutes to drain, and its replacement needs several more to boot."""
+POLL_SECONDS: Final = 5.0
+
+
+def set_version(engine: Engine, version: str) -> None:
+    """Write the version to the stack file, and turn off the program's own checks so that they do not run twice."""
+    engine.env[CHECKS] = "no"
+    engine.read("config", "set", f"{NAMESPACE}:{VERSION}", version, "--stack", engine.stack)
+
+
+def roll_out(engine: Engine, target: str, previous: str) -> int:
+    """Replace every machine with one that runs `target`. `previous` is the version to roll back to.
+
+    Raises:
+        EngineError: An update failed or a machine did not become ready. The message explains how to resume or roll
+            back.
+    """
+    set_version(engine, target)
+    try:
+        await_first_step(engine, DesiredVersions.from_state(engine), target)
+        for _ in range(STEPS):
+            up(engine)
+            desired = DesiredVersions.from_state(engine)
+            actual = await_machines(engine, desired, lambda actual, desired: not actual.remaining(desired))
+            if desired.control_plane == desired.workers == target:
+                break
+    except (EngineError, RefusedError) as error:
+        raise EngineError(
+            f"{error}\nThe remaining machines keep their current version."
+            f" {recovery_hint(engine.stack, target, previous)}"
+        ) from None
+    except KeyboardInterrupt:
+        print_info(
+            "\nA machine replacement that has already started will continue."
+            f" {recovery_hint(engine.stack, target, previous)}"
+        )
+        raise
+    print_info(f"all machines run {target}. Commit the changed file stacks/Pulumi.{engine.stack}.yaml")
+    if others := [f"{name} ({version})" for name, version in actual.ungrouped.items() if version != target]:
+        print_info(
+            "replace these workers yourself with `kube-ha worker`, because they are not in a worker group:"
+            f" {', '.join(others)}"
+        )
+    return 0
+
+
+def await_first_step(engine: Engine, desired: DesiredVersions, target: str) -> None:
+    """Wait for the first of two upgrade steps if it has started. Raise `EngineError` on timeout.
+
+    The next update starts the second step, and machine groups do not wait for each other.
+    """
+    if desired.control_plane == desired.workers:
+        return
+    if desired.control_plane == desired.saved[VERSION] == target:
+        await_machines(
+            engine,
+            desired,
+            lambda actual, desired: not actual.missing(desired) and all_have(actual.control_plane, target),
+        )
+    elif desired.workers == target:
+        # Skip the wait if the API is down, because the rollback is what brings the API back.
+        with suppress(RefusedError):
+            if not all_have(fetch_node_versions(engine).grouped, target):
+                await_machines(engine, desired, lambda actual, _: all_have(actual.grouped, target))
+
+
+def all_have(machines: Mapping[str, str], version: str) -> bool:
+    return set(machines.values()) <= {version}
+
+
+def await_machines(
+    engine: Engine, desired: DesiredVersions, done: Callable[[NodeVersions, DesiredVersions], bool]
+) -> NodeVersions:
+    """Wait until `done` is true, and return the nodes' versions. For a local stack, `up` has already waited.
+
+    Raises:
+        EngineError: There was no progress for `STALL_SECONDS`.
+    """
+    last_printed, last_progress = "", time.monotonic()
+    finished: set[str] = set()
+    fewest = math.inf
+    with ExitStack() as exit_stack:
+        kubectl = None
+        while True:
+            actual = None
+            try:
+                kubectl = kubectl or exit_stack.enter_context(admin_kubectl(engine))
+                actual = NodeVersions.from_nodes(kubectl.get("nodes")["items"])
+            except RefusedError as error:
+                # The tunnel may run through the machine that is being replaced.
+                status = str(error)
+            else:
+                status = describe_progress(desired, actual)
+                # Machines that are replaced again and again without becoming ready do not count as progress.
+                ready, behind = (
+                    actual.stack_owned.keys() - actual.remaining(desired).keys(),
+                    len(actual.outdated(desired)),
+                )
+                if not ready <= finished or behind < fewest:
+                    finished, fewest, last_progress = finished | ready, min(behind, fewest), time.monotonic()
+            if status != last_printed:
+                print_info(f"  {status}")
+                last_printed = status
+            if actual and done(actual, desired):
+                return actual
+            if time.monotonic() - last_progress > STALL_SECONDS:
+                raise EngineError(
+                    f"the upgrade has made no progress for {STALL_SECONDS / 60:.0f} minutes ({status}). Check"
+                    f" `kube-ha status --stack {engine.stack}`"
+                )
+            time.sleep(POLL_SECONDS)
+
+
+def describe_progress(desired: DesiredVersions, actual: NodeVersions) -> str:
+    remaining = actual.remaining(desired)
+    finished = [f"{name} ({version})" for name, version in actual.stack_owned.items() if name not in remaining]
+    waiting = [f"{name} ({reason})" for name, reason in remaining.items()]
+    return f"done: {', '.join(finished) or 'none'}" + (f"; remaining: {', '.join(waiting)}" if waiting else "")
+
+
+def recovery_hint(stack: str, target: str, previous: str) -> str:
+    resume = f"To resume, run `kube-ha upgrade --stack {stack} --to {target}`"
+    return (
+        resume
+        if previous == target
+        else f"{resume}. To roll back, run `kube-ha upgrade --stack {stack} --to {previous}`"
+    )

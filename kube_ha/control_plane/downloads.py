@@ -1,0 +1,61 @@
+"""Download the machines' files during a Pulumi run, and prevent the use of substitutes in real clouds."""
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pulumi
+from pulumi.runtime.mocks import MockMonitor
+from pulumi.runtime.settings import get_monitor
+
+from kube_ha.components.registry import CLOUDS, Cloud
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+from kube_ha.toolchain import plugins, progress, substitutes
+from kube_ha.toolchain.artifacts import MissingArtifactsError
+from kube_ha.toolchain.cache import MissingToolError
+from kube_ha.toolchain.install_method import InstallMethodError
+
+
+@contextmanager
+def show_progress() -> Iterator[None]:
+    """Show download and build progress in Pulumi's output.
+
+    Raises:
+        RunError: A file or tool is unavailable. The message lists the attempts, or the command that builds the file.
+    """
+    try:
+        with progress.redirect_to(lambda message: pulumi.log.info(message, ephemeral=True), pulumi.warn):
+            yield
+    except (MissingArtifactsError, MissingToolError, InstallMethodError) as error:
+        raise pulumi.RunError(str(error)) from None
+
+
+def is_mocked() -> bool:
+    return isinstance(get_monitor(), MockMonitor)
+
+
+def needs_files() -> bool:
+    """Return whether this run creates machines. Previews and unit tests download nothing."""
+    return not pulumi.runtime.is_dry_run() and not is_mocked()
+
+
+def substitutes_allowed(settings: Settings) -> bool:
+    """Return whether a stack may use source builds, locally built images and mock providers."""
+    emulated = is_mocked() or plugins.is_mock(pulumi_home(), CLOUDS[settings.cloud].provider)
+    return settings.cloud is Cloud.LOCAL or settings.allow_substitutes or emulated
+
+
+def refuse_mock_providers(settings: Settings) -> None:
+    """Raise `SettingsError` if a mock provider would generate the keys of a cluster in a real cloud."""
+    mocks = [name for name in plugins.NAMES if plugins.is_mock(pulumi_home(), name)]
+    if mocks and not substitutes_allowed(settings):
+        raise SettingsError(
+            f"PULUMI_HOME={pulumi_home()} has mock providers ({', '.join(mocks)}), which must not generate"
+            " the keys of a cloud stack. Use `kube-ha up`, or a shell in which you have not run `make env`."
+            f" To accept them, set `{NAMESPACE}:{substitutes.SETTING}: true`"
+        )
+
+
+def pulumi_home() -> Path:
+    return Path(os.environ.get("PULUMI_HOME") or Path.home() / ".pulumi")

@@ -1,0 +1,138 @@
+"""Apply an alteration to a running cluster, one machine at a time, and revert it."""
+
+import re
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import PurePosixPath
+from typing import Final
+
+from kube_ha.drills import alteration, kubeadm_reference
+from kube_ha.drills.alteration import DROP_IN_PATTERN, Alteration, Balancer, Override
+from kube_ha.drills.cluster import Cluster, UnhealthyError
+from kube_ha.drills.injector import InjectionError, Injector
+from kube_ha.node.agent.kubernetes.static_pods import API_SERVER, MANIFESTS
+from kube_ha.node.boot.machine import MACHINE_FILE, Machine, Proxy
+from kube_ha.node.etcd.local_proxy import ENDPOINT
+from kube_ha.waiting import wait_until, wait_until_empty
+
+MANIFEST: Final = f"/{MANIFESTS}/{API_SERVER}.yaml"
+SERVERS: Final = re.compile(r"--etcd-servers=(\S+)")
+RECOVERY_SECONDS: Final = 120.0
+"""Seconds to wait for recovery after a machine is altered. A terminating API server keeps serving for a while."""
+POLL_SECONDS: Final = 0.5
+SETTLE_SECONDS: Final = 1.0
+"""Delay before the first health check, because a restarting service may still look healthy."""
+
+
+class Alterer:
+    """Applies and reverts alterations on the machines of a cluster.
+
+    Raises:
+        InjectionError: A command on a machine failed.
+        UnhealthyError: Full redundancy did not return after a change. The remaining machines are not changed.
+    """
+
+    def __init__(self, cluster: Cluster, injector: Injector, log: Callable[[str], None]) -> None:
+        self._cluster, self._injector, self._log = cluster, injector, log
+
+    def apply(self, config: Alteration) -> None:
+        """Alter every machine that is not altered yet, including machines that were replaced after a fault."""
+        for name in self._names():
+            machine = self._document(name)
+            if self._apply_overrides(machine, config) | self._use_all_members(machine, config):
+                self._log(f"altered the configuration of {machine.name}")
+                self._wait_for_redundancy()
+        for member in (machine.name for machine in self._cluster.machines if machine.member):
+            # Flush earlier writes, so that a power failure can lose only writes acknowledged from now on.
+            self._injector.run(member, "sync")
+
+    def undo(self) -> None:
+        """Restore kube-ha's configuration on every machine."""
+        for name in self._names():
+            try:
+                drop_ins = self._injector.run(name, "sh", "-c", f"ls {DROP_IN_PATTERN} 2>/dev/null || true").split()
+            except InjectionError:
+                # The machine is not running, and alterations do not survive its replacement.
+                continue
+            units = [PurePosixPath(path).parent.name.removesuffix(".d") for path in drop_ins]
+            for path, unit in zip(drop_ins, units, strict=True):
+                self._injector.run(name, "rm", path)
+                self._restart(name, unit)
+            if bool(units) | self._set_etcd_servers(name, ENDPOINT):
+                self._log(f"restored the configuration of {name}")
+                self._wait_for_redundancy()
+
+    def _names(self) -> list[str]:
+        return [machine.name for machine in self._cluster.machines]
+
+    def _document(self, name: str) -> Machine:
+        """Return a machine's document. A group shares one document, so fill in the name, zone and address."""
+        shared = Machine.model_validate_json(self._read(name, str(MACHINE_FILE)))
+        cluster_machine = next(machine for machine in self._cluster.machines if machine.name == name)
+        return shared.model_copy(
+            update={"name": name, "zone": cluster_machine.zone, "address": cluster_machine.address}
+        )
+
+    def _apply_overrides(self, machine: Machine, config: Alteration) -> bool:
+        name, changed = machine.name, False
+        if config.balancer is not Balancer.OURS and machine.balancing and machine.balancing.proxy is not Proxy.HAPROXY:
+            raise InjectionError(
+                f"cannot alter {name}: it runs {machine.balancing.proxy}, but only HAProxy is supported"
+            )
+        if machine.balancing and config.balancer is Balancer.USUAL:
+            self._write(name, kubeadm_reference.CHECK_FILE, kubeadm_reference.CHECK)
+        overrides: list[Override] = list(alteration.overrides(config, machine, lambda path: self._read(name, path)))
+        for override in overrides:
+            if self._succeeds(name, "test", "-e", override.drop_in):
+                continue
+            unit = self._injector.run(name, "systemctl", "cat", override.unit)
+            self._write(name, override.path, override.content)
+            self._write(name, override.drop_in, alteration.drop_in(unit, override))
+            self._restart(name, override.unit)
+            changed = True
+        return changed
+
+    def _use_all_members(self, machine: Machine, config: Alteration) -> bool:
+        return config.every_member and self._set_etcd_servers(machine.name, alteration.etcd_servers(machine))
+
+    def _set_etcd_servers(self, name: str, servers: str) -> bool:
+        """Set the API server's --etcd-servers and wait for the restart. Return whether anything changed."""
+        if not self._succeeds(name, "test", "-e", MANIFEST):
+            return False
+        manifest = self._read(name, MANIFEST)
+        updated = SERVERS.sub(f"--etcd-servers={servers}", manifest)
+        if updated == manifest:
+            return False
+        # Write in another directory and then move, so that the kubelet never sees a partial or duplicate manifest.
+        temporary_path = f"{PurePosixPath(MANIFEST).parent.parent}/kube-ha-drill.yaml"
+        self._write(name, temporary_path, updated)
+        self._injector.run(name, "mv", temporary_path, MANIFEST)
+        command = f"^{API_SERVER} .*--etcd-servers={servers}( |$)"
+        if not wait_until(lambda: self._succeeds(name, "pgrep", "--full", command), RECOVERY_SECONDS, POLL_SECONDS):
+            raise UnhealthyError(
+                f"no API server with --etcd-servers={servers} started on {name} within {RECOVERY_SECONDS:g} s"
+            )
+        return True
+
+    def _restart(self, name: str, unit: str) -> None:
+        self._injector.run(name, "systemctl", "daemon-reload")
+        self._injector.run(name, "systemctl", "restart", unit, timeout=60)
+
+    def _succeeds(self, name: str, *command: str) -> bool:
+        with suppress(InjectionError):
+            self._injector.run(name, *command)
+            return True
+        return False
+
+    def _read(self, name: str, path: str) -> str:
+        return self._injector.run(name, "cat", path)
+
+    def _write(self, name: str, path: str, content: str) -> None:
+        script = 'mkdir -p "$(dirname "$1")" && printf %s "$2" > "$1"'
+        self._injector.run(name, "sh", "-c", script, "sh", path, content)
+
+    def _wait_for_redundancy(self) -> None:
+        time.sleep(SETTLE_SECONDS)
+        if problems := wait_until_empty(self._cluster.redundancy_problems, RECOVERY_SECONDS, POLL_SECONDS):
+            raise UnhealthyError("no full redundancy after a change: " + "; ".join(problems))

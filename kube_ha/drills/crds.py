@@ -1,0 +1,74 @@
+"""Create many CustomResourceDefinitions at once, as operator installers do.
+
+Each API server opens a watch for every definition, and lists all of them again when its etcd connections close.
+"""
+
+import time
+from functools import partial
+from typing import Any, Final
+
+from kube_ha.drills.api import Api, ApiError
+from kube_ha.waiting import retry_call
+
+COLLECTION: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+LABEL: Final = "kube-ha.dev/drill"
+DRILL_CRDS: Final = f"{COLLECTION}?labelSelector={LABEL}"
+GROUPS: Final = 40
+
+REQUEST_SECONDS: Final = 60.0
+"""Timeout for one request. Slow responses are expected."""
+DELETE_SECONDS: Final = 900.0
+"""Timeout without progress. Deleting all definitions can take longer on an overloaded cluster."""
+RETRY_SECONDS: Final = 2.0
+
+
+def create_crds(api: Api, count: int) -> None:
+    """Create `count` definitions in sequence, with retries.
+
+    Raises:
+        ApiError: A definition was rejected or was not created within a minute.
+    """
+    for number in range(count):
+        create = partial(api.ensure, COLLECTION, definition(number))
+        retry_call(create, ApiError, lambda error: error.retriable, REQUEST_SECONDS, pause=0)
+
+
+def definition(number: int) -> dict[str, Any]:
+    group = f"group{number % GROUPS}.drill.kube-ha.dev"
+    plural, kind = f"things{number}", f"Thing{number}"
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    return {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": f"{plural}.{group}", "labels": {LABEL: "definitions"}},
+        "spec": {
+            "group": group,
+            "scope": "Namespaced",
+            "names": {"plural": plural, "singular": kind.lower(), "kind": kind},
+            "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}],
+        },
+    }
+
+
+def delete_crds(api: Api) -> None:
+    """Delete all definitions that drills created and wait until they are gone.
+
+    Raises:
+        ApiError: The API rejected a request, or deletion made no progress for 15 minutes.
+    """
+    first, deadline = "", time.monotonic() + DELETE_SECONDS
+    while True:
+        try:
+            if not (remaining := api.call("GET", f"{DRILL_CRDS}&limit=1")["items"]):
+                return
+            if (name := remaining[0]["metadata"]["name"]) != first:
+                first, deadline = name, time.monotonic() + DELETE_SECONDS
+            api.call("DELETE", DRILL_CRDS, timeout=REQUEST_SECONDS)
+        except ApiError as error:
+            if not error.retriable or time.monotonic() > deadline:
+                raise
+        if time.monotonic() > deadline:
+            raise ApiError(
+                f"CustomResourceDefinitions with the label {LABEL} were not deleted within {DELETE_SECONDS:g} s"
+            )
+        time.sleep(RETRY_SECONDS)

@@ -1,0 +1,170 @@
+"""A session of drills on one cluster. Leftover faults are reverted before and after the session."""
+
+import random
+import signal
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from kube_ha.drills import fault as faults
+from kube_ha.drills import leftovers, store
+from kube_ha.drills.alteration import Alteration
+from kube_ha.drills.alterer import Alterer
+from kube_ha.drills.api import ApiError
+from kube_ha.drills.cluster import Cluster, UnhealthyError, UnreadyError
+from kube_ha.drills.drill import Drill, DrillResult
+from kube_ha.drills.errors import DrillError
+from kube_ha.drills.fault import Fault, Inject, View
+from kube_ha.drills.guard import guarded
+from kube_ha.drills.injector import InjectionError
+from kube_ha.drills.judge import is_inconclusive
+from kube_ha.drills.load import Declaration
+from kube_ha.drills.location import ClusterLocation
+
+
+@dataclass(frozen=True)
+class DrillSession:
+    """A series of drills on one cluster."""
+
+    cluster: Cluster
+    alterer: Alterer
+    drill: Drill
+    log: Callable[[str], None]
+
+    def run(self, fault: Fault, folder: Path, *, alteration: Alteration | None = None) -> DrillResult:
+        """Run one drill, with an optional alteration, and save the result in `folder`.
+
+        Raises:
+            DrillError, InjectionError, UnhealthyError, ApiError: See `Drill.run` and `Alterer`.
+        """
+        if alteration:
+            self.alterer.apply(alteration)
+        result = self.drill.run(fault, folder)
+        store.save(result)
+        return result
+
+    def repeat(self, selected: Sequence[Fault], times: int, output: Path) -> list[str]:
+        """Run drills until each fault has `times` valid runs in `output`, starting with the fault that has the fewest.
+
+        Earlier runs under the same conditions count. An aborted run is logged and retried later. Return the names of
+        the faults that did not get enough valid runs.
+
+        Raises:
+            StoreError: `output` cannot be read or written.
+            UnhealthyError, InjectionError: The cluster does not reach full redundancy, or write access is denied.
+        """
+        possible = {item.name: item for item in self.supported_faults(selected)}
+        valid: Counter[str] = Counter()
+        for fault_name, runs in store.load(output).items():
+            if fault_name in possible:
+                current_conditions = self.drill.conditions(possible[fault_name])
+                valid[fault_name] = sum(
+                    item.conditions == current_conditions and not is_inconclusive(item.run) for item in runs
+                )
+        wasted: Counter[str] = Counter()
+        while name := next_fault(list(possible), valid, wasted, times):
+            self.replace_backed_off_nodes()
+            self.log(f"{name} {valid[name] + 1}/{times}: {possible[name].title}")
+            counts = valid if self._try_run(possible[name], store.next_run_directory(output, name)) else wasted
+            counts[name] += 1
+        return [name for name in possible if valid[name] < times]
+
+    def require_supported(self, selected: Sequence[Fault]) -> None:
+        """Raise DrillError unless the cluster supports all of these faults."""
+        view = self.cluster.view()
+        for fault in selected:
+            if reason := self._unsupported_reason(fault, view):
+                raise DrillError(f"cannot run {fault.name} on this cluster: the fault {reason}.")
+
+    def _try_run(self, fault: Fault, folder: Path) -> bool:
+        """Run a drill and return whether it finished with a conclusive result."""
+        try:
+            result = self.run(fault, folder)
+        except UnreadyError:
+            # Every other drill would fail for the same reason.
+            raise
+        except (DrillError, InjectionError, UnhealthyError, ApiError) as error:
+            self.log(f"{fault.name}: aborted: {error}")
+            # Heal again, in case the error came from healing.
+            self.drill.injector.heal()
+            return False
+        return not is_inconclusive(result.run)
+
+    def replace_backed_off_nodes(self) -> None:
+        """Gracefully replace the control plane nodes whose containers restarted often in earlier drills.
+
+        The kubelet's restart back-off grows with each restart and resets only after ten minutes. The back-off from many
+        consecutive drills would distort the measurement of a single fault.
+
+        Raises:
+            UnhealthyError, InjectionError: See `repeat`.
+        """
+        for name in self.cluster.backed_off_nodes():
+            self.log(f"replacing {name}, whose containers were restarted too often")
+            self.drill.replace(name)
+
+    def supported_faults(self, selected: Sequence[Fault]) -> Iterator[Fault]:
+        """Yield the faults that the cluster supports. Log the reason for each skipped fault."""
+        view = self.cluster.view()
+        for fault in selected:
+            if reason := self._unsupported_reason(fault, view):
+                self.log(f"{fault.name}: skipped because it {reason}")
+            else:
+                yield fault
+
+    def _unsupported_reason(self, fault: Fault, view: View) -> str | None:
+        """Return why the cluster or its injector does not support a fault, or None if it is supported."""
+        reasons = (self.drill.injector.unsupported_reason(step) for step in fault.steps if isinstance(step, Inject))
+        return faults.unmet_requirement(fault, view) or next((reason for reason in reasons if reason), None)
+
+
+def next_fault(names: Sequence[str], valid: Mapping[str, int], wasted: Mapping[str, int], repeat: int) -> str | None:
+    """Return the unfinished fault with the fewest runs, or None if no fault needs more runs.
+
+    Args:
+        names: Fault names. Ties are resolved in this order.
+        valid: Number of valid runs per fault, including earlier sessions.
+        wasted: Number of inconclusive or aborted runs per fault in this session. A fault with `repeat` such runs is not
+            tried again.
+        repeat: Required number of valid runs per fault.
+    """
+    unfinished = [name for name in names if valid.get(name, 0) < repeat and wasted.get(name, 0) < repeat]
+    return min(unfinished, key=lambda name: valid.get(name, 0) + wasted.get(name, 0), default=None)
+
+
+@contextmanager
+def drill_session(
+    kubeconfig: Path, place: ClusterLocation, declaration: Declaration | None, log: Callable[[str], None], pace: int = 1
+) -> Iterator[DrillSession]:
+    """Yield a drill session. Revert all faults and alterations afterwards, also on Ctrl-C.
+
+    Raises:
+        DrillError, InjectionError, ApiError, UnhealthyError: The cluster cannot be used for drills.
+    """
+    for handled_signal in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(handled_signal, _exit_on_signal)
+    injector = place.injector(kubeconfig)
+    cluster = Cluster(kubeconfig, injector)
+    alterer = Alterer(cluster, injector, log)
+    # Leftovers from an earlier drill would distort the measurements.
+    injector.heal()
+    leftovers.clear(cluster.api)
+    alterer.undo()
+    drill = Drill(place.stack, cluster, injector, kubeconfig, declaration, random.Random(), log, pace)  # noqa: S311
+    with guarded(place, kubeconfig):
+        try:
+            yield DrillSession(cluster, alterer, drill, log)
+        finally:
+            alterer.undo()
+
+
+def _exit_on_signal(number: int, _: object) -> None:
+    """Exit on the first signal and ignore further signals, so that cleanup is not interrupted."""
+    for handled_signal in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(handled_signal, signal.SIG_IGN)
+    if number == signal.SIGINT:
+        raise KeyboardInterrupt
+    sys.exit(128 + number)

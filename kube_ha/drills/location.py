@@ -1,0 +1,77 @@
+"""The cluster that drills run on: a local stack, or a cloud cluster described by an inventory file."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+
+from kube_ha.drills.errors import DrillError, format_error
+from kube_ha.drills.injector import InjectionError, Injector
+from kube_ha.drills.local import LocalInjector
+from kube_ha.local.provider import client, ownership
+from kube_ha.settings.text_files import UnreadableError, read_yaml
+
+
+class Inventory(BaseModel):
+    """A cloud cluster in the account that the environment's credentials give access to."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    cloud: Literal["aws"]
+    region: str = Field(min_length=1)
+    cluster: str = Field(min_length=1)
+    """Stack name, which is the value of the `kube-ha:cluster` tag on the cluster's resources."""
+
+
+def read_inventory(path: Path) -> Inventory:
+    """Read an inventory file. Raise DrillError, naming the file and the key, if it is unreadable or invalid."""
+    try:
+        return Inventory.model_validate(read_yaml(path))
+    except (OSError, UnreadableError, ValidationError) as error:
+        raise DrillError(
+            f"{path}: expected an inventory with cloud (aws), region and cluster: {format_error(error)}"
+        ) from error
+
+
+@dataclass(frozen=True)
+class ClusterLocation:
+    """A local stack, or the cloud cluster in `inventory` if that is set."""
+
+    stack: str
+    inventory: Path | None = None
+
+    def injector(self, kubeconfig: Path) -> Injector:
+        """Return the fault injector for the cluster.
+
+        Raises:
+            DrillError, InjectionError: The cluster is not found, or the stack belongs to another checkout.
+        """
+        if self.inventory is None:
+            try:
+                ownership.check_ownership(client.root(), self.stack, ownership.current_backend())
+            except ownership.OwnershipError as error:
+                raise InjectionError(str(error)) from None
+            return LocalInjector(self.stack)
+        # Import here, because the AWS SDK takes almost a second to load and local drills do not need it.
+        from kube_ha.drills.aws import connect  # noqa: PLC0415
+
+        inventory = read_inventory(self.inventory)
+        return connect(inventory.region, inventory.cluster, kubeconfig)
+
+
+def resolve_location(stack: str, inventory: Path | None, harm: str | None) -> ClusterLocation:
+    """Return the cluster selected by the command-line options. With an inventory, `harm` must name its cluster.
+
+    Raises:
+        DrillError: `harm` does not match, or the inventory is invalid.
+    """
+    if inventory is None:
+        return ClusterLocation(stack)
+    cluster = read_inventory(inventory).cluster
+    if harm != cluster:
+        raise DrillError(
+            f"drills stop and disconnect machines of cluster {cluster!r}. To confirm, pass --harm {cluster}"
+            f" (got {harm or 'nothing'})."
+        )
+    return ClusterLocation(cluster, inventory)

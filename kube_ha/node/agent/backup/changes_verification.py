@@ -1,0 +1,40 @@
+"""Verifies the change log: replaying it on one snapshot must reproduce the etcd hash of the next snapshot."""
+
+from kube_ha.node.agent.backup.change_store import ChangeStore
+from kube_ha.node.agent.backup.replay import ReplayError, hash_of
+from kube_ha.node.agent.backup.snapshot_file import DamagedError, TookTooLongError
+from kube_ha.node.agent.backup.state import downloaded_snapshot, snapshot_at_revision, tools
+from kube_ha.node.agent.backup.take_snapshot import store
+from kube_ha.node.agent.backup.throwaway import ThrowawayError
+from kube_ha.node.agent.step import Context
+from kube_ha.node.etcd.changes import last_reachable_revision
+
+
+def verify_change_log(context: Context, name: str) -> str | None:
+    """Verify the changes that lead to the snapshot `name`.
+
+    Returns:
+        An error message, or an empty string if the hashes match. None if no changes lead to the snapshot or the check
+            timed out.
+    """
+    snapshot_store = store(context)
+    target = snapshot_store.metadata(name)
+    segments = ChangeStore(context.cloud, context.machine.uid).segments()
+    earlier = [
+        snapshot.name
+        for snapshot in snapshot_store.catalogue().snapshots
+        if snapshot.revision < target.revision <= last_reachable_revision(segments, snapshot.revision)
+    ]
+    if not earlier:
+        return None
+    try:
+        with downloaded_snapshot(context, name, target) as path:
+            expected, compacted = hash_of(tools(context), path, target.revision)
+        # Compact to the same revision, because the hash excludes compacted history.
+        with snapshot_at_revision(context, earlier[-1], target.revision, compact=max(compacted, 0)) as path:
+            actual, _ = hash_of(tools(context), path, target.revision)
+    except TookTooLongError:
+        return None
+    except (ReplayError, ThrowawayError, DamagedError) as error:
+        return f"{earlier[-1]} to {name}: {error}"
+    return "" if actual == expected else f"replaying the change log on {earlier[-1]} does not reproduce {name}"

@@ -1,0 +1,43 @@
+"""A circuit breaker for AWS clients. An unresponsive service costs one timeout per loop, so etcd checks still run."""
+
+import time
+from typing import Any, Final
+
+from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError
+
+OPEN_SECONDS: Final = 5.0
+"""How long calls fail immediately after a timeout. One loop iteration reads the bucket several times."""
+
+CONNECTION_ERRORS: Final = (ConnectTimeoutError, EndpointConnectionError, ReadTimeoutError)
+
+
+class UnresponsiveServiceError(BotoCoreError):  # type: ignore[misc]
+    """The call was skipped because the service recently failed to respond."""
+
+    # Omit the elapsed time. The agent logs only changed messages, and this message would change every time.
+    fmt = "{service} is not responding; retrying every {pause:.0f} s"
+
+
+class CircuitBreaker:
+    """The circuit breaker for one boto3 client."""
+
+    def __init__(self) -> None:
+        self._since: float | None = None
+
+    def watch(self, client: Any) -> None:
+        """Make the client's calls fail immediately while its service is unresponsive.
+
+        This also prevents the SDK's retry, which would wait for a second timeout.
+        """
+        service = client.meta.service_model.service_id.hyphenize()
+        client.meta.events.register_first(f"before-call.{service}", self._fail_if_open)
+        client.meta.events.register_first(f"needs-retry.{service}", self._record_failure)
+
+    def _fail_if_open(self, model: Any, **_: Any) -> None:
+        if self._since is not None and time.monotonic() - self._since < OPEN_SECONDS:
+            raise UnresponsiveServiceError(service=model.service_model.service_id, pause=OPEN_SECONDS)
+
+    def _record_failure(self, caught_exception: Exception | None, **_: Any) -> None:
+        if isinstance(caught_exception, CONNECTION_ERRORS):
+            self._since = time.monotonic()
+            raise caught_exception

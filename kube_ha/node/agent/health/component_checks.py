@@ -1,0 +1,90 @@
+"""Health checks for the components of a control plane node."""
+
+import http.client
+import ssl
+import subprocess
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Final
+
+from kube_ha.node.agent.kubernetes.api_server import describe_failed_checks
+from kube_ha.node.agent.kubernetes.static_pods import MANIFESTS
+from kube_ha.node.agent.step import Context
+from kube_ha.node.health import API_PORT
+from kube_ha.node.kubernetes import containerd, kubelet
+from kube_ha.node.remedies import Part
+
+KUBELET_PORT: Final = 10248
+PORTS: Final = {Part.CONTROLLER_MANAGER: 10257, Part.SCHEDULER: 10259}
+"""The components' default loopback ports, which kubeadm does not change."""
+
+TIMEOUT_SECONDS: Final = 5.0
+
+LIVENESS_PATH: Final = "/livez?exclude=etcd"
+"""Liveness path without the etcd check, because a lost quorum is not a fault of the API server."""
+
+
+def check_components(context: Context) -> Mapping[Part, str | None]:
+    """Return each component's problem, or None if it is healthy.
+
+    Components that should not be running are omitted: static pods during a restore, and the kubelet during shutdown.
+    """
+    checks: dict[Part, Callable[[], str | None]] = {}
+    kubelet_active = context.services.active(kubelet.UNIT)
+    if kubelet_active:
+        checks[Part.KUBELET] = lambda: _check_http(
+            http.client.HTTPConnection("127.0.0.1", KUBELET_PORT, TIMEOUT_SECONDS)
+        )
+    if context.services.active(containerd.UNIT):
+        checks[Part.CONTAINERD] = lambda: _containerd(context)
+    address = context.machine.address
+    tls = ssl.create_default_context(cafile=str(context.paths.authority)) if _has_ca(context) else None
+    if kubelet_active and tls and _has_manifest(context, Part.API_SERVER):
+        checks[Part.API_SERVER] = lambda: _check_http(
+            http.client.HTTPSConnection(address, API_PORT, timeout=TIMEOUT_SECONDS, context=tls), LIVENESS_PATH
+        )
+    for part, port in PORTS.items():
+        if kubelet_active and _has_manifest(context, part):
+            checks[part] = lambda port=port: _check_http(loopback_connection(port, unverified_tls_context()))  # type: ignore[misc]
+    return {part: check() for part, check in checks.items()}
+
+
+def _has_ca(context: Context) -> bool:
+    return context.paths.authority.is_file()
+
+
+def _has_manifest(context: Context, part: Part) -> bool:
+    return (context.paths.root / MANIFESTS / f"{part}.yaml").is_file()
+
+
+def unverified_tls_context() -> ssl.SSLContext:
+    """Return a TLS context that accepts self-signed certificates. Use it only for components on loopback."""
+    tls = ssl.create_default_context()
+    tls.check_hostname = False
+    tls.verify_mode = ssl.CERT_NONE
+    return tls
+
+
+def loopback_connection(port: int, tls: ssl.SSLContext) -> http.client.HTTPSConnection:
+    return http.client.HTTPSConnection("127.0.0.1", port, timeout=TIMEOUT_SECONDS, context=tls)
+
+
+def _check_http(connection: http.client.HTTPConnection, path: str = "/healthz") -> str | None:
+    try:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        body = response.read().decode(errors="replace")
+    except (OSError, http.client.HTTPException) as error:
+        return f"not responding: {error or type(error).__name__}"
+    finally:
+        connection.close()
+    return None if response.status == http.client.OK else describe_failed_checks(response.status, body)
+
+
+def _containerd(context: Context) -> str | None:
+    command = [str(Path(context.paths.binaries) / "ctr"), f"--timeout={TIMEOUT_SECONDS:.0f}s", "version"]
+    try:
+        result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=2 * TIMEOUT_SECONDS)
+    except subprocess.TimeoutExpired:
+        return "its socket is not responding"
+    return None if result.returncode == 0 else " ".join(result.stderr.split())

@@ -1,0 +1,32 @@
+"""Optional add-ons on AWS: IAM roles for pods, load balancers for Services, and the cluster autoscaler."""
+
+from kube_ha.node.agent.base.kubectl import Changes, Kubectl
+from kube_ha.node.boot.machine import Machine
+from kube_ha.node.kubernetes import autoscaler, cloud_controller, pod_identity, service_balancers
+from kube_ha.node.kubernetes.addons import NAMESPACE
+from kube_ha.node.kubernetes.workloads import Document
+
+
+def offered(machine: Machine) -> list[tuple[bool, list[Document]]]:
+    """Return `(enabled, objects)` for each add-on. The first object is used to detect an installed add-on."""
+    if machine.cloud != "aws":
+        return []
+    kubernetes = machine.kubernetes
+    return [
+        (kubernetes.pod_identity, pod_identity.objects(machine)),
+        (kubernetes.load_balancers, [*service_balancers.objects(), *cloud_controller.load_balancer_permissions()]),
+        (kubernetes.autoscaler, autoscaler.objects(machine)),
+    ]
+
+
+def changes(kubectl: Kubectl, machine: Machine) -> Changes:
+    """Return the objects to apply and delete. Existing pod tokens and load balancers are not removed."""
+    addons = offered(machine)
+    to_apply = [obj for enabled, objects in addons if enabled for obj in objects]
+    if machine.kubernetes.load_balancers:
+        to_apply += service_balancers.annotation_patches(kubectl.items("services", "--all-namespaces"))
+    disabled = [objects for enabled, objects in addons if not enabled]
+    kinds, namespace_flag = "mutatingadmissionpolicies,deployments", f"--namespace={NAMESPACE}"
+    installed = kubectl.items(kinds, namespace_flag) if disabled else []
+    names = {obj["metadata"]["name"] for obj in installed}
+    return to_apply, [obj for objects in disabled if objects[0]["metadata"]["name"] in names for obj in objects]

@@ -1,0 +1,258 @@
+"""Find the objects of a snapshot that are missing from the cluster, and prepare them to be created again.
+
+Objects that a controller creates, such as a Deployment's pods or a CronJob's Jobs, are left to that controller.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import filterfalse
+from typing import Any, Final
+
+Object = Mapping[str, Any]
+Identity = tuple[str, str, str]
+
+DEFINITION: Final = "CustomResourceDefinition"
+VOLUME: Final = "PersistentVolume"
+CLAIM: Final = "PersistentVolumeClaim"
+
+ORDER: Final = (
+    DEFINITION, "Namespace", "PriorityClass", "StorageClass", "ServiceAccount", "Secret", "ConfigMap",
+    "ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding", "LimitRange", "NetworkPolicy",
+    VOLUME, CLAIM, "Service", "PodDisruptionBudget", "*", "ResourceQuota",
+)  # fmt: skip
+"""Creation order. Dependencies come first. Quotas come last, as a new quota rejects everything until it is synced."""
+
+IMMUTABLE: Final = frozenset({"Pod", "Job", CLAIM, VOLUME})
+"""Kinds that are never overwritten."""
+
+AUTO_RECREATED: Final = frozenset({"Event", "Lease", "ControllerRevision", "PodMetrics"})
+"""Kinds that controllers recreate automatically."""
+
+SERVER_SET_METADATA: Final = (
+    "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
+    "managedFields", "selfLink", "ownerReferences", "finalizers",
+)  # fmt: skip
+"""Metadata fields that the API server or a controller sets."""
+
+NAME: Final = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?")
+OBJECT: Final = re.compile(r"[A-Za-z0-9.]+/[^/\s]+")
+
+TOKEN: Final = "kubernetes.io/service-account-token"  # noqa: S105 - a Secret type
+CONTROLLER_UID: Final = ("controller-uid", "batch.kubernetes.io/controller-uid")
+BOUND: Final = (
+    "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller", "volume.kubernetes.io/selected-node",
+)  # fmt: skip
+"""Binding annotations to remove. A new claim with them counts as a second claim of its volume and stays Lost."""
+REVISION: Final = "deployment.kubernetes.io/revision"
+
+
+@dataclass(frozen=True)
+class Revival:
+    """Plan for recovering objects from a snapshot."""
+
+    objects: Sequence[Object]
+    """Objects to create, in order."""
+    left: Sequence[str]
+    """Messages about objects that cannot be recovered completely."""
+    released: Sequence[str]
+    """Volumes whose reference to a deleted claim must be cleared first."""
+    changed: Sequence[Object] = ()
+    """Objects that replace existing objects."""
+
+    @property
+    def counts(self) -> str:
+        """Summary such as `3 Deployment, 1 Service`."""
+        by_kind = Counter(map(kind, (*self.objects, *self.changed)))
+        return ", ".join(f"{count} {name}" for name, count in sorted(by_kind.items())) or "nothing"
+
+
+def selection_error(namespace: str, name: str) -> str:
+    """Return an error message for an invalid selection, or "". This also keeps kubectl options out of the values."""
+    if not (namespace or name):
+        return "nothing is selected. Pass --namespace shop, and optionally --object deployment/web"
+    if namespace and not NAME.fullmatch(namespace):
+        return f"--namespace {namespace}: invalid namespace name"
+    return f"--object {name}: expected kind/name, such as deployment/web" if name and not OBJECT.fullmatch(name) else ""
+
+
+def plan(old: Sequence[Object], live: Iterable[Object], volumes: Sequence[Object]) -> Revival:
+    """Plan the recovery of the `old` objects that are not in `live`. `volumes` are the live PersistentVolumes."""
+    existing = {identity(obj) for obj in live}
+    available_volumes = {obj["metadata"]["name"]: obj for obj in old if kind(obj) == VOLUME and is_retained(obj)}
+    available_volumes |= {obj["metadata"]["name"]: obj for obj in volumes if not is_being_reclaimed(obj)}
+    objects, left = [], []
+    for obj in user_objects(old, available_volumes):
+        if identity(obj) in existing:
+            continue
+        if reason := describe_loss(obj, available_volumes):
+            left.append(f"{title(obj)}: {reason}")
+        if not (is_finished(obj) or is_terminating(obj)):
+            objects.append(prepare_for_creation(obj, available_volumes))
+    return Revival(sorted(objects, key=rank), left, released(objects, volumes))
+
+
+def changed(old: Sequence[Object], live: Iterable[Object]) -> list[Object]:
+    """Return the snapshot's objects that differ from the `live` objects, prepared to replace them."""
+    existing, replacements = {identity(obj): obj for obj in live}, []
+    for obj in filterfalse(is_terminating, user_objects(old, {})):
+        current = existing.get(identity(obj))
+        if (
+            current is None
+            or kind(obj) in IMMUTABLE
+            or is_finished(obj)
+            or (prepared := prepare_for_creation(obj, {})) == prepare_for_creation(current, {})
+        ):
+            continue
+        kept = {name: current["metadata"].get(name) for name in ("finalizers", "ownerReferences")}
+        replacements.append({**prepared, "metadata": {**prepared["metadata"], **kept}})
+    return sorted(replacements, key=rank)
+
+
+def group(obj: Object) -> str:
+    """Return the object's API group, or "" for the core group."""
+    return str(obj.get("apiVersion", "")).rpartition("/")[0]
+
+
+def kind(obj: Object) -> str:
+    """Return the object's kind. Third-party kinds include their group, because they can reuse names such as Service."""
+    is_builtin = "." not in group(obj) or group(obj).endswith(".k8s.io")
+    return str(obj["kind"]) if is_builtin else f"{obj['kind']}.{group(obj)}"
+
+
+def title(obj: Object) -> str:
+    """Return a label such as `Deployment web`."""
+    return f"{kind(obj)} {obj['metadata']['name']}"
+
+
+def identity(obj: Object) -> Identity:
+    """Return the object's kind, namespace and name."""
+    return kind(obj), obj["metadata"].get("namespace", ""), obj["metadata"]["name"]
+
+
+def rank(obj: Object) -> tuple[int, Identity]:
+    """Return a sort key that follows `ORDER`."""
+    return ORDER.index(kind(obj) if kind(obj) in ORDER else "*"), identity(obj)
+
+
+def user_objects(old: Sequence[Object], volumes: Mapping[str, Object]) -> Iterator[Object]:
+    """Yield the objects that no controller recreates automatically."""
+    selecting = {identity(obj)[1:] for obj in old if kind(obj) == "Service" and obj["spec"].get("selector")}
+    for obj in old:
+        if kind(obj) == "Endpoints" and identity(obj)[1:] in selecting:
+            continue
+        if not is_controller_managed(obj, volumes):
+            yield obj
+
+
+def is_controller_managed(obj: Object, volumes: Mapping[str, Object]) -> bool:
+    """Return whether a controller recreates the object.
+
+    A StatefulSet's claim is an exception if its volume still exists, because the controller would create an empty
+    volume.
+    """
+    owners = [owner["kind"] for owner in obj["metadata"].get("ownerReferences", ()) if owner.get("controller")]
+    if owners == ["StatefulSet"] and volume_of(obj) in volumes:
+        return False
+    return bool(owners) or kind(obj) in AUTO_RECREATED or title(obj) == "ConfigMap kube-root-ca.crt"
+
+
+def volume_of(obj: Object) -> str:
+    """Return the name of a claim's volume, or "" for other objects."""
+    return str(obj["spec"].get("volumeName", "")) if kind(obj) == CLAIM else ""
+
+
+def is_retained(volume: Object) -> bool:
+    """Return whether a volume's data survives the deletion of its claim and of the PersistentVolume."""
+    return bool(volume.get("spec", {}).get("persistentVolumeReclaimPolicy") != "Delete")
+
+
+def is_being_reclaimed(volume: Object) -> bool:
+    """Return whether the provisioner is deleting the volume."""
+    return not is_retained(volume) and volume["status"].get("phase") == "Released"
+
+
+def is_terminating(obj: Object) -> bool:
+    return bool(obj["metadata"].get("deletionTimestamp"))
+
+
+def is_finished(obj: Object) -> bool:
+    """Return whether the object is a finished Job or Pod, or a service account token that is no longer usable."""
+    if kind(obj) == "Job":
+        conditions = obj.get("status", {}).get("conditions", ())
+        return any(
+            condition["type"] in ("Complete", "Failed") and condition["status"] == "True" for condition in conditions
+        )
+    if kind(obj) == "Pod":
+        return obj.get("status", {}).get("phase") in ("Succeeded", "Failed")
+    return kind(obj) == "Secret" and obj.get("type") == TOKEN
+
+
+def describe_loss(obj: Object, volumes: Mapping[str, Object]) -> str:
+    """Describe what cannot be recovered of an object, or return "" if it can be recovered completely."""
+    if is_finished(obj):
+        return "a new token must be requested" if kind(obj) == "Secret" else "it has finished and is not run again"
+    if is_terminating(obj):
+        return "it was already being deleted at that time. Pass an earlier time with --at to recover it"
+    if (name := volume_of(obj)) and name not in volumes:
+        return f"its volume {name} was also deleted, so it gets a new, empty volume"
+    return ""
+
+
+def prepare_for_creation(obj: Object, volumes: Mapping[str, Object]) -> Object:
+    """Return a copy of the object without server-set fields, ready to be created."""
+    metadata = without(obj["metadata"], *SERVER_SET_METADATA)
+    if "annotations" in metadata:
+        metadata["annotations"] = without(metadata["annotations"], *BOUND, REVISION)
+    prepared = {**without(obj, "status"), "metadata": metadata}
+    change = CHANGES.get(kind(obj))
+    return change(prepared, volumes) if change else prepared
+
+
+def without(fields: Object, *names: str) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if name not in names}
+
+
+def claim(obj: dict[str, Any], volumes: Mapping[str, Object]) -> Object:
+    """Keep the claim's volume name if the volume exists. Otherwise the claim gets a new volume."""
+    return obj if volume_of(obj) in volumes else {**obj, "spec": without(obj["spec"], "volumeName")}
+
+
+def volume(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
+    """Reserve the volume for a new claim with the same name as its old claim."""
+    reference = without(obj["spec"].get("claimRef", {}), "uid", "resourceVersion")
+    return {**obj, "spec": {**obj["spec"], "claimRef": reference or None}}
+
+
+def job(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
+    """Remove the selector and labels that the Job controller generated."""
+    if obj["spec"].get("manualSelector"):
+        return obj
+    template = obj["spec"]["template"]
+    labels = without(template["metadata"].get("labels", {}), *CONTROLLER_UID)
+    spec = without(obj["spec"], "selector")
+    return {**obj, "spec": {**spec, "template": {**template, "metadata": {**template["metadata"], "labels": labels}}}}
+
+
+def pod(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
+    """Remove the node assignment and ephemeral containers, so that the Pod is scheduled again."""
+    return {**obj, "spec": without(obj["spec"], "nodeName", "ephemeralContainers")}
+
+
+def namespace(obj: dict[str, Any], _: Mapping[str, Object]) -> Object:
+    """Remove the spec, because the API server sets the namespace's finalizer."""
+    return without(obj, "spec")
+
+
+CHANGES: Final = {CLAIM: claim, VOLUME: volume, "Job": job, "Pod": pod, "Namespace": namespace}
+
+
+def released(claims: Iterable[Object], volumes: Iterable[Object]) -> list[str]:
+    """Return the names of retained volumes that must drop the reference to a deleted claim before they can be bound."""
+    volume_names = set(map(volume_of, claims))
+    return [
+        obj["metadata"]["name"]
+        for obj in volumes
+        if obj["metadata"]["name"] in volume_names and obj.get("status", {}).get("phase") == "Released"
+    ]

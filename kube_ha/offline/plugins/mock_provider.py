@@ -1,0 +1,177 @@
+"""Base classes for mock providers, which replace official provider plugins that cannot be downloaded.
+
+The official plugin is always preferred (kube_ha/toolchain/plugins.py). A mock provider implements the types that
+kube-ha uses, keeps the official property names, and rejects everything else, so that a stack's state can move to the
+official plugin.
+"""
+
+import secrets
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from concurrent import futures
+from dataclasses import dataclass
+from typing import Any, Final, TypeVar
+
+import grpc
+from google.protobuf import empty_pb2, json_format, struct_pb2
+from pulumi.runtime.proto import plugin_pb2, provider_pb2, provider_pb2_grpc
+
+from kube_ha.local.provider.lifetime import wait_for_engine_exit
+from kube_ha.offline.plugins.messages import to_struct
+
+UNKNOWN: Final = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
+"""The engine's placeholder for a value that is unknown during a preview (sdk/go/common/resource/plugin/rpc.go)."""
+
+Properties = Mapping[str, Any]
+Entry = TypeVar("Entry")
+
+
+@dataclass(frozen=True)
+class Kind:
+    inputs: frozenset[str]
+    """Names of the supported input properties."""
+    make: Callable[[Properties], Properties]
+    """Function that returns the outputs for the inputs, without repeating the inputs. The outputs must include `id`."""
+    expired: Callable[[Properties], bool] = lambda state: False
+    """Function that returns whether a resource with these outputs must be recreated."""
+
+
+class Plugin(provider_pb2_grpc.ResourceProviderServicer):
+    """Base class of all mock providers. `version` is the SDK version, because the SDK warns if the plugin is older."""
+
+    refusals: tuple[type[Exception], ...] = ()
+    """Exception types that mean that the mock cloud rejected a request."""
+
+    def __init__(self, version: str) -> None:
+        self.version = version
+        self.config: dict[str, str] = {}
+        """Provider configuration, with keys that omit the package prefix. Non-string values are JSON-encoded."""
+
+    def GetPluginInfo(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return plugin_pb2.PluginInfo(version=self.version)
+
+    def Handshake(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return provider_pb2.ProviderHandshakeResponse()
+
+    def CheckConfig(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return provider_pb2.CheckResponse(inputs=request.news)
+
+    def DiffConfig(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return diff_response(changed_inputs(request))
+
+    def Configure(self, request: Any, context: grpc.ServicerContext) -> Any:
+        self.config = {name.rsplit(":", 1)[1]: value for name, value in request.variables.items()}
+        return provider_pb2.ConfigureResponse(supportsPreview=True)
+
+    def Cancel(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return empty_pb2.Empty()
+
+    def run_or_abort(self, context: grpc.ServicerContext, action: Callable[[], Any]) -> Any:
+        """Run `action` and return its result. Report a rejection as an error of the resource."""
+        try:
+            return action()
+        except self.refusals as error:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
+
+
+def require_supported(known: Mapping[str, Entry], token: str, context: grpc.ServicerContext, message: str) -> Entry:
+    """Return the entry for a type or function token, or abort with `message` and the supported tokens."""
+    if token not in known:
+        context.abort(grpc.StatusCode.UNIMPLEMENTED, f"{token}: {message} {', '.join(sorted(known))}")
+    return known[token]
+
+
+def changed_inputs(request: Any) -> list[str]:
+    """Return the names of the changed inputs in a Diff request, without ignored and SDK-internal properties."""
+    old, new, ignored = request.old_inputs.fields, request.news.fields, set(request.ignoreChanges)
+    return sorted(
+        name for name in {*old, *new} if old.get(name) != new.get(name) and name not in ignored and name[:2] != "__"
+    )
+
+
+def diff_response(names: Sequence[str], replaces: Sequence[str] = ()) -> provider_pb2.DiffResponse:
+    """Return a Diff response for the changed properties `names`. Properties in `replaces` force a replacement."""
+    changes = provider_pb2.DiffResponse.DIFF_SOME if names else provider_pb2.DiffResponse.DIFF_NONE
+    return provider_pb2.DiffResponse(changes=changes, replaces=replaces, diffs=names)
+
+
+def unsupported_properties(inputs: struct_pb2.Struct, accepted: frozenset[str]) -> list[provider_pb2.CheckFailure]:
+    """Return a check failure for each property that the mock provider does not support."""
+    return [
+        provider_pb2.CheckFailure(
+            property=name,
+            reason=f"not supported by the mock provider. Supported properties: {', '.join(sorted(accepted))}",
+        )
+        for name in inputs.fields
+        if name not in accepted and not name.startswith("__")
+    ]
+
+
+def auto_name(name: str) -> str:
+    """Return the logical name plus seven random hex digits, as Terraform-bridged providers do."""
+    return f"{name}-{secrets.token_hex(4)[:7]}"
+
+
+def with_name(request: Any, name_property: str | None, auto_name: Callable[[str], str]) -> struct_pb2.Struct:
+    """Return the inputs of a Check request. If `name_property` is unset, keep the resource's name or generate one."""
+    inputs = struct_pb2.Struct()
+    inputs.CopyFrom(request.news)
+    if name_property and name_property not in inputs.fields:
+        old = request.olds.fields.get(name_property)
+        inputs[name_property] = old.string_value if old else auto_name(request.urn.rsplit("::", 1)[1])
+    return inputs
+
+
+def invoke_response(properties: Properties) -> provider_pb2.InvokeResponse:
+    response = provider_pb2.InvokeResponse()
+    getattr(response, "return").CopyFrom(to_struct(properties))  # `return` is a Python keyword.
+    return response
+
+
+class MockProvider(Plugin):
+    """A mock provider for `kinds`, which maps type tokens to types. Every change replaces the resource."""
+
+    def __init__(self, version: str, kinds: Mapping[str, Kind]) -> None:
+        super().__init__(version)
+        self.kinds = kinds
+
+    def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind = require_supported(self.kinds, request.type, context, "accepted:")
+        return provider_pb2.CheckResponse(
+            inputs=request.news, failures=unsupported_properties(request.news, kind.inputs)
+        )
+
+    def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
+        names = changed_inputs(request)
+        if not names and self.kinds[request.type].expired(json_format.MessageToDict(request.olds)):
+            names = ["readyForRenewal"]
+        return diff_response(names, replaces=names)
+
+    def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
+        inputs = json_format.MessageToDict(request.properties)
+        if request.preview:
+            return provider_pb2.CreateResponse(properties=request.properties)
+        try:
+            outputs = dict(self.kinds[request.type].make(inputs))
+        except ValueError as error:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{request.type}: {error}")
+            raise AssertionError from error
+        identity = str(outputs.pop("id"))
+        return provider_pb2.CreateResponse(id=identity, properties=to_struct({**inputs, **outputs}))
+
+    def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
+
+    def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
+        return empty_pb2.Empty()
+
+
+def serve(provider: provider_pb2_grpc.ResourceProviderServicer) -> None:
+    """Print the port, as the plugin protocol requires, and serve until the engine stops the plugin or exits."""
+    server = grpc.server(futures.ThreadPoolExecutor(8))
+    provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server)
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    print(port, flush=True)
+    wait_for_engine_exit(next(argument for argument in sys.argv[1:] if not argument.startswith("-")), time.sleep)

@@ -1,0 +1,147 @@
+"""Reject changes to settings that are immutable on a running stack."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from kube_ha.components.registry import Cloud, Management
+from kube_ha.control_plane.managed import MANAGED_PLANS
+from kube_ha.control_plane.topology import Topology
+from kube_ha.settings import etcd_version
+from kube_ha.settings.kubernetes_version import VERSION, configured_version, version_change_error
+from kube_ha.settings.stack import NAMESPACE, Settings, SettingsError
+
+RESTORE_HINT: Final = "create another stack and restore a snapshot of this stack into it (docs/snapshots.md)"
+MOVE_HINT: Final = "create another stack and deploy the workloads there"
+STORED_IN_ETCD: Final = ("network.podCidr", "network.serviceCidr")
+"""Ranges that are stored in Node and Service objects, so a restored snapshot cannot change them either."""
+
+COUNTS: Final = ("masters", "etcd.members")
+"""Settings that count the machines that run an etcd member."""
+
+ENDPOINT: Final = "loadBalancer.endpoint"
+"""The endpoint is part of certificates, kubeconfigs and every kubelet's configuration."""
+
+MEMBER_NAMES: Final = "members"
+"""Key of the etcd member names. If it was saved, the machines can remove members from etcd (`node/size.py`)."""
+
+POD_IDENTITY: Final = "addOns.podIdentity"
+"""If this key was saved, the control plane nodes accept tokens from both issuers (`node/kubernetes/pod_identity.py`).
+"""
+
+SavedSettings = Mapping[str, Any]
+"""Map from a setting's name in the stack file to its value."""
+
+
+def settings_to_save(settings: Settings, topology: Topology) -> dict[str, Any]:
+    """Return the settings to save in the stack's state, as plain values and including defaults."""
+    existing = settings.network.existing
+    return {
+        "cloud": str(settings.cloud),
+        "controlPlane": str(settings.control_plane),
+        "region": settings.region,
+        "zones": list(topology.zones),
+        "scenario": scenario_layout(settings, topology),
+        "masters": 0 if topology.external_etcd else len(topology.masters),
+        "etcd.members": len(topology.members) if topology.external_etcd else 0,
+        MEMBER_NAMES: [member.name for member in topology.members],
+        **{f"network.{key}": str(block) for key, block in settings.network.ranges.items()},
+        "network.existing.vpc": existing.vpc if existing else "",
+        **network_placement(settings),
+        "networkPlugin": str(settings.network_plugin),
+        ENDPOINT: settings.load_balancer.endpoint or "",
+        POD_IDENTITY: settings.add_ons.pod_identity,
+        VERSION: configured_version(settings),
+        **etcd_settings(settings),
+    }
+
+
+def network_placement(settings: Settings) -> dict[str, str]:
+    """Return a managed cluster's subnets and ranges in an existing network. Self-managed machines can move."""
+    existing = settings.network.existing
+    if existing is None or settings.control_plane is Management.SELF_MANAGED:
+        return {}
+    subnets = {f"privateSubnets.{purpose}": name for purpose, name in existing.private_subnets.items()}
+    ranges = {"podRange": existing.pod_range, "serviceRange": existing.service_range}
+    return {f"network.existing.{key}": value for key, value in {**subnets, **ranges}.items()}
+
+
+def etcd_settings(settings: Settings) -> dict[str, str]:
+    is_self_managed = settings.control_plane is Management.SELF_MANAGED
+    return {etcd_version.VERSION: settings.etcd.version} if is_self_managed else {}
+
+
+def scenario_layout(settings: Settings, topology: Topology) -> str:
+    """Describe the part of the scenario that cannot change on a running stack. The text is saved and compared."""
+    if settings.control_plane is Management.SELF_MANAGED:
+        return "etcd on machines of its own" if topology.external_etcd else "etcd on the masters"
+    # The zone or region is part of a GKE cluster's resource name.
+    return f"a {MANAGED_PLANS[settings.cloud][settings.scenario].tier} cluster" if settings.cloud is Cloud.GCP else ""
+
+
+def validate_changes(now: SavedSettings, before: SavedSettings) -> None:
+    """Check that the running stack can change to the current settings.
+
+    Args:
+        now: The current settings.
+        before: The settings saved by the last update, or empty for a new stack. Missing keys are not checked.
+
+    Raises:
+        SettingsError: An immutable setting changed. The message has one line per setting, with a workaround.
+    """
+    before = {ENDPOINT: "", **before} if before else before  # Older kube-ha releases did not save the endpoint.
+    managed = before.get("controlPlane") == Management.MANAGED
+    lines = [
+        f"{NAMESPACE}:{key}: got {reason}: {MOVE_HINT if managed or key in STORED_IN_ETCD else RESTORE_HINT}."
+        for key, value in now.items()
+        if key not in (VERSION, etcd_version.VERSION)
+        and key in before
+        and (reason := change_error(key, value, before[key]))
+    ]
+    if now[VERSION] and before.get(VERSION) and (reason := version_change_error(now[VERSION], before, managed=managed)):
+        lines.append(f"{NAMESPACE}:{VERSION}: got {reason}.")
+    target_etcd_version = now.get(etcd_version.VERSION)
+    if (
+        before
+        and not managed
+        and target_etcd_version
+        and (reason := etcd_version.version_change_error(target_etcd_version, before))
+    ):
+        lines.append(f"{NAMESPACE}:{etcd_version.VERSION}: got {reason}.")
+    lines.extend(
+        f"{NAMESPACE}:{key}: got {reason}." for key in COUNTS if (reason := scale_down_error(key, now, before))
+    )
+    if before and now[POD_IDENTITY] and POD_IDENTITY not in before:
+        lines.append(
+            f"{NAMESPACE}:{POD_IDENTITY}: got true, but the control plane nodes run an older kube-ha that"
+            " rejects tokens from nodes with pod identity. Deploy without this setting first, then enable it"
+            " after all nodes are replaced."
+        )
+    if lines:
+        raise SettingsError("\n".join(lines))
+
+
+def change_error(key: str, now: Any, before: Any) -> str | None:
+    if now == before:
+        return None
+    if key == "zones":
+        removed = ", ".join(zone for zone in before if zone not in now)
+        return (
+            f"{', '.join(now)}, but the running stack also uses {removed}. Zones cannot be removed. To use fewer zones"
+            if removed
+            else None
+        )
+    if key in (*COUNTS, MEMBER_NAMES, POD_IDENTITY):
+        return None
+    return f"{now or 'none'}, but the running stack has {before or 'none'}, which cannot change. To use another value"
+
+
+def scale_down_error(key: str, now: SavedSettings, before: SavedSettings) -> str | None:
+    """Return the reason why the number of etcd members cannot be reduced yet, or None if it can."""
+    # A count of 0 means that etcd runs on other machines. The error for `scenario` reports that change.
+    if MEMBER_NAMES in before or not 0 < now[key] < before.get(key, 0):
+        return None
+    return (
+        f"{now[key]}, but the running stack has {before[key]:.0f}, and its machines run an older kube-ha that"
+        f" cannot remove etcd members. Deploy with {before[key]:.0f} first, then with {now[key]} after all"
+        " machines are replaced"
+    )

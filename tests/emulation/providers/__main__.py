@@ -1,0 +1,35 @@
+"""Run a mock provider in place of an official plugin: `python -u tests/emulation/providers NAME ENGINE_ADDRESS`."""
+
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
+# Modules in this directory could shadow other modules, so import them only through tests.emulation.providers.
+sys.path.remove(str(Path(__file__).resolve().parent))
+
+from kube_ha.local.provider.interrupts import exit_on_signal
+
+if __name__ == "__main__":
+    exit_on_signal()
+
+from importlib import import_module
+from importlib.metadata import version
+
+from kube_ha.offline.plugins.mock_provider import MockProvider, Plugin, serve
+from tests.emulation.providers.published import SpecMockProvider
+
+
+def plugin(name: str) -> Plugin:
+    """Return the mock for the official provider `name`. The mock reports the version of the installed SDK."""
+    sdk_version, module = version(f"pulumi-{name}"), f"tests.emulation.providers.{name.replace('-', '_')}"
+    match name:
+        case "aws":
+            provider: Plugin = import_module(f"{module}.provider").MockAwsProvider(sdk_version)
+            return provider
+        case "azure-native" | "gcp":
+            return SpecMockProvider(import_module(f"{module}.package").package(sdk_version))
+    return MockProvider(sdk_version, import_module(f"kube_ha.offline.plugins.{name}.kinds").KINDS)
+
+
+if __name__ == "__main__":
+    serve(plugin(sys.argv.pop(1)))

@@ -1,0 +1,103 @@
+"""Provider functions (invokes) of the mock AWS provider."""
+
+from collections.abc import Callable
+from typing import Final
+
+from tests.emulation.providers.aws.connection import Aws
+from tests.emulation.providers.aws.kind import Properties
+
+DEBIAN_PARAMETER_PREFIX: Final = "/aws/service/debian/release/"
+"""Prefix of Debian's public SSM parameters, which the emulator does not have."""
+SUBSTITUTE_PARAMETER: Final = "/aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-x86_64"
+"""Public parameter that the emulator has. It is returned in place of a Debian parameter."""
+
+
+def instance_type(aws: Aws, args: Properties) -> Properties:
+    name = args["instanceType"]
+    (result,) = aws("ec2", "describe_instance_types", InstanceTypes=[name])["InstanceTypes"]
+    return {
+        "instanceType": name,
+        "memorySize": result["MemoryInfo"]["SizeInMiB"],
+        "supportedArchitectures": result["ProcessorInfo"]["SupportedArchitectures"],
+    }
+
+
+def type_offerings(aws: Aws, args: Properties) -> Properties:
+    """Return instance type offerings as parallel lists: the same index in each list describes the same offering."""
+    filters = [{"Name": entry["name"], "Values": entry["values"]} for entry in args.get("filters") or []]
+    response = aws("ec2", "describe_instance_type_offerings", LocationType=args.get("locationType"), Filters=filters)
+    offerings = response["InstanceTypeOfferings"]
+    return {
+        "instanceTypes": [entry["InstanceType"] for entry in offerings],
+        "locations": [entry["Location"] for entry in offerings],
+        "locationTypes": [entry["LocationType"] for entry in offerings],
+    }
+
+
+def parameter(aws: Aws, args: Properties) -> Properties:
+    name = args["name"]
+    parameter_name = SUBSTITUTE_PARAMETER if name.startswith(DEBIAN_PARAMETER_PREFIX) else name
+    result = aws("ssm", "get_parameter", Name=parameter_name)["Parameter"]
+    return {"name": name, "value": result["Value"], "type": result["Type"]}
+
+
+def vpc(aws: Aws, args: Properties) -> Properties:
+    (result,) = aws("ec2", "describe_vpcs", VpcIds=[args["id"]])["Vpcs"]
+    return {"id": result["VpcId"], "cidrBlock": result["CidrBlock"]}
+
+
+def subnet(aws: Aws, args: Properties) -> Properties:
+    (result,) = aws("ec2", "describe_subnets", SubnetIds=[args["id"]])["Subnets"]
+    return {
+        "id": result["SubnetId"],
+        "vpcId": result["VpcId"],
+        "availabilityZone": result["AvailabilityZone"],
+        "cidrBlock": result["CidrBlock"],
+        "availableIpAddressCount": result["AvailableIpAddressCount"],
+    }
+
+
+def route_table(aws: Aws, args: Properties) -> Properties:
+    associated = [{"Name": "association.subnet-id", "Values": [args["subnetId"]]}]
+    tables = aws("ec2", "describe_route_tables", Filters=associated)["RouteTables"]
+    if len(tables) != 1:
+        raise ValueError(f"{args['subnetId']}: query returned {len(tables)} route tables")
+    identity = tables[0]["RouteTableId"]
+    arn = f"arn:aws:ec2:{aws.region}:{aws.account}:route-table/{identity}"
+    return {"routeTableId": identity, "arn": arn, "subnetId": args["subnetId"]}
+
+
+def caller(aws: Aws, args: Properties) -> Properties:
+    identity = aws("sts", "get_caller_identity")
+    return {"accountId": identity["Account"], "arn": identity["Arn"], "userId": identity["UserId"]}
+
+
+def node_group(aws: Aws, args: Properties) -> Properties:
+    names = {"clusterName": args["clusterName"], "nodegroupName": args["nodeGroupName"]}
+    result = aws("eks", "describe_nodegroup", **names)["nodegroup"]
+    return {"labels": result.get("labels") or {}, "scalingConfigs": [result["scalingConfig"]]}
+
+
+def add_on_version(aws: Aws, args: Properties) -> Properties:
+    """Return a version derived from the Kubernetes version, as kube-proxy's is. The emulator has no add-on data."""
+    kubernetes = args["kubernetesVersion"]
+    aws.check("eks", "describe_addon_versions", addonName=args["addonName"], kubernetesVersion=kubernetes)
+    return {"version": f"v{kubernetes}.0-eksbuild.1"}
+
+
+LOOKUPS: Final[dict[str, Callable[[Aws, Properties], Properties]]] = {
+    "aws:ec2/getInstanceType:getInstanceType": instance_type,
+    "aws:ec2/getInstanceTypeOfferings:getInstanceTypeOfferings": type_offerings,
+    "aws:ec2/getRouteTable:getRouteTable": route_table,
+    "aws:ec2/getSubnet:getSubnet": subnet,
+    "aws:ec2/getVpc:getVpc": vpc,
+    "aws:eks/getAddonVersion:getAddonVersion": add_on_version,
+    "aws:eks/getClusters:getClusters": lambda aws, args: {"names": aws("eks", "list_clusters")["clusters"]},
+    "aws:eks/getNodeGroup:getNodeGroup": node_group,
+    "aws:eks/getNodeGroups:getNodeGroups": lambda aws, args: {
+        "names": aws("eks", "list_nodegroups", clusterName=args["clusterName"])["nodegroups"]
+    },
+    "aws:index/getCallerIdentity:getCallerIdentity": caller,
+    "aws:index/getPartition:getPartition": lambda aws, args: {"partition": "aws", "dnsSuffix": "amazonaws.com"},
+    "aws:ssm/getParameter:getParameter": parameter,
+}

@@ -1,0 +1,202 @@
+"""Mock EC2 and Auto Scaling resources: launch templates, volumes, groups and lifecycle hooks."""
+
+from typing import Any, Final
+
+from tests.emulation.providers.aws.capacity import await_capacity, drain
+from tests.emulation.providers.aws.connection import Aws
+from tests.emulation.providers.aws.kind import (
+    Created,
+    Kind,
+    Properties,
+    Request,
+    by_id,
+    name_set,
+    pick,
+    tag_list,
+    tag_specification,
+    to_pascal_case,
+    update_by_create,
+)
+from tests.emulation.providers.aws.network import arn, validate_zone
+
+TEMPLATE: Final = name_set(
+    "imageId instanceType iamInstanceProfile vpcSecurityGroupIds userData instanceInitiatedShutdownBehavior"
+    " metadataOptions monitoring blockDeviceMappings tagSpecifications"
+)
+GROUP_SIZES: Final = (
+    "minSize maxSize desiredCapacity healthCheckType healthCheckGracePeriod instanceMaintenancePolicy"
+    " capacityRebalance defaultInstanceWarmup mixedInstancesPolicy"
+)
+HOOK: Final = "autoscalingGroupName lifecycleTransition heartbeatTimeout defaultResult"
+
+
+def template_data(inputs: Properties) -> dict[str, Any]:
+    data: dict[str, Any] = to_pascal_case({name: inputs[name] for name in TEMPLATE if name in inputs})
+    data["SecurityGroupIds"] = data.pop("VpcSecurityGroupIds", None)
+    for mapping in data.get("BlockDeviceMappings", []):
+        for flag in ("Encrypted", "DeleteOnTermination"):
+            mapping["Ebs"][flag] = mapping["Ebs"][flag] == "true"
+    for specification in data.get("TagSpecifications", []):
+        specification["Tags"] = tag_list(specification["Tags"])
+    if len(inputs.get("userData", "")) * 3 // 4 > 16 * 1024:
+        raise ValueError("userData: User data is limited to 16384 bytes")
+    return {name: value for name, value in data.items() if value is not None}
+
+
+def create_template(aws: Aws, request: Request) -> Created:
+    created = aws(
+        "ec2",
+        "create_launch_template",
+        LaunchTemplateName=request.inputs["name"],
+        LaunchTemplateData=template_data(request.inputs),
+        TagSpecifications=tag_specification("launch-template", request.tags),
+    )["LaunchTemplate"]
+    resource_id = created["LaunchTemplateId"]
+    return Created(
+        resource_id, {"arn": arn(aws, f"launch-template/{resource_id}"), "latestVersion": 1, "defaultVersion": 1}
+    )
+
+
+def update_template(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
+    data = template_data(request.inputs)
+    created = aws("ec2", "create_launch_template_version", LaunchTemplateId=resource_id, LaunchTemplateData=data)
+    version = created["LaunchTemplateVersion"]["VersionNumber"]
+    aws("ec2", "modify_launch_template", LaunchTemplateId=resource_id, DefaultVersion=str(version))
+    return {"latestVersion": version, "defaultVersion": version}
+
+
+def create_volume(aws: Aws, request: Request) -> Created:
+    inputs = request.inputs
+    validate_zone(aws, inputs["availabilityZone"])
+    created = aws(
+        "ec2",
+        "create_volume",
+        VolumeType=inputs["type"],
+        **pick(inputs, "availabilityZone size iops encrypted kmsKeyId"),
+        TagSpecifications=tag_specification("volume", request.tags),
+    )
+    return Created(created["VolumeId"], {"arn": arn(aws, f"volume/{created['VolumeId']}")})
+
+
+def group_parameters(inputs: Properties) -> dict[str, Any]:
+    template = inputs.get("launchTemplate")
+    return {
+        "AutoScalingGroupName": inputs["name"],
+        **pick(inputs, GROUP_SIZES),
+        "VPCZoneIdentifier": ",".join(inputs["vpcZoneIdentifiers"]),
+        "LaunchTemplate": template and {"LaunchTemplateId": template["id"], "Version": template["version"]},
+    }
+
+
+def create_group(aws: Aws, request: Request) -> Created:
+    inputs = request.inputs
+    group = inputs["name"]
+    tags = [
+        to_pascal_case({**tag, "resourceId": group, "resourceType": "auto-scaling-group"}) for tag in inputs["tags"]
+    ]
+    targets = inputs.get("targetGroupArns")
+    aws(
+        "autoscaling",
+        "create_auto_scaling_group",
+        **group_parameters(inputs),
+        TargetGroupARNs=targets or None,
+        Tags=tags,
+    )
+    aws(
+        "autoscaling",
+        "enable_metrics_collection",
+        AutoScalingGroupName=group,
+        Granularity=inputs["metricsGranularity"],
+        Metrics=inputs["enabledMetrics"],
+    )
+    if suspended := inputs.get("suspendedProcesses"):
+        aws("autoscaling", "suspend_processes", AutoScalingGroupName=group, ScalingProcesses=suspended)
+    await_capacity(aws, inputs)
+    (created,) = find_group(aws, group, inputs)
+    return Created(group, {"arn": created["AutoScalingGroupARN"]})
+
+
+def update_group(aws: Aws, resource_id: str, before: Properties, request: Request) -> Properties:
+    inputs = request.inputs
+    aws("autoscaling", "update_auto_scaling_group", **group_parameters(inputs))
+    refresh = inputs.get("instanceRefresh")
+    if refresh and inputs.get("mixedInstancesPolicy") != before.get("mixedInstancesPolicy"):
+        # The official provider starts the refresh and does not wait for it.
+        aws("autoscaling", "start_instance_refresh", AutoScalingGroupName=resource_id, **to_pascal_case(refresh))
+    old_arns, new_arns = (set(properties.get("targetGroupArns") or ()) for properties in (before, inputs))
+    for action, arns in {"attach": new_arns - old_arns, "detach": old_arns - new_arns}.items():
+        if arns:
+            change = f"{action}_load_balancer_target_groups"
+            aws("autoscaling", change, AutoScalingGroupName=resource_id, TargetGroupARNs=sorted(arns))
+    if any(inputs.get(name) != before.get(name) for name in ("minSize", "desiredCapacity")):
+        await_capacity(aws, inputs)
+    return {}
+
+
+def delete_group(aws: Aws, resource_id: str, state: Properties) -> None:
+    drain(aws, resource_id)
+    aws("autoscaling", "delete_auto_scaling_group", AutoScalingGroupName=resource_id)
+
+
+find_group = by_id("autoscaling", "describe_auto_scaling_groups", "AutoScalingGroupNames", "AutoScalingGroups")
+
+
+def put_hook(aws: Aws, request: Request) -> Created:
+    inputs = request.inputs
+    parameters = pick(inputs, HOOK)
+    parameters["AutoScalingGroupName"] = parameters.pop("AutoscalingGroupName")
+    aws("autoscaling", "put_lifecycle_hook", LifecycleHookName=inputs["name"], **parameters)
+    return Created(inputs["name"])
+
+
+KINDS: Final = {
+    "aws:ec2/launchTemplate:LaunchTemplate": Kind(
+        inputs=TEMPLATE | name_set("name updateDefaultVersion tags"),
+        name_property="name",
+        replaces=name_set("name"),
+        changing_outputs=name_set("latestVersion defaultVersion"),
+        create=create_template,
+        update=update_template,
+        find=by_id("ec2", "describe_launch_templates", "LaunchTemplateIds", "LaunchTemplates"),
+        delete=by_id("ec2", "delete_launch_template", "LaunchTemplateId"),
+    ),
+    "aws:ebs/volume:Volume": Kind(
+        inputs=name_set("availabilityZone type size iops encrypted kmsKeyId tags"),
+        create=create_volume,
+        find=by_id("ec2", "describe_volumes", "VolumeIds", "Volumes"),
+        delete=by_id("ec2", "delete_volume", "VolumeId"),
+    ),
+    "aws:autoscaling/group:Group": Kind(
+        inputs=name_set(
+            f"{GROUP_SIZES} name vpcZoneIdentifiers launchTemplate targetGroupArns enabledMetrics metricsGranularity"
+            " waitForElbCapacity waitForCapacityTimeout instanceRefresh suspendedProcesses tags"
+            " ignoreFailedScalingActivities"
+        ),
+        default_tags=False,
+        name_property="name",
+        replaces=name_set("name enabledMetrics metricsGranularity suspendedProcesses tags"),
+        create=create_group,
+        update=update_group,
+        find=find_group,
+        delete=delete_group,
+    ),
+    "aws:autoscaling/lifecycleHook:LifecycleHook": Kind(
+        inputs=name_set(f"{HOOK} name"),
+        name_property="name",
+        replaces=name_set("name autoscalingGroupName lifecycleTransition"),
+        create=put_hook,
+        update=update_by_create(put_hook),
+        find=lambda aws, resource_id, state: aws(
+            "autoscaling",
+            "describe_lifecycle_hooks",
+            AutoScalingGroupName=state["autoscalingGroupName"],
+            LifecycleHookNames=[resource_id],
+        )["LifecycleHooks"],
+        delete=lambda aws, resource_id, state: aws(
+            "autoscaling",
+            "delete_lifecycle_hook",
+            AutoScalingGroupName=state["autoscalingGroupName"],
+            LifecycleHookName=resource_id,
+        ),
+    ),
+}

@@ -1,0 +1,125 @@
+"""Mock of the official AWS provider. It has the same resource types and creates them in the AWS emulator."""
+
+import json
+import threading
+from typing import Any
+
+import grpc
+from botocore.exceptions import BotoCoreError, ClientError
+from google.protobuf import empty_pb2, struct_pb2
+from pulumi.runtime.proto import provider_pb2
+
+from kube_ha.offline.plugins.messages import to_dict, to_struct
+from kube_ha.offline.plugins.mock_provider import (
+    UNKNOWN,
+    Plugin,
+    auto_name,
+    changed_inputs,
+    diff_response,
+    invoke_response,
+    require_supported,
+    unsupported_properties,
+    with_name,
+)
+from tests.emulation.providers.aws.connection import Aws, NoEmulatorError, endpoint
+from tests.emulation.providers.aws.kind import Created, Kind, Properties, Request
+from tests.emulation.providers.aws.kinds import KINDS
+from tests.emulation.providers.aws.lookups import LOOKUPS
+
+
+class MockAwsProvider(Plugin):
+    """Provider that rejects requests that AWS would reject, and types or properties that it does not support."""
+
+    refusals = (BotoCoreError, ClientError, ValueError, NoEmulatorError)
+
+    def __init__(self, version: str) -> None:
+        super().__init__(version)
+        self._aws: Aws | None = None
+        self._lock = threading.Lock()
+
+    @property
+    def aws(self) -> Aws:
+        with self._lock:
+            if self._aws is None:
+                roles = json.loads(self.config.get("assumeRoles", "[]"))
+                account = roles[-1]["roleArn"].split(":")[4] if roles else ""
+                self._aws = Aws(endpoint(), self.config.get("region", ""), account)
+            return self._aws
+
+    @property
+    def default_tags(self) -> dict[str, str]:
+        tags: dict[str, str] = json.loads(self.config.get("defaultTags", "{}")).get("tags", {})
+        return tags
+
+    def kind(self, token: str, context: grpc.ServicerContext) -> Kind:
+        return require_supported(KINDS, token, context, "not covered by the mock provider; it has")
+
+    def Check(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind = self.kind(request.type, context)
+        inputs = with_name(request, kind.name_property, auto_name)
+        return provider_pb2.CheckResponse(inputs=inputs, failures=unsupported_properties(request.news, kind.inputs))
+
+    def Diff(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind, names = self.kind(request.type, context), changed_inputs(request)
+        if self.only_moves_tags(request):
+            return diff_response(names)
+        return diff_response(names, replaces=[name for name in names if kind.update is None or name in kind.replaces])
+
+    def Create(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind, inputs = self.kind(request.type, context), to_dict(request.properties)
+        if request.preview:
+            return provider_pb2.CreateResponse(properties=request.properties)
+        created: Created = self.run_or_abort(context, lambda: kind.create(self.aws, self.request(kind, inputs)))
+        return provider_pb2.CreateResponse(id=created.id, properties=self.state(kind, inputs, created.outputs))
+
+    def Update(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind, inputs, before = self.kind(request.type, context), to_dict(request.news), to_dict(request.olds)
+        if self.only_moves_tags(request):
+            return provider_pb2.UpdateResponse(properties=to_struct({**before, "tags": inputs.get("tags", {})}))
+        update = kind.update
+        assert update is not None
+        if request.preview:
+            unknown = dict.fromkeys(kind.changing_outputs, UNKNOWN)
+            return provider_pb2.UpdateResponse(properties=self.state(kind, {**before, **inputs}, unknown))
+        outputs: Properties = self.run_or_abort(
+            context, lambda: update(self.aws, request.id, before, self.request(kind, inputs))
+        )
+        kept = {name: value for name, value in before.items() if name not in kind.inputs}
+        return provider_pb2.UpdateResponse(properties=self.state(kind, {**kept, **inputs}, outputs))
+
+    def Read(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind = self.kind(request.type, context)
+        try:
+            resource = kind.find(self.aws, request.id, to_dict(request.properties))
+        except ClientError:
+            resource = None
+        if not resource:
+            return provider_pb2.ReadResponse()
+        return provider_pb2.ReadResponse(id=request.id, properties=request.properties, inputs=request.inputs)
+
+    def Delete(self, request: Any, context: grpc.ServicerContext) -> Any:
+        kind = self.kind(request.type, context)
+        self.run_or_abort(context, lambda: kind.delete(self.aws, request.id, to_dict(request.properties)))
+        return empty_pb2.Empty()
+
+    def Invoke(self, request: Any, context: grpc.ServicerContext) -> Any:
+        lookup = require_supported(LOOKUPS, request.tok, context, "not covered;")
+        return invoke_response(self.run_or_abort(context, lambda: lookup(self.aws, to_dict(request.args))))
+
+    def only_moves_tags(self, request: Any) -> bool:
+        """Return whether tags only move between the provider's defaults and the resource. AWS sees no change then."""
+        before = to_dict(request.olds).get("tagsAll")
+        if before is None or changed_inputs(request) != ["tags"]:
+            return False
+        return bool(before == {**self.default_tags, **to_dict(request.news).get("tags", {})})
+
+    def request(self, kind: Kind, inputs: Properties) -> Request:
+        resource_inputs = {name: value for name, value in inputs.items() if name[:2] != "__"}
+        return Request(
+            inputs=resource_inputs,
+            tags={**self.default_tags, **resource_inputs.get("tags", {})} if kind.taggable else {},
+        )
+
+    def state(self, kind: Kind, inputs: Properties, outputs: Properties) -> struct_pb2.Struct:
+        tags = {"tagsAll": {**self.default_tags, **inputs.get("tags", {})}} if kind.taggable else {}
+        return to_struct({**inputs, **tags, **outputs})

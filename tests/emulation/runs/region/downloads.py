@@ -1,0 +1,54 @@
+"""Provides local substitutes for the machines' internet downloads: the EBS CSI driver, and nftables for workers."""
+
+import tarfile
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Final
+
+from kube_ha.components.registry import Cloud
+from kube_ha.local.provider.commands import CommandError
+from kube_ha.toolchain import cloud_artifacts, debian_packages
+from kube_ha.toolchain.image.machine_root import link_or_copy
+from kube_ha.toolchain.platforms import host_platform
+from tests.emulation.runs.region.machine import Machine
+
+FOLDER: Final = "srv/world"
+SOURCE: Final = "etc/apt/sources.list.d/world.list"
+PAUSE_SECONDS: Final = 0.5
+SOCKET: Final = "run/containerd/containerd.sock"
+CTR: Final = ("/opt/kube-ha/bin/ctr", "--namespace=k8s.io", "images", "import", "--local")
+
+
+def provide(machine: Machine, images: Sequence[Path]) -> None:
+    """Copy the packages and image archives to a machine, and import the images once containerd runs.
+
+    Import errors are ignored, because the machine may stop before the import.
+    """
+    folder = machine.disk.root / FOLDER
+    folder.mkdir(parents=True)
+    if machine.instance.worker:
+        provided = cloud_artifacts.provide(Cloud.AWS, host_platform().architecture, substitutes=True)
+        files = {file.name: file.source for file in provided}
+        add_apt_repository(machine, files[debian_packages.NAME])
+    for archive in images:
+        link_or_copy(archive, folder / archive.name)
+    while machine.container.poll() is None and not has_containerd_socket(machine):
+        time.sleep(PAUSE_SECONDS)
+    with suppress(CommandError):
+        for archive in images:
+            machine.run(*CTR, f"/{FOLDER}/{archive.name}")
+
+
+def add_apt_repository(machine: Machine, archive: Path) -> None:
+    """Add a local APT repository to a machine's disk, before cloud-init installs packages."""
+    with tarfile.open(archive) as opened:
+        # Debian 12's Python does not accept the `filter` argument.
+        opened.extraction_filter = getattr(tarfile, "data_filter", None)
+        opened.extractall(machine.disk.root / FOLDER)  # noqa: S202 - kube-ha built this archive
+    (machine.disk.root / SOURCE).write_text(f"deb [trusted=yes] file:/{FOLDER} ./\n")
+
+
+def has_containerd_socket(machine: Machine) -> bool:
+    return Path(f"/proc/{machine.init.pid}/root", SOCKET).exists()
