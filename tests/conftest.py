@@ -18,18 +18,18 @@ from tests.support.healing import table  # noqa: E402 - after the call above
 
 pytest_plugins = ["pytester", "tests.support.skips"]
 
-# The clouds' SDKs are a million objects that live until the run ends. With Python's defaults, looking for garbage among
-# them takes two thirds of the time to build a stack. So collect rarely, and only among new objects.
+# The cloud SDKs create a million objects that live until the run ends. With Python's defaults, garbage collection takes
+# two thirds of the time to build a stack. So collect rarely, and only among new objects.
 gc.set_threshold(100_000, 1_000_000)
 
-# To compile them takes longer still, in each of the many processes that tests start: Python keeps what it compiled.
+# Tests start many processes. Cache the bytecode, so that each process does not compile the SDKs again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 
-# A script's background job is started with interrupts ignored, and so would be all that the tests start and interrupt.
+# A shell starts background jobs with SIGINT ignored. Child processes would inherit that, and tests interrupt them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# Every run draws the same examples, and a busy host fails none. `--hypothesis-profile=default` draws others.
+# Every run draws the same examples, with no deadline. `--hypothesis-profile=default` draws other examples.
 settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("seeded")
 
@@ -43,14 +43,14 @@ CASE = "case of healing"
 
 @pytest.fixture(scope="session", autouse=True)
 def no_login(tmp_path_factory: pytest.TempPathFactory) -> None:
-    """No test reaches the backend that its developer is logged in to."""
+    """Keep tests away from the Pulumi backend that the developer is logged in to."""
     os.environ["PULUMI_CREDENTIALS_PATH"] = str(tmp_path_factory.mktemp("login"))
 
 
 @pytest.fixture(scope="session")
 def api_server(tmp_path_factory: pytest.TempPathFactory) -> Generator[Any]:
-    """An API server (`tests.api_server.ApiServer`) for tests that do not mind what others have left in its cluster."""
-    from tests.support import api_server  # most tests do without
+    """Yield a shared `tests.support.api_server.ApiServer`. It may contain objects from other tests."""
+    from tests.support import api_server  # most tests do not need this import
 
     with api_server.running(tmp_path_factory.mktemp("cluster")) as running:
         yield running
@@ -58,13 +58,13 @@ def api_server(tmp_path_factory: pytest.TempPathFactory) -> Generator[Any]:
 
 @pytest.fixture(scope="session")
 def api(api_server: Any) -> Any:
-    """The same; tests of drills have another one by this name."""
+    """Alias of `api_server`. The drill tests override this fixture."""
     return api_server
 
 
 @pytest.fixture(scope="session")
 def emulator(tmp_path_factory: pytest.TempPathFactory) -> Generator[str]:
-    """An emulated AWS in a process of its own; its URL."""
+    """Run the AWS emulator in a separate process, and yield its URL."""
     from tests.emulation.runs import emulation
 
     with emulation.emulator(tmp_path_factory.mktemp("emulator") / "log") as url:
@@ -73,10 +73,10 @@ def emulator(tmp_path_factory: pytest.TempPathFactory) -> Generator[str]:
 
 @pytest.fixture(scope="module")
 def emulated(emulator: str) -> str:
-    """The same, as it was when it started: what other files left is gone, and this one may be run in parts."""
+    """Reset the AWS emulator for each module, and return its URL."""
     plain = {"Content-Type": "text/plain"}
-    asked = urllib.request.Request(f"{emulator}/moto-api/reset", b"", plain, method="POST")  # noqa: S310 - ours
-    urllib.request.urlopen(asked).close()  # noqa: S310 - as above
+    request = urllib.request.Request(f"{emulator}/moto-api/reset", b"", plain, method="POST")  # noqa: S310 - local emulator
+    urllib.request.urlopen(request).close()  # noqa: S310 - local emulator
     return emulator
 
 
@@ -95,7 +95,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """A test's cases go with its report, from whichever process it ran in."""
+    """Attach a test's healing cases to its report, so that they reach the main process from xdist workers."""
     report = yield
     report.user_properties += [(CASE, dataclasses.asdict(row)) for row in table.TABLE]
     table.TABLE.clear()
@@ -103,9 +103,11 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """The cases of etcd's healing and restores."""
-    reports: list[Any] = [one for outcome in ("passed", "failed") for one in terminalreporter.stats.get(outcome, ())]
-    rows = [table.Row(**row) for one in reports for name, row in one.user_properties if name == CASE]
+    """Print the table of etcd healing and restore cases."""
+    reports: list[Any] = [
+        report for outcome in ("passed", "failed") for report in terminalreporter.stats.get(outcome, ())
+    ]
+    rows = [table.Row(**row) for report in reports for name, row in report.user_properties if name == CASE]
     if rows:
         terminalreporter.section("healing")
         for line in table.lines(rows):

@@ -13,12 +13,12 @@ DNS_SECONDS = 60.0
 ZONE = "topology.kubernetes.io/zone"
 
 
-def test_rows_5_and_6_a_new_cluster_is_recorded_by_one_and_formed_once_by_all(stack: Stack) -> None:
+def test_one_member_records_the_new_cluster_and_all_members_bootstrap_it(stack: Stack) -> None:
     first = {machine.name: rows(stack.console(machine.name)) for machine in stack.cluster.view().members}
     assert {view.incarnation for view in stack.machines().values()} == {1}
     assert all(found[-1] == 6 for found in first.values()), first
     assert any(5 in found for found in first.values()), first
-    # Row 2 waits for an object store that is slow to answer, and decides again.
+    # Row 5 records the cluster and row 6 bootstraps it. Row 2 only waits for a slow object store.
     assert {row for found in first.values() for row in found} - {2} == {5, 6}
 
 
@@ -27,17 +27,17 @@ def test_three_nodes_are_ready_in_three_zones(stack: Stack) -> None:
     ready = {
         node["metadata"]["labels"][ZONE]
         for node in nodes
-        if any(found["type"] == "Ready" and found["status"] == "True" for found in node["status"]["conditions"])
+        if any(entry["type"] == "Ready" and entry["status"] == "True" for entry in node["status"]["conditions"])
     }
     assert ready == {"zone-a", "zone-b", "zone-c"}
 
 
-def test_dns_is_in_two_zones(stack: Stack) -> None:
+def test_coredns_runs_in_two_zones(stack: Stack) -> None:
     def nodes() -> list[str]:
         pods = stack.kubectl("get", "pods", "--namespace=kube-system", "--selector=k8s-app=kube-dns", "--output=json")
         return sorted(pod["spec"].get("nodeName", "none") for pod in json.loads(pods)["items"])
 
-    # One of a rollout that is just over may still be ending.
+    # A pod from a recent rollout may still be terminating.
     eventually(lambda: len(set(nodes())) == len(nodes()) == 2, nodes, DNS_SECONDS)
 
 

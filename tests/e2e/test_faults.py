@@ -1,4 +1,4 @@
-"""A killed leader, a cut zone and a lost disk, each under a client that writes."""
+"""A killed leader, a partitioned zone and a lost disk, each while a client writes."""
 
 import pytest
 
@@ -19,12 +19,12 @@ def test_service_resumes_without_the_zone_of_the_leader_and_the_active_balancer(
     assert [stack.member_ids(name) for name in members] == [members] * 3
 
 
-def test_service_resumes_without_a_killed_leader_which_rejoins_after_losing_its_disk(stack):
+def test_service_survives_a_killed_leader_that_rejoins_with_an_empty_disk(stack):
     lost = stack.leader()
     members, boots = stack.member_ids(lost), stack.incarnations()
     with writing(stack, pause=PAUSE_SECONDS) as writer:
         stack.injector.kill(lost)
-        # The replacement stays away until the other two members have served alone.
+        # Keep the replacement partitioned until the other two members have served alone.
         stack.injector.cut(lost, "link")
         writer.await_service()
         stack.injector.wipe(lost)

@@ -1,4 +1,4 @@
-"""A changed setting reaches every machine, one at a time, under a client that writes."""
+"""A changed setting replaces the machines one at a time, while a client writes."""
 
 import pytest
 
@@ -11,25 +11,25 @@ pytestmark = pytest.mark.timeout(1500)
 
 def test_a_changed_setting_replaces_one_control_plane_node_at_a_time(stack):
     members, boots = stack.member_ids(stack.leader()), stack.incarnations()
-    away = set()
+    unavailable = set()
 
-    def look():
-        """A node is away from the moment when it starts to leave until its replacement has first been ready."""
+    def sample():
+        """Record the unavailable nodes: those that have started to leave and whose replacement has not yet been ready."""
         nodes = [view for view in stack.machines().values() if view.role == "master"]
-        back.update(view.machine for view in nodes if view.incarnation > boots[view.machine] and view.ready)
-        begun = {
+        replaced.update(view.machine for view in nodes if view.incarnation > boots[view.machine] and view.ready)
+        started = {
             view.machine
             for view in nodes
             if view.phase == "leaving" or view.init_pid is None or view.incarnation > boots[view.machine]
         }
-        away.add(frozenset(begun - back))
+        unavailable.add(frozenset(started - replaced))
 
-    back = set()
+    replaced = set()
     stack.pulumi("config", "set", "--path", "kube-ha:etcd.electionMs", "1000")
-    with writing(stack, pause=PAUSE_SECONDS), heartbeat(1, look):
+    with writing(stack, pause=PAUSE_SECONDS), heartbeat(1, sample):
         stack.up()
         stack.wait_for_redundancy()
-    assert away - {frozenset()} == {frozenset([name]) for name in members}
+    assert unavailable - {frozenset()} == {frozenset([name]) for name in members}
     assert not any(is_outdated(view) for view in stack.machines().values())
     assert {name: stack.incarnations()[name] - boots[name] for name in members} == dict.fromkeys(members, 1)
     assert stack.member_ids(stack.leader()) == members

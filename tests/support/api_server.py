@@ -1,4 +1,4 @@
-"""A real API server on a real etcd, on loopback, that authorises by RBAC as a cluster's does."""
+"""A real API server with RBAC, on a real etcd, on loopback addresses."""
 
 import json
 import os
@@ -31,21 +31,23 @@ PAIR: Final = {"certificate": "crt", "key": "key"}
 
 @dataclass(frozen=True)
 class ApiServer:
-    """One that answers."""
+    """A running API server."""
 
     folder: Path
     url: str
     kubectl: Kubectl
-    """As its administrator."""
+    """kubectl with the administrator's credentials."""
 
     def kubeconfig(self, user: Mapping[str, str]) -> Path:
-        """For somebody else."""
+        """Write a kubeconfig for another user, and return its path."""
         path = self.folder / "user.kubeconfig"
         path.write_text(json.dumps(kubeconfig(self.folder, self.url, user)))
         return path
 
     def reached_by(self, context: Context, monkeypatch: pytest.MonkeyPatch) -> None:
-        """Make it the API server of a master, which has the files that kubeadm writes."""
+        """Make this server the local API server of the agent in `context`, and write the files that kubeadm would
+        write.
+        """
         port = urlsplit(self.url).port
         monkeypatch.setattr(reader, "API_PORT", port)
         kubernetes = context.machine.kubernetes.model_copy(update={"endpoint": f"{HOST}:{port}"})
@@ -60,14 +62,14 @@ class ApiServer:
 
 
 def embedded(folder: Path) -> str:
-    """The administrator's certificate as a kubeconfig of kubeadm's has it."""
+    """Return the administrator's certificate and key as lines of a kubeadm kubeconfig."""
     pair = {part: b64encode((folder / f"admin.{end}").read_bytes()).decode() for part, end in PAIR.items()}
     return "".join(f"    client-{part}-data: {content}\n" for part, content in pair.items())
 
 
 @contextmanager
 def running(folder: Path) -> Iterator[ApiServer]:
-    """Ends with the context, and its etcd with it. Without Kubernetes' binaries the test is skipped."""
+    """Run etcd and an API server during the block. Skip the test if the Kubernetes binaries are missing."""
     try:
         cache.binary("kube-apiserver")
     except cache.MissingToolError as error:
@@ -86,7 +88,7 @@ def running(folder: Path) -> Iterator[ApiServer]:
 
 
 def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
-    """Whether it is ready and has what it makes itself at its first start."""
+    """Return whether the API server is ready and has created the `kube-system` namespace."""
     assert server.poll() is None, "the API server ended"
     try:
         kubectl("get", "--raw=/readyz")
@@ -96,7 +98,7 @@ def answers(server: subprocess.Popen[bytes], kubectl: Kubectl) -> bool:
 
 
 def keys(folder: Path) -> None:
-    """Certificates and the key of service accounts."""
+    """Write the certificates and the service account key."""
     issuer = parse_ca(authority_secret("kubernetes"), "kubernetes-ca")
     (folder / "ca.crt").write_bytes(issuer.certificate)
     for name, request in {
@@ -107,13 +109,13 @@ def keys(folder: Path) -> None:
         (folder / f"{name}.crt").write_bytes(pair.certificate)
         (folder / f"{name}.key").write_bytes(pair.key)
     key = ec.generate_private_key(ec.SECP256R1())
-    traditional, open_to_all = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
-    private = key.private_bytes(serialization.Encoding.PEM, traditional, open_to_all)
+    traditional, no_encryption = serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()
+    private = key.private_bytes(serialization.Encoding.PEM, traditional, no_encryption)
     (folder / "accounts.key").write_bytes(private)
 
 
 def etcd(folder: Path, client: int, peer: int) -> list[str]:
-    """A member of a cluster of one that keeps nothing."""
+    """Return the command for a single etcd member without fsync."""
     clients, peers = f"http://{HOST}:{client}", f"http://{HOST}:{peer}"
     return [
         str(cache.binary("etcd")), "--unsafe-no-fsync", "--log-level=error", f"--data-dir={folder / 'data'}",
@@ -123,7 +125,7 @@ def etcd(folder: Path, client: int, peer: int) -> list[str]:
 
 
 def api(folder: Path, client: int, port: int) -> list[str]:
-    """With the rules that a cluster's own has."""
+    """Return the command for an API server with RBAC."""
     return [
         str(cache.binary("kube-apiserver")), f"--etcd-servers=http://{HOST}:{client}",
         f"--bind-address={HOST}", f"--secure-port={port}", "--endpoint-reconciler-type=none",
@@ -136,7 +138,6 @@ def api(folder: Path, client: int, port: int) -> list[str]:
 
 
 def kubeconfig(folder: Path, url: str, user: Mapping[str, str]) -> dict[str, object]:
-    """How somebody reaches it."""
     return {
         "apiVersion": "v1",
         "kind": "Config",
@@ -149,7 +150,7 @@ def kubeconfig(folder: Path, url: str, user: Mapping[str, str]) -> dict[str, obj
 
 @contextmanager
 def process(name: str, command: list[str], folder: Path) -> Iterator[subprocess.Popen[bytes]]:
-    """Ends with the context; what it says is in the folder."""
+    """Run a command during the block, and write its output to `<name>.log` in `folder`."""
     with (folder / f"{name}.log").open("wb") as log:
         started = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, env={**os.environ, "GOMAXPROCS": "2"})
     try:

@@ -22,7 +22,7 @@ def cloud_of(stack):
 
 @cache
 def built(stack: str) -> list[Registration]:
-    """Everything that a stack of the repository registers."""
+    """Return the resources that a stack of the repository registers."""
     settings = settings_of(stack)
     if settings.cloud is Cloud.LOCAL:
         with TemporaryDirectory() as folder, pretend(Path(folder)):
@@ -31,7 +31,7 @@ def built(stack: str) -> list[Registration]:
 
 
 def register(stack: str, settings: Settings, *, preview: bool = False) -> list[Registration]:
-    """Everything that a stack with these settings registers, in whichever cloud they name."""
+    """Return the resources that a stack with these settings registers, on any cloud."""
     if settings.cloud is not Cloud.LOCAL:
         return list(import_module(f"tests.support.{settings.cloud}.stacks").register(stack, settings, preview=preview))
     with TemporaryDirectory() as folder, pretend(Path(folder)):

@@ -1,4 +1,4 @@
-"""The proxy of the drill behaves as an Application Load Balancer does, on loopback addresses."""
+"""The HAProxy mock behaves like an Application Load Balancer, on loopback addresses."""
 
 import json
 import time
@@ -14,14 +14,14 @@ from tests.support.machines.application_balancer import balancing
 from tests.support.machines.steady_writer import api
 
 
-def test_it_keeps_client_certificates_back_and_leaves_a_node_out_at_the_pace_of_aws(tmp_path: Path) -> None:
+def test_mock_drops_client_certificates_and_uses_the_aws_health_check_interval(tmp_path: Path) -> None:
     with answering(tmp_path) as nodes, balancing(nodes.peers, nodes.port) as front:
         client = api(front.kubeconfig(json.loads(nodes.kubeconfig(front.port))["users"][0]["user"]))
         with pytest.raises(ApiError, match=": 403"):
             client.call("GET", "/version", timeout=10)
         nodes.running["master-2"].ready = False
-        begun = time.monotonic()
+        start = time.monotonic()
         eventually(lambda: front.up() == ["master-1", "master-3"], "master-2 is left out")
-        assert time.monotonic() - begun > LOAD_BALANCER["aws"].interval_seconds
+        assert time.monotonic() - start > LOAD_BALANCER["aws"].interval_seconds
         for _ in range(6):
             client.call("GET", "/readyz", timeout=10)

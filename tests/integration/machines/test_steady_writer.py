@@ -1,4 +1,4 @@
-"""What writes through a rotation sees a write that failed, one that was lost, and a silence; without machines."""
+"""The continuous writer detects failed writes, lost writes and outages. No machines are booted."""
 
 import threading
 from collections.abc import Iterator
@@ -17,7 +17,7 @@ SOME = 20
 
 
 class Cluster:
-    """`Api` of a cluster that turns clients away when it is told to."""
+    """A fake `Api` that can reject or drop writes."""
 
     def __init__(self) -> None:
         self.objects: set[str] = set()
@@ -35,7 +35,7 @@ class Cluster:
                 self.objects.add(body["metadata"]["name"])
 
     def after(self, count: int) -> None:
-        """Wait for so many writes more."""
+        """Wait for `count` more writes."""
         with self._more:
             wanted = self.asked + count
             assert self._more.wait_for(lambda: self.asked >= wanted, 10)
@@ -43,20 +43,20 @@ class Cluster:
 
 @pytest.fixture
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
-    made = Cluster()
-    monkeypatch.setattr(steady_writer, "api", lambda access: made)
-    return made
+    fake = Cluster()
+    monkeypatch.setattr(steady_writer, "api", lambda access: fake)
+    return fake
 
 
 @contextmanager
 def writing(cluster: Cluster) -> Iterator[Writer]:
-    """Some writes that go well, and then what the test does."""
+    """Yield a writer after some successful writes."""
     with Writer(Path("kubeconfig"), PAUSE) as writer:
         cluster.after(SOME)
         yield writer
 
 
-def test_a_cluster_that_takes_every_write_passes(cluster):
+def test_writer_passes_when_every_write_is_stored(cluster):
     with writing(cluster) as writer:
         writer.await_service()
     writer.assert_none_lost(cluster.objects)
@@ -73,7 +73,7 @@ def test_earlier_writes_do_not_count_as_service(cluster, monkeypatch):
             writer.await_service()
 
 
-def test_a_lost_write_is_found(cluster):
+def test_lost_write_is_detected(cluster):
     with writing(cluster) as writer:
         cluster.forgets = True
         cluster.after(2)
@@ -83,7 +83,7 @@ def test_a_lost_write_is_found(cluster):
         writer.assert_none_lost(cluster.objects)
 
 
-def test_it_goes_on_with_the_kubeconfig_that_it_is_given(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_writer_switches_to_a_new_kubeconfig(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     with writing(cluster) as writer:
         another = Cluster()
         monkeypatch.setattr(steady_writer, "api", lambda access: another)
@@ -92,7 +92,7 @@ def test_it_goes_on_with_the_kubeconfig_that_it_is_given(cluster: Cluster, monke
     assert another.objects
 
 
-def test_a_write_fails_when_its_retry_does(cluster: Cluster) -> None:
+def test_write_fails_when_its_retry_fails(cluster: Cluster) -> None:
     cluster.turns_away = True
     with Writer(Path("kubeconfig"), PAUSE, retries=1) as writer:
         cluster.after(SOME)

@@ -1,4 +1,4 @@
-"""Alerts about lasting faults fire on a production stack, after their real waiting times."""
+"""Alerts for persistent faults fire on a production stack, after their real pending periods."""
 
 import time
 from contextlib import ExitStack
@@ -14,23 +14,27 @@ __all__ = ["monitored"]
 
 
 @pytest.mark.timeout(3600)
-def test_alerts_of_what_lasts_fire_in_their_faults(monitored: Stack) -> None:
-    """All at once and in real time, as the last one takes 35 minutes. Outages have drills: `quorum-lost`,
-    `apiservers-paused`."""
-    begun, seconds = {}, {}
+def test_alerts_fire_for_persistent_faults(monitored: Stack) -> None:
+    """All faults run at once, because the slowest alert takes 35 minutes.
+
+    The drills `quorum-lost` and `apiservers-paused` cover the outage alerts.
+    """
+    started_at, seconds = {}, {}
 
     def all_fired() -> bool:
-        for name in (fired_alerts.firing(monitored.name) & begun.keys()) - seconds.keys():
-            seconds[name] = time.monotonic() - begun[name]
+        for name in (fired_alerts.firing(monitored.name) & started_at.keys()) - seconds.keys():
+            seconds[name] = time.monotonic() - started_at[name]
             print(f"{name} after {seconds[name]:.0f} s", flush=True)
-        return seconds.keys() == begun.keys()
+        return seconds.keys() == started_at.keys()
 
     with ExitStack() as faults:
         for names, fault in lasting_faults.FAULTS.items():
             assert not fired_alerts.firing(monitored.name) & set(names)
             faults.enter_context(fault(monitored))
-            begun |= dict.fromkeys(names, time.monotonic())
+            started_at |= dict.fromkeys(names, time.monotonic())
             all_fired()
-        eventually(all_fired, lambda: (begun.keys() - seconds.keys(), monitored.missing()), 2300)
-        # That of three days waits for an hour.
-        assert {"1h", "6h", "1d"} <= {one["labels"].get("window") for one in ask("alerts") if one["state"] == "firing"}
+        eventually(all_fired, lambda: (started_at.keys() - seconds.keys(), monitored.missing()), 2300)
+        # The alert for the three-day window is pending for an hour, so it is not checked.
+        assert {"1h", "6h", "1d"} <= {
+            alert["labels"].get("window") for alert in ask("alerts") if alert["state"] == "firing"
+        }

@@ -1,5 +1,4 @@
-"""An application on a local stack: it runs once the stack is up, and again after its worker died or was replaced. So
-does one with data, which keeps it."""
+"""A stateless and a stateful application on a local stack survive the loss or replacement of their worker."""
 
 import time
 import urllib.request
@@ -21,7 +20,7 @@ pytestmark = pytest.mark.timeout(1500)
 
 WORKER: Final = "worker-general-1"
 ANSWER_SECONDS: Final = 180
-"""Bounds a wait on a busy host; how long it took is printed."""
+"""Timeout for a busy host. The tests print the actual time."""
 LABELS: Final = {"app": "web"}
 KEEPER: Final = "keeper-0"
 REMEMBERS: Final = """\
@@ -40,7 +39,7 @@ def stack(bring_up: BringUp) -> Iterator[Stack]:
         yield stack
 
 
-def test_an_application_answers_through_its_service_also_after_its_worker_died_or_was_replaced(stack: Stack) -> None:
+def test_applications_survive_the_loss_and_replacement_of_their_worker(stack: Stack) -> None:
     assert " Ready " in stack.kubectl("get", "node", WORKER), "make up ended before the worker was Ready"
     deploy(stack)
     seconds = {"deployed": answers_after(stack)}
@@ -66,10 +65,10 @@ def test_an_application_answers_through_its_service_also_after_its_worker_died_o
     assert pod(stack) != before, "its pod was not evicted"
     starts_after(stack, 3)
     assert measured_after(stack) < ANSWER_SECONDS
-    print("; ".join(f"{what}: {taken:.1f} s" for what, taken in seconds.items()))
+    print("; ".join(f"{step}: {taken:.1f} s" for step, taken in seconds.items()))
 
 
-def test_a_namespace_that_was_deleted_runs_again_with_its_address_and_its_data(stack: Stack) -> None:
+def test_undelete_restores_a_namespace_with_its_service_address_and_data(stack: Stack) -> None:
     scope = "--namespace=shop"
     stack.kubectl("create", "namespace", "shop")
     stack.apply(shop.CARTS)
@@ -85,21 +84,23 @@ def test_a_namespace_that_was_deleted_runs_again_with_its_address_and_its_data(s
 
     def content() -> str:
         kinds = "deployments,statefulsets,services,pvc,carts,secrets,serviceaccounts,quota"
-        each = "{range .items[*]}{.metadata.name} {.spec} {.data} {.imagePullSecrets}{'\\n'}{end}"
-        return stack.kubectl("get", kinds, f"--output=jsonpath={each}", scope)
+        template = "{range .items[*]}{.metadata.name} {.spec} {.data} {.imagePullSecrets}{'\\n'}{end}"
+        return stack.kubectl("get", kinds, f"--output=jsonpath={template}", scope)
 
     for run in range(RUNS):
         stack.kubectl("create", "secret", "generic", f"last-second-{run}", "--from-literal=word=open", scope)
         before = content()
         stack.kubectl("delete", "namespace", "shop", "--wait=false")
-        ran = stack.make("undelete", "NAMESPACE=shop", "YES=1")
-        print(f"{ran.output}the application answers {ran.seconds + answers_after(stack, scope):.0f} s after `undelete`")
+        result = stack.make("undelete", "NAMESPACE=shop", "YES=1")
+        print(
+            f"{result.output}the application answers {result.seconds + answers_after(stack, scope):.0f} s after `undelete`"
+        )
         starts_after(stack, run + 2, scope)
         assert content() == before
     stack.kubectl("delete", "namespace", "shop", "--wait=false")
 
 
-def test_an_application_serves_on_when_a_worker_is_drained_or_dies(stack: Stack, tmp_path: Path) -> None:
+def test_application_keeps_serving_when_a_worker_is_drained_or_killed(stack: Stack, tmp_path: Path) -> None:
     clone.declare(stack.clone, replace(stack.declaration, workers=2), labels="{disk: fast}")
     stack.up()
     for name in ("worker-drain", "worker-kill"):
@@ -108,7 +109,7 @@ def test_an_application_serves_on_when_a_worker_is_drained_or_dies(stack: Stack,
         assert new.failed < new.requests
 
 
-def test_a_control_plane_node_has_a_worker_replaced_whose_kubelet_is_lost(stack: Stack) -> None:
+def test_control_plane_node_can_request_the_replacement_of_a_worker(stack: Stack) -> None:
     before = stack.machines()[WORKER]
     ask = ("curl", "--fail", "--silent", "--show-error", "--request", "POST")
     stack.injector.run("master-1", *ask, f"http://169.254.169.254/v1/machines/{before.instance}/replace")
@@ -116,7 +117,7 @@ def test_a_control_plane_node_has_a_worker_replaced_whose_kubelet_is_lost(stack:
 
 
 def deploy(stack: Stack, namespace: str = "default", port: int = 80) -> None:
-    """What `kubectl create deployment` and `kubectl expose` make, of an image that every machine has."""
+    """Deploy a web server with a Service, and the stateful application. Every machine already has the image."""
     spec = {**pods.running("-m", "http.server", "8080"), "terminationGracePeriodSeconds": 5}
     template = {"metadata": {"labels": LABELS}, "spec": spec}
     objects = [
@@ -137,11 +138,16 @@ def deploy(stack: Stack, namespace: str = "default", port: int = 80) -> None:
             },
         },
     ]
-    stack.apply(*({**one, "metadata": {**one["metadata"], "namespace": namespace}} for one in (*objects, keeper())))
+    stack.apply(
+        *(
+            {**manifest, "metadata": {**manifest["metadata"], "namespace": namespace}}
+            for manifest in (*objects, keeper())
+        )
+    )
 
 
 def keeper() -> dict[str, Any]:
-    """What counts its starts in a volume that names no StorageClass. Its user is nobody in particular."""
+    """Return a StatefulSet that logs its starts to a volume of the default StorageClass, as a non-root user."""
     spec = pods.running("-c", REMEMBERS)
     spec["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
     labels = {"app": "keeper"}
@@ -163,36 +169,36 @@ def keeper() -> dict[str, Any]:
 
 
 def starts_after(stack: Stack, count: int, *scope: str) -> float:
-    """Seconds until the application with data remembers so many starts: a deleted Node may add one."""
-    begun = time.monotonic()
+    """Return the seconds until the volume has at least `count` starts. A deleted Node may add one start."""
+    start = time.monotonic()
     eventually(
         lambda: stack.kubectl("logs", KEEPER, *scope).split().count("started") >= count,
         lambda: stack.kubectl("describe", "pods,pvc", "--selector=app=keeper", *scope),
         ANSWER_SECONDS,
     )
-    return time.monotonic() - begun
+    return time.monotonic() - start
 
 
 def measured_after(stack: Stack) -> float:
-    """Seconds until `kubectl top` says what each Node uses."""
-    begun = time.monotonic()
+    """Return the seconds until `kubectl top` shows the usage of every Node."""
+    start = time.monotonic()
 
-    def found() -> str:
+    def top_nodes() -> str:
         return stack.kubectl("top", "nodes")
 
-    eventually(lambda: WORKER in found() and "unknown" not in found(), found, ANSWER_SECONDS)
-    return time.monotonic() - begun
+    eventually(lambda: WORKER in top_nodes() and "unknown" not in top_nodes(), top_nodes, ANSWER_SECONDS)
+    return time.monotonic() - start
 
 
 def pod(stack: Stack) -> str:
-    """Name of the application's pod."""
+    """Return the name of the web server's pod."""
     return stack.kubectl("get", "pods", "--selector=app=web", "--output=name").strip()
 
 
 def answers(stack: Stack, *scope: str) -> bool:
-    """Whether the desk gets a page, where the Service says that it is."""
-    where = "--output=jsonpath={.status.loadBalancer.ingress[0].ip}:{.spec.ports[0].port}"
-    address = stack.kubectl("get", "service", "web", where, *scope)
+    """Return whether the workstation gets a page from the Service's load balancer address."""
+    output_option = "--output=jsonpath={.status.loadBalancer.ingress[0].ip}:{.spec.ports[0].port}"
+    address = stack.kubectl("get", "service", "web", output_option, *scope)
     if address.startswith(":"):
         return False
     try:
@@ -203,9 +209,9 @@ def answers(stack: Stack, *scope: str) -> bool:
 
 
 def answers_after(stack: Stack, *scope: str) -> float:
-    """Seconds until it does."""
-    begun = time.monotonic()
+    """Return the seconds until the web server responds."""
+    start = time.monotonic()
     eventually(
         lambda: answers(stack, *scope), lambda: stack.kubectl("get", "pods,nodes", "--output=wide"), ANSWER_SECONDS
     )
-    return time.monotonic() - begun
+    return time.monotonic() - start

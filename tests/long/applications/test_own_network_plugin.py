@@ -1,5 +1,7 @@
-"""A stack with `networkPlugin: none` comes up, and gets its pod network as from Cilium or Calico: a DaemonSet on the
-host's network reads Nodes through the Service `kubernetes`, makes a VXLAN tunnel, and installs a binary and a conflist.
+"""A stack with `networkPlugin: none` gets its pod network from a user's plugin.
+
+Like Cilium or Calico, the test plugin is a DaemonSet on the host network. It lists Nodes through the `kubernetes`
+Service, creates a VXLAN tunnel, and installs a binary and a conflist.
 """
 
 import json
@@ -79,10 +81,12 @@ def stack(bring_up: BringUp, clone: Path) -> Iterator[Stack]:
         declare(clone, WORKERS)
 
 
-def test_nodes_wait_for_a_plugin_and_with_it_their_pods_reach_each_other(stack: Stack) -> None:
+def test_nodes_wait_for_a_network_plugin_and_then_pods_reach_each_other(stack: Stack) -> None:
     def state() -> str:
-        found = stack.kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide")
-        return found + stack.kubectl("logs", "--namespace=kube-system", f"--selector=k8s-app={NAME}", "--ignore-errors")
+        listing = stack.kubectl("get", "nodes,pods", "--all-namespaces", "--output=wide")
+        return listing + stack.kubectl(
+            "logs", "--namespace=kube-system", f"--selector=k8s-app={NAME}", "--ignore-errors"
+        )
 
     assert "docs/networking.md" in stack.ups[0].output
     eventually(lambda: all(nodes.lacks_network(get(stack, "node", name)) for name in NODES), state, SECONDS)
@@ -101,7 +105,7 @@ def test_nodes_wait_for_a_plugin_and_with_it_their_pods_reach_each_other(stack: 
 
 
 def plugin() -> list[dict[str, Any]]:
-    """The DaemonSet and its account."""
+    """Return the plugin's DaemonSet, service account and RBAC objects."""
     pod = pods.running("-c", INSTALLS)
     pod |= {"hostNetwork": True, "serviceAccountName": NAME, "tolerations": [{"operator": "Exists"}]}
     (container,) = pod["containers"]
@@ -122,6 +126,6 @@ def get(stack: Stack, kind: str, name: str) -> Any:
 
 
 def reaches(stack: Stack, client: str, server: str) -> bool:
-    """Whether one pod reaches another, which sees the pod's own address."""
+    """Return whether `client` reaches `server`, and `server` sees the client's pod address."""
     source, target = (str(get(stack, "pod", name)["status"]["podIP"]) for name in (client, server))
     return stack.kubectl("exec", client, "--", "/usr/bin/python3", "-c", ASKS, target).strip() == source

@@ -1,4 +1,4 @@
-"""The machines of a cloud's stack boot from its own user data, and nothing of them is left on this host."""
+"""The machines of an emulated AWS stack boot from the stack's user data, and leave nothing on this host."""
 
 import os
 import subprocess
@@ -18,7 +18,7 @@ STEPS = "create, nodes, replacement, netplan apply, worker, up again, change, ro
 
 
 def remains() -> set[str]:
-    """What a region could leave on this host."""
+    """Return the namespaces, cgroups, mounts and directories that an emulated region could leave on this host."""
     loops = subprocess.run(["losetup", "--list", "--noheadings"], capture_output=True, text=True, check=True).stdout
     mounts = Path("/proc/self/mounts").read_text()
     return {
@@ -30,7 +30,7 @@ def remains() -> set[str]:
 
 
 @pytest.mark.timeout(1500)
-def test_a_stack_on_aws_lives_its_whole_life_with_machines_that_boot(tmp_path: Path) -> None:
+def test_aws_stack_lifecycle_with_booted_machines(tmp_path: Path) -> None:
     before = remains()
     command = [
         sys.executable,
@@ -41,8 +41,8 @@ def test_a_stack_on_aws_lives_its_whole_life_with_machines_that_boot(tmp_path: P
         "--boot",
         f"--report={tmp_path / 'page.html'}",
     ]
-    played = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
-    assert played.returncode == 0, played.stdout + played.stderr
-    titles = [line.split("  ")[0] for line in played.stdout.splitlines()]
+    result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    titles = [line.split("  ")[0] for line in result.stdout.splitlines()]
     assert ", ".join(title for title in titles if title in STEPS.split(", ")) == STEPS
     assert remains() <= before

@@ -1,4 +1,4 @@
-"""The official provider of AWS makes a whole stack on the emulated cloud."""
+"""The official AWS provider creates a complete stack on the emulator."""
 
 import re
 import shutil
@@ -25,45 +25,47 @@ SERVICES = (
     "sts",
 )  # fmt: skip
 NOT_EMULATED = ("cloudwatch:Dashboard", "cloudwatch:MetricAlarm", "s3:BucketMetric")
-"""What the emulator does not take from this provider: newer protocols, and a request that it lacks."""
+"""Resource types that the emulator cannot create for this provider, because it lacks a protocol or a request."""
 NAMED = {
     "autoscaling_group_name": "aws_autoscaling_group",
     "bucket": "aws_s3_bucket",
     "role": "aws_iam_role",
     "secret_id": "aws_secretsmanager_secret",
 }
-"""Attribute → type of what it names; others tell what they mean by an identity that nothing else has."""
+"""The resource type that each attribute refers to. Other attributes contain globally unique IDs."""
 
 ZONE = "Z1"
-"""Identity of each DNS zone in `tests/support/aws/stacks.py`."""
+"""ID of every DNS zone in `tests/support/aws/stacks.py`."""
 
 
 class References:
-    """Puts references in the place of identities: AWS gives other ones than the program's test."""
+    """Replaces the IDs from the Pulumi mocks with Terraform references, because the emulator assigns other IDs."""
 
-    def __init__(self, settings: Settings, asked: Iterable[Asked], types: Mapping[str, Any]) -> None:
+    def __init__(self, settings: Settings, requested: Iterable[Asked], types: Mapping[str, Any]) -> None:
         self.names: dict[tuple[str, str], str] = {}
         self.unique: dict[str, str] = {}
         cloud = Listening(settings.region)
-        for one in asked:
-            kind = type_of(one.token, types)
-            address = f"{kind}.{label(one)}"
-            identity, arn = cloud.identify(one.type, one.inputs.get(KINDS[one.token].name_property or "", one.name))
+        for resource in requested:
+            kind = type_of(resource.token, types)
+            address = f"{kind}.{label(resource)}"
+            identity, arn = cloud.identify(
+                resource.type, resource.inputs.get(KINDS[resource.token].name_property or "", resource.name)
+            )
             self.names[kind, identity] = f"${{{address}.id}}"
-            if one.type in ARNS:
+            if resource.type in ARNS:
                 self.unique[arn] = f"${{{address}.arn}}"
-            if one.type.partition(":")[2] in EC2 or one.type == "kms:Key":
+            if resource.type.partition(":")[2] in EC2 or resource.type == "kms:Key":
                 self.unique[identity] = f"${{{address}.id}}"
-            if one.type == "route53:Zone":
+            if resource.type == "route53:Zone":
                 self.names["zone_id", ZONE] = f"${{{address}.id}}"
 
     def put(self, value: Any, owner: str, key: str = "") -> Any:
-        """A value of the resource `owner`, which may not refer to itself."""
+        """Replace the IDs in a value of the resource `owner`, which must not refer to itself."""
         match value:
             case str():
-                found = self.names.get((NAMED.get(key, key), value), "")
-                if found and f"{{{owner}." not in found:
-                    return found
+                named_reference = self.names.get((NAMED.get(key, key), value), "")
+                if named_reference and f"{{{owner}." not in named_reference:
+                    return named_reference
                 for identity, reference in self.unique.items():
                     value = value.replace(identity, reference)
                 return value
@@ -74,27 +76,29 @@ class References:
         return value
 
 
-def label(one: Asked) -> str:
-    return "r-" + re.sub(r"[^\w-]", "-", one.name)
+def label(resource: Asked) -> str:
+    return "r-" + re.sub(r"[^\w-]", "-", resource.name)
 
 
 @pytest.mark.timeout(900)
-def test_it_makes_dev_aws(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Whatever has no endpoint here ends at a closed port.
+def test_official_provider_applies_dev_aws(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Send requests for any service without an emulator endpoint to a closed port.
     monkeypatch.setenv("HTTPS_PROXY", "http://127.0.0.1:9")
     monkeypatch.setenv("NO_PROXY", "127.0.0.1")
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     official, settings = Official("aws", tmp_path), settings_of("dev-aws")
-    asked = [one for one in ask("dev-aws", settings) if one.type not in NOT_EMULATED]
-    references = References(settings, asked, official.types)
+    requested = [resource for resource in ask("dev-aws", settings) if resource.type not in NOT_EMULATED]
+    references = References(settings, requested, official.types)
     resources: dict[str, dict[str, Any]] = {}
-    for one in asked:
-        kind = type_of(one.token, official.types)
-        written = block(official.types[kind]["block"], one.inputs, one.token)
-        resources.setdefault(kind, {})[label(one)] = references.put(written, f"{kind}.{label(one)}")
+    for resource in requested:
+        kind = type_of(resource.token, official.types)
+        attributes = block(official.types[kind]["block"], resource.inputs, resource.token)
+        resources.setdefault(kind, {})[label(resource)] = references.put(attributes, f"{kind}.{label(resource)}")
     with emulator(tmp_path / "emulator.log") as url:
         official.write(resources, provider(settings.region, url))
-        assert f"Apply complete! Resources: {len(asked)} added" in official.run("apply", "-auto-approve", "-no-color")
+        assert f"Apply complete! Resources: {len(requested)} added" in official.run(
+            "apply", "-auto-approve", "-no-color"
+        )
 
 
 def provider(region: str, url: str) -> Mapping[str, Any]:

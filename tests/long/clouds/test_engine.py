@@ -1,4 +1,4 @@
-"""The real engine, program and policies on the stand-ins."""
+"""The real Pulumi engine, program and policies run against the mock providers."""
 
 import subprocess
 import sys
@@ -18,10 +18,10 @@ STACKS = ("dev-aws", "small-aws", "prod-aws")
 @pytest.mark.timeout(600)
 @pytest.mark.usefixtures("made")
 @pytest.mark.parametrize("stack", STACKS)
-def test_a_stack_lives_its_whole_life_on_the_emulator(stack: str, tmp_path: Path) -> None:
-    played = subprocess.run(
+def test_stack_lifecycle_on_the_emulator(stack: str, tmp_path: Path) -> None:
+    result = subprocess.run(
         [*REHEARSAL, "run", "--stack", stack, "--report", str(tmp_path / "page.html")],
         cwd=REPOSITORY, capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert played.returncode == 0, played.stdout + played.stderr
-    assert "as promised" in played.stdout
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "as promised" in result.stdout

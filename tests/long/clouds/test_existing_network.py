@@ -1,4 +1,4 @@
-"""A platform team's network and a cluster in it, planned by the real engine."""
+"""The real Pulumi engine plans a cluster in an existing network."""
 
 import json
 from pathlib import Path
@@ -51,7 +51,7 @@ THERE: Final[dict[str, dict[str, tuple[str, dict[str, Any]]]]] = {
         ),
     },
 }
-"""Stack → what the platform team has: identity → type and state."""
+"""The existing resources of each stack: type and state by resource ID."""
 
 SAID: Final = {
     "dev-aks": {"vpc": HUB, "privateSubnets": {"nodes": "aks", "controlPlane": "aks-api"}},
@@ -64,16 +64,16 @@ SUBNETS: Final = {"dev-aks": f"{HUB}/subnets/aks", "dev-gke": f"{SUBNETWORKS}/gk
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("stack", THERE)
-def test_the_engine_looks_at_the_network_and_plans_the_cluster_in_it(stack: str, tmp_path: Path) -> None:
+def test_preview_places_the_cluster_in_the_existing_network(stack: str, tmp_path: Path) -> None:
     project = previewing.project(tmp_path, stack)
     project.configure({"network": {"existing": SAID[stack]}})
     ledger = Ledger(tmp_path / "ledger")
     for identity, (kind, state) in THERE[stack].items():
         ledger.add(identity, kind, state)
     cloud = {"GOOGLE_PROJECT": PROJECT, FOLDER_VARIABLE: str(ledger.folder)}
-    shown = previewing.preview(project, environment.full_environment(project.home, project.state, cloud), "--json")
-    assert shown.returncode == 0, shown.stdout[-3000:] + shown.stderr[-3000:]
-    planned = {step["newState"]["type"]: step["newState"] for step in json.loads(shown.stdout)["steps"]}
+    result = previewing.preview(project, environment.full_environment(project.home, project.state, cloud), "--json")
+    assert result.returncode == 0, result.stdout[-3000:] + result.stderr[-3000:]
+    planned = {step["newState"]["type"]: step["newState"] for step in json.loads(result.stdout)["steps"]}
     assert not planned.keys() & {kind for kind, _ in THERE[stack].values()}
     (cluster,) = (state for kind, state in planned.items() if kind.endswith(("ManagedCluster", "cluster:Cluster")))
     assert SUBNETS[stack] in json.dumps(cluster["inputs"])

@@ -6,5 +6,9 @@ from tests.support.official.provider import Official
 
 
 def test_the_provider_accepts_every_resource(tmp_path):
-    resources = [(one.token, one.name, one.inputs) for stack in variants.STACKS.values() for one in ask(*stack)]
+    resources = [
+        (resource.token, resource.name, resource.inputs)
+        for stack in variants.STACKS.values()
+        for resource in ask(*stack)
+    ]
     assert Official("aws", tmp_path).refusals(resources) == []

@@ -6,6 +6,6 @@ from tests.emulation.runs.emulation import emulator
 
 @pytest.fixture
 def aws(tmp_path):
-    """The environment of an emulated AWS."""
+    """Yield the environment variables for an emulated AWS."""
     with emulator(tmp_path / "emulator.log") as url:
         yield {ENDPOINT_VARIABLE: url}

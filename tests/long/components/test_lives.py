@@ -1,4 +1,4 @@
-"""The Python examples from their first preview to their destruction, with plain `pulumi` commands."""
+"""The lifecycle of the Python examples, from the first preview to destroy, with plain `pulumi` commands."""
 
 import json
 from functools import partial
@@ -10,12 +10,12 @@ from tests.support.program.examples import OwnProgram
 
 
 def create(program, package):
-    """Create the stack, check that nothing is left to do, and return the cloud's resources."""
+    """Create the stack, check that a preview shows no changes, and return the cloud resources."""
     program.pulumi("preview", *program.policies)
     program.up(*program.policies)
-    # As on another workstation, whose cache is empty.
+    # Use an empty cache, like a second workstation.
     assert program.preview(env={"XDG_CACHE_HOME": str(program.top / "cache")}) == []
-    return [one for one in program.resources() if one["type"].startswith(f"{package}:")]
+    return [resource for resource in program.resources() if resource["type"].startswith(f"{package}:")]
 
 
 def destroy(program):
@@ -27,12 +27,16 @@ def destroy(program):
 
 
 def providers(resources):
-    return {one["provider"].split("::")[-2] for one in resources}
+    return {resource["provider"].split("::")[-2] for resource in resources}
 
 
 def named(resources, type_, name):
-    (found,) = (one for one in resources if one["type"].endswith(f":{type_}") and one["urn"].endswith(f"::{name}"))
-    return found
+    (match,) = (
+        resource
+        for resource in resources
+        if resource["type"].endswith(f":{type_}") and resource["urn"].endswith(f"::{name}")
+    )
+    return match
 
 
 def test_a_self_managed_cluster_in_the_programs_own_vpc(tmp_path, aws):
@@ -61,12 +65,12 @@ def test_a_self_managed_cluster_in_the_programs_own_vpc(tmp_path, aws):
 
 
 def release_machines(url):
-    """Real machines tell their group when they have left. These never booted, and would be held for 11 minutes."""
-    ask = partial(Aws(url, "eu-west-1"), "autoscaling")
-    for group in ask("describe_auto_scaling_groups")["AutoScalingGroups"]:
-        named = {"AutoScalingGroupName": group["AutoScalingGroupName"]}
-        for hook in ask("describe_lifecycle_hooks", **named)["LifecycleHooks"]:
-            ask("delete_lifecycle_hook", LifecycleHookName=hook["LifecycleHookName"], **named)
+    """Delete the lifecycle hooks. Machines that never booted cannot complete them, which takes 11 minutes."""
+    autoscaling = partial(Aws(url, "eu-west-1"), "autoscaling")
+    for group in autoscaling("describe_auto_scaling_groups")["AutoScalingGroups"]:
+        group_argument = {"AutoScalingGroupName": group["AutoScalingGroupName"]}
+        for hook in autoscaling("describe_lifecycle_hooks", **group_argument)["LifecycleHooks"]:
+            autoscaling("delete_lifecycle_hook", LifecycleHookName=hook["LifecycleHookName"], **group_argument)
 
 
 def test_two_eks_clusters_in_two_accounts(tmp_path, aws):
@@ -96,8 +100,8 @@ def test_a_managed_cluster_in_the_programs_own_network(tmp_path, example, packag
     resources = create(program, package)
 
     assert providers(resources) == {"production"}
-    made = named(resources, cluster, "shop")
-    assert made["id"].startswith(account)
+    cluster_resource = named(resources, cluster, "shop")
+    assert cluster_resource["id"].startswith(account)
     subnet = named(resources, "Subnet" if example == "aks" else "Subnetwork", "nodes")
-    assert subnet["id"] in json.dumps(made["inputs"])
+    assert subnet["id"] in json.dumps(cluster_resource["inputs"])
     destroy(program)

@@ -36,7 +36,7 @@ def program(tmp_path):
     program.run(sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", "prod")
 
 
-def test_commands_find_the_cluster_and_bring_data_back(program):
+def test_commands_find_the_cluster_and_restore_its_data(program):
     program.pulumi("preview", *program.policies, env={"XDG_CACHE_HOME": str(program.top / "empty")})
     program.up()
     program.kube_ha("connect", "prod")
@@ -56,7 +56,7 @@ def test_commands_find_the_cluster_and_bring_data_back(program):
     program.kube_ha("restore", "prod", f"SNAPSHOT={snapshot}", "YES=1")
     assert "mistake" not in kubectl("get", "configmaps")
 
-    # Both the command and a plain preview check the cluster for another version.
+    # Both `upgrade` and a plain preview run the upgrade checks.
     program.kube_ha("upgrade", "prod", "TO=1.36.4")
     program.write(PROGRAM.replace('scenario="development",', 'scenario="development", kubernetes_version="1.36.4",'))
     assert "nothing stands in the way of 1.36.4" in " ".join(program.pulumi("preview").split())

@@ -1,4 +1,4 @@
-"""A cluster that 0.2.0 created as a component is taken over without a replacement, or refused."""
+"""A cluster that the component of release 0.2.0 created is adopted without replacement, or refused."""
 
 import subprocess
 
@@ -31,7 +31,7 @@ def operations(steps):
 
 @pytest.fixture
 def program(tmp_path, aws):
-    """The program, after 0.2.0 has created its cluster and ignored its provider for another account."""
+    """Return the program after release 0.2.0 has created its cluster, ignoring the provider for another account."""
     (old := tmp_path / "old").mkdir()
     archive = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=True).stdout
     subprocess.run(["tar", "--extract", "--directory", old], input=archive, check=True)
@@ -44,8 +44,8 @@ def program(tmp_path, aws):
     return program
 
 
-def test_it_is_refused_in_another_account_and_otherwise_only_updated(program):
-    before = {one["id"] for one in program.resources() if one["type"].startswith("aws:")}
+def test_old_cluster_is_refused_in_another_account_and_otherwise_only_updated(program):
+    before = {resource["id"] for resource in program.resources() if resource["type"].startswith("aws:")}
     refusal = " ".join(program.up(ok=False).split())
     assert "the cluster is in AWS account 123456789012, but its provider is for 222222222222" in refusal
 
@@ -55,10 +55,10 @@ def test_it_is_refused_in_another_account_and_otherwise_only_updated(program):
     program.write(TYPED)
     assert operations(step for step in program.preview() if "::mine" not in step["urn"]) <= {"update"}
 
-    # A provider of the caller's for the same account takes over.
+    # The caller's provider for the same account takes over the resources.
     program.write(PROGRAM)
     program.pulumi("config", "set", "own", "yes")
     program.up()
-    after = [one for one in program.resources() if one["type"].startswith("aws:")]
-    assert {one["id"] for one in after} == before
-    assert {one["provider"].split("::")[-2] for one in after} == {"mine"}
+    after = [resource for resource in program.resources() if resource["type"].startswith("aws:")]
+    assert {resource["id"] for resource in after} == before
+    assert {resource["provider"].split("::")[-2] for resource in after} == {"mine"}

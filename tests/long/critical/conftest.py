@@ -1,4 +1,4 @@
-"""The critical stack, up for all tests of this folder; each leaves it whole."""
+"""The critical stack that all tests in this directory share. Each test leaves the stack healthy."""
 
 from collections.abc import Iterator
 
@@ -14,6 +14,5 @@ __all__ = ["stack"]
 
 @pytest.fixture(scope="package")
 def running(bring_up: BringUp) -> Iterator[Stack]:
-    """The stack."""
     with bring_up(clone.CRITICAL) as stack:
         yield stack

@@ -1,4 +1,4 @@
-"""A critical control plane outlives two members at once, and the zones of a production one as well."""
+"""A critical control plane survives the loss of two members at once, or of a zone."""
 
 from pathlib import Path
 
@@ -19,10 +19,10 @@ def test_service_resumes_without_a_zone(stack: Stack, tmp_path: Path) -> None:
     drill(stack, declared("zone-silent"), tmp_path)
 
 
-def test_leadership_leaves_a_member_whose_link_is_slow(
+def test_leadership_moves_away_from_a_member_with_a_slow_link(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # A link is slow only while it is full, so this probe runs at full pace.
+    # A link is slow only while it is saturated, so this probe runs at the full rate.
     monkeypatch.setattr("kube_ha.drills.local.CROWDED_PACE", 1.0)
     before = stack.leader()
     drill(stack, declared("slow-link"), tmp_path, pace=1)

@@ -1,4 +1,4 @@
-"""A cluster that kubeadm made goes on in a stack, by the steps of docs/snapshots.md."""
+"""Migrate a kubeadm cluster into a stack, following docs/snapshots.md."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ from tests.support.machines.stack import Stack
 pytestmark = pytest.mark.timeout(1200)
 
 
-def test_a_cluster_of_kubeadms_moves_in_with_objects_secrets_tokens_and_kubeconfig(clone: Path, tmp_path: Path) -> None:
+def test_migrated_kubeadm_cluster_keeps_objects_secrets_tokens_and_kubeconfig(clone: Path, tmp_path: Path) -> None:
     with kubeadm_cluster.running() as old:
         old.kubectl("create", "namespace", "shop")
         old.kubectl("create", "configmap", "prices", "--namespace=shop", "--from-literal=tea=3")
@@ -40,7 +40,7 @@ def test_a_cluster_of_kubeadms_moves_in_with_objects_secrets_tokens_and_kubeconf
         assert '"authenticated": true' in reviewed, "a token of the old cluster is good in the new one"
         server = f"--server=https://{stack.machines()['master-1'].address}:6443"
         assert "shop" in stack.run("kubectl", f"--kubeconfig={administrator}", server, "get", "namespaces").output
-        # The dry run names it: its machine stayed where it was.
+        # The old machine is not part of the stack. The dry run lists its Node.
         stack.kubectl("delete", "node", kubeadm_cluster.NAME)
         stack.wait_for_redundancy()
     finally:

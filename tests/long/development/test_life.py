@@ -1,4 +1,4 @@
-"""A stack comes and goes: nothing stays behind, and an up that was interrupted is taken up again."""
+"""`down` leaves nothing on the host, and an interrupted `up` can be resumed."""
 
 import os
 import signal
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.timeout(900)
 
 @pytest.fixture
 def stack(clone: Path) -> Iterator[Stack]:
-    """A stack that is not up, and is not afterwards."""
+    """Yield a stack that is not up yet, and destroy it afterwards."""
     stack = Stack(clones.DEVELOPMENT, clone)
     yield stack
     stack.down()
@@ -26,41 +26,41 @@ def stack(clone: Path) -> Iterator[Stack]:
 
 
 def has(stack: Stack, kind: str) -> bool:
-    """Whether something of a kind exists, or is being made."""
+    """Return whether a resource of this kind exists or is being created."""
     client = Client()
     return client.has_state and any(
-        found["kind"] == kind and found["owner"]["stack"] == stack.name for found in client.resources()
+        resource["kind"] == kind and resource["owner"]["stack"] == stack.name for resource in client.resources()
     )
 
 
-def test_down_leaves_nothing_behind_and_says_what_data_it_deletes_and_up_works_again(stack: Stack) -> None:
+def test_down_lists_deleted_data_leaves_nothing_and_allows_another_up(stack: Stack) -> None:
     for _ in range(2):
         stack.up()
         stack.wait_for_redundancy()
-        said = stack.down().output
-        assert "permanently its data" in said
-        assert "Volume master-1 (protected)" in said
+        output = stack.down().output
+        assert "permanently its data" in output
+        assert "Volume master-1 (protected)" in output
         assert leftovers.settled(stack, ROOT) == []
 
 
 @pytest.mark.parametrize("moment", ["Network", "MachineGroup"])
-def test_an_interrupted_up_is_taken_up_again(stack: Stack, moment: str) -> None:
-    begun = stack.start("make", "--no-print-directory", "up", f"STACK={stack.name}")
-    eventually(lambda: has(stack, moment), begun.poll, 300)
-    # As Ctrl-C on a terminal does: to everybody in the foreground.
-    os.killpg(begun.pid, signal.SIGINT)
-    said, _ = begun.communicate(timeout=120)
-    assert begun.returncode != 0, said
-    assert "Traceback" not in said
+def test_up_resumes_after_sigint(stack: Stack, moment: str) -> None:
+    process = stack.start("make", "--no-print-directory", "up", f"STACK={stack.name}")
+    eventually(lambda: has(stack, moment), process.poll, 300)
+    # Signal the whole process group, as Ctrl-C does.
+    os.killpg(process.pid, signal.SIGINT)
+    output, _ = process.communicate(timeout=120)
+    assert process.returncode != 0, output
+    assert "Traceback" not in output
     again = stack.up()
     assert "previous deployment" not in again.output
     stack.wait_for_redundancy()
 
 
-def test_what_is_killed_while_it_goes_up_is_taken_up_again(stack: Stack) -> None:
-    begun = stack.start("make", "--no-print-directory", "up", f"STACK={stack.name}")
-    eventually(lambda: has(stack, "MachineGroup"), begun.poll, 300)
-    os.killpg(begun.pid, signal.SIGKILL)
-    begun.communicate(timeout=60)
+def test_up_resumes_after_sigkill(stack: Stack) -> None:
+    process = stack.start("make", "--no-print-directory", "up", f"STACK={stack.name}")
+    eventually(lambda: has(stack, "MachineGroup"), process.poll, 300)
+    os.killpg(process.pid, signal.SIGKILL)
+    process.communicate(timeout=60)
     assert "previous deployment" not in stack.up().output
     stack.wait_for_redundancy()

@@ -1,4 +1,4 @@
-"""The only machine is lost with its disk, and everything comes back: in the same stack, and in another one."""
+"""The only machine loses its disk, and the cluster is restored into the same stack or into another stack."""
 
 import json
 from collections.abc import Iterator
@@ -18,50 +18,50 @@ ADDONS_SECONDS = 120
 
 @pytest.fixture
 def stack(clone: Path) -> Iterator[Stack]:
-    """A stack that is up and holds what only the encryption key opens; none afterwards."""
-    made = Stack(clones.DEVELOPMENT, clone)
-    made.up()
-    made.wait_for_redundancy()
-    made.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
-    made.make("snapshot")
-    yield made
-    made.down()
-    assert leftovers.settled(made, ROOT) == []
+    """Yield a running stack with a snapshot that contains an encrypted Secret."""
+    new_stack = Stack(clones.DEVELOPMENT, clone)
+    new_stack.up()
+    new_stack.wait_for_redundancy()
+    new_stack.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
+    new_stack.make("snapshot")
+    yield new_stack
+    new_stack.down()
+    assert leftovers.settled(new_stack, ROOT) == []
 
 
 @pytest.fixture
 def successor(clone: Path, stack: Stack) -> Iterator[Stack]:
-    """One that takes its place, and is not up yet; none afterwards."""
-    made = Stack(clones.SUCCESSOR, clone)
-    yield made
-    made.down()
+    """Yield a second stack that is not up yet, and destroy it afterwards."""
+    new_stack = Stack(clones.SUCCESSOR, clone)
+    yield new_stack
+    new_stack.down()
 
 
 def secret(stack: Stack) -> str:
-    """What the stack holds, decrypted."""
+    """Return the Secret's value, as the API server decrypts it."""
     return stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}")
 
 
-def test_a_machine_lost_with_its_disk_comes_back_with_everything(stack: Stack) -> None:
-    kept, before = secret(stack), stack.machines()["master-1"].incarnation
+def test_cluster_is_restored_after_its_only_disk_is_lost(stack: Stack) -> None:
+    value, before = secret(stack), stack.machines()["master-1"].incarnation
     stack.injector.wipe("master-1")
     eventually(lambda: stack.machines()["master-1"].incarnation > before, stack.machines, 60)
-    # The engine finds nothing to do; what it says in the end is that no API answers.
+    # Pulumi has nothing to change, so `up` fails while it waits for the API server.
     up = stack.make("up", fails=True)
     print(f"make up, to no avail: {up.seconds:.0f} s\n{stack.make('restore', 'YES=1').output}")
-    assert secret(stack) == kept
+    assert secret(stack) == value
     stack.wait_for_redundancy()
 
 
-def test_a_stack_that_is_gone_goes_on_in_another_one(stack: Stack, successor: Stack, tmp_path: Path) -> None:
-    kept, token = secret(stack), stack.kubectl("create", "token", "default", "--duration=24h").strip()
+def test_destroyed_stack_is_restored_into_another_stack(stack: Stack, successor: Stack, tmp_path: Path) -> None:
+    value, token = secret(stack), stack.kubectl("create", "token", "default", "--duration=24h").strip()
     stack.make("recovery-keys", f"FILE={tmp_path}/keys.json")
     stack.make("fetch-snapshot", f"FILE={tmp_path}/snapshot.db")
     stack.down()
     successor.make("adopt-keys", f"FILE={tmp_path}/keys.json")
     successor.up()
     print(successor.make("restore", f"FROM={tmp_path}/snapshot.db", "YES=1").output)
-    assert secret(successor) == kept
+    assert secret(successor) == value
     reviewed = successor.run(
         "sh", "-c", f"""echo '{review(token)}' | {kubectl(successor)} create -f - -o json"""
     ).output
@@ -72,16 +72,16 @@ def test_a_stack_that_is_gone_goes_on_in_another_one(stack: Stack, successor: St
 
 
 def review(token: str) -> str:
-    """What asks whose token this is."""
+    """Return a TokenReview as JSON."""
     kind = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview"}
     return json.dumps({**kind, "spec": {"token": token}})
 
 
 def kubectl(stack: Stack) -> str:
-    """The beginning of a command line."""
+    """Return the start of a kubectl command line."""
     return f"kubectl --kubeconfig={stack.kubeconfig}"
 
 
 def proxied(stack: Stack) -> str:
-    """Where kube-proxy looks for the API."""
+    """Return the kube-proxy configuration, which contains the API server's address."""
     return stack.kubectl("get", "configmap", "kube-proxy", "--namespace=kube-system", "--output=jsonpath={.data}")

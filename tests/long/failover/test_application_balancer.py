@@ -1,4 +1,4 @@
-"""The chain of AWS's Application Load Balancer before real control plane nodes, one of which dies."""
+"""A mock of the AWS Application Load Balancer in front of real control plane nodes, one of which is killed."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -21,7 +21,7 @@ NAME: Final = "pipeline"
 
 @pytest.fixture
 def token(stack: Stack) -> Iterator[str]:
-    """Of a service account that may write ConfigMaps."""
+    """Yield the token of a service account that may write ConfigMaps."""
     stack.kubectl("create", "serviceaccount", NAME)
     stack.kubectl("create", "role", NAME, "--verb=create,list", "--resource=configmaps")
     stack.kubectl("create", "rolebinding", NAME, f"--role={NAME}", f"--serviceaccount=default:{NAME}")
@@ -29,9 +29,9 @@ def token(stack: Stack) -> Iterator[str]:
     stack.kubectl("delete", "serviceaccount,role,rolebinding", NAME)
 
 
-def test_tokens_pass_client_certificates_do_not_and_a_killed_node_is_left_out(stack: Stack, token: str) -> None:
+def test_alb_passes_tokens_drops_client_certificates_and_removes_a_killed_node(stack: Stack, token: str) -> None:
     view, machines = stack.view(), stack.machines()
-    nodes = [Peer(name=one.name, zone=one.zone, address=machines[one.name].address) for one in view.members]
+    nodes = [Peer(name=member.name, zone=member.zone, address=machines[member.name].address) for member in view.members]
     lost = next(node.name for node in nodes if node.name != view.leader)
     administrator = yaml.safe_load(stack.kubeconfig.read_text())["users"][0]["user"]
     with balancing(nodes, API_PORT) as front:

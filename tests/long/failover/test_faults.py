@@ -1,4 +1,4 @@
-"""Any one machine may die and any one zone may be cut: the API goes on, and all of it comes back by itself."""
+"""The API survives the loss of any one machine or zone, and the cluster recovers automatically."""
 
 import socket
 import time
@@ -16,27 +16,26 @@ pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.mark.parametrize("name", ["master-kill", "balancer-kill"])
-def test_service_resumes_without_a_killed_machine_and_only_that_machine_is_replaced(stack, tmp_path, name):
+def test_service_resumes_and_only_the_killed_machine_is_replaced(stack, tmp_path, name):
     before = {machine: view.incarnation for machine, view in stack.machines().items()}
     run = failover(stack, declared(name), tmp_path)
     after = {machine: view.incarnation for machine, view in stack.machines().items()}
     assert after == {machine: count + (machine in run.targets) for machine, count in before.items()}
 
 
-def test_a_master_that_is_shut_down_serves_on_while_unready_and_etcd_outlives_its_api_server(stack: Stack) -> None:
+def test_shutdown_keeps_serving_for_the_delay_and_stops_etcd_last(stack: Stack) -> None:
     name = stack.leader()
-    address, begun = stack.machines()[name].address, time.monotonic()
+    address, start = stack.machines()[name].address, time.monotonic()
     stack.injector.power_off(name)
     while listens(address, API_PORT):
-        # Both may end between two looks; an etcd that has ended refuses at once.
-        lives = responds_ok(metrics_url(address, "/livez"), 5) or not listens(address, API_PORT)
-        assert lives, "etcd ended under an API server that serves"
+        # Both processes may stop between two checks. A stopped etcd refuses the connection at once.
+        is_etcd_live = responds_ok(metrics_url(address, "/livez"), 5) or not listens(address, API_PORT)
+        assert is_etcd_live, "etcd ended under an API server that serves"
         time.sleep(0.1)
-    assert shutdown_delay_seconds("local") <= time.monotonic() - begun
+    assert shutdown_delay_seconds("local") <= time.monotonic() - start
 
 
 def listens(address: str, port: int) -> bool:
-    """Whether a connection is accepted there."""
     try:
         socket.create_connection((address, port), timeout=5).close()
     except OSError:

@@ -1,4 +1,4 @@
-"""New keys of service accounts and of Secrets for a cluster that runs, and a snapshot of before them."""
+"""Rotate the service account key and the Secret encryption key of a running cluster, and restore an older snapshot."""
 
 import base64
 import json
@@ -19,7 +19,7 @@ from tests.support.machines.steady_writer import LABEL, SECRETS, Writer
 pytestmark = pytest.mark.timeout(1200)
 
 OUTAGE_SECONDS: Final = 20.0
-"""Failures that are closer belong to the same replacement of the only master."""
+"""Failures closer together than this belong to the same replacement of the only control plane node."""
 
 LEGACY: Final = {
     "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/service-account-token",
@@ -29,20 +29,20 @@ LEGACY: Final = {
 
 @pytest.fixture
 def stack(clone: Path) -> Iterator[Stack]:
-    """One that is up; none afterwards, and its settings as they were."""
-    made = Stack(clones.DEVELOPMENT, clone)
-    settings = clone / "stacks" / f"Pulumi.{made.name}.yaml"
+    """Yield a running stack. Destroy it and restore its settings file afterwards."""
+    new_stack = Stack(clones.DEVELOPMENT, clone)
+    settings = clone / "stacks" / f"Pulumi.{new_stack.name}.yaml"
     before = settings.read_text()
-    made.up()
-    made.wait_for_redundancy()
-    yield made
-    made.down()
+    new_stack.up()
+    new_stack.wait_for_redundancy()
+    yield new_stack
+    new_stack.down()
     settings.write_text(before)
-    assert leftovers.settled(made, ROOT) == []
+    assert leftovers.settled(new_stack, ROOT) == []
 
 
 def as_account(stack: Stack, folder: Path, number: int) -> Path:
-    """A kubeconfig whose user is a service account, with a token of now, as a kubelet renews it."""
+    """Write a kubeconfig with a fresh service account token, like one that a kubelet has just renewed."""
     document = yaml.safe_load(stack.kubeconfig.read_text())
     document["users"][0]["user"] = {"token": stack.kubectl("create", "token", "default").strip()}
     path = folder / f"account-{number}"
@@ -51,16 +51,16 @@ def as_account(stack: Stack, folder: Path, number: int) -> Path:
 
 
 def keys_in_etcd(stack: Stack) -> set[str]:
-    """By the names that stand before what they have encrypted."""
-    found = json.loads(stack.etcdctl("master-1", "get", "/registry/secrets/", "--prefix", "--write-out=json"))
-    return {base64.b64decode(one["value"]).split(b":")[4].decode() for one in found["kvs"]}
+    """Return the names of the encryption keys, from the prefixes of the Secrets in etcd."""
+    response = json.loads(stack.etcdctl("master-1", "get", "/registry/secrets/", "--prefix", "--write-out=json"))
+    return {base64.b64decode(entry["value"]).split(b":")[4].decode() for entry in response["kvs"]}
 
 
 def word(stack: Stack) -> str:
     return stack.kubectl("get", "secret", "kept", "--output=jsonpath={.data.word}")
 
 
-def test_three_steps_replace_both_keys_and_a_snapshot_of_before_still_opens(stack: Stack, tmp_path: Path) -> None:
+def test_three_steps_rotate_both_keys_and_an_older_snapshot_still_restores(stack: Stack, tmp_path: Path) -> None:
     stack.kubectl("create", "clusterrolebinding", "writer", "--clusterrole=edit", "--serviceaccount=default:default")
     stack.kubectl("create", "secret", "generic", "kept", "--from-literal=word=open")
     (tmp_path / "legacy.json").write_text(json.dumps(LEGACY))
@@ -73,8 +73,8 @@ def test_three_steps_replace_both_keys_and_a_snapshot_of_before_still_opens(stac
             if number > 1:
                 refused = stack.make("rotate-keys", "YES=1", fails=True).output
                 assert ("good until" if number == 2 else "default/legacy") in refused
-            ran = stack.make("rotate-keys", "YES=1", "NOW=1")
-            print(f"{ran.output}\nstep {number}: {ran.seconds:.0f} s, {len(writer.acknowledged)} written")
+            result = stack.make("rotate-keys", "YES=1", "NOW=1")
+            print(f"{result.output}\nstep {number}: {result.seconds:.0f} s, {len(writer.acknowledged)} written")
             writer.take(as_account(stack, tmp_path, number))
             stack.wait_for_redundancy()
             found.append(keys_in_etcd(stack))

@@ -1,4 +1,4 @@
-"""The managed stacks that the integration tests leave out, under the real engine."""
+"""The lifecycle of the managed stacks that the integration tests omit, with the real Pulumi engine."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""`make monitor` as anybody types it: every panel has data, and no alert speaks of a stack that is well."""
+"""With `make monitor`, every panel has data, and no alert fires on a healthy stack."""
 
 import time
 
@@ -17,10 +17,10 @@ __all__ = ["monitored"]
 
 pytestmark = pytest.mark.timeout(1200)
 DATA_SECONDS = 240
-"""A panel that looks back for five minutes has something after some scrapes."""
+"""A panel with a five-minute range has data after a few scrapes."""
 
 
-def test_every_panel_has_data_and_nothing_is_wrong(monitored: Stack) -> None:
+def test_every_panel_has_data_and_no_alert_fires(monitored: Stack) -> None:
     pages = dashboards(settings_of("local").topology, balancers=Proxy.HAPROXY)
     queries = {
         (page.name, panel.title, legend): query
@@ -30,17 +30,17 @@ def test_every_panel_has_data_and_nothing_is_wrong(monitored: Stack) -> None:
     }
 
     def empty() -> list[tuple[str, str, str]]:
-        return [where for where, query in queries.items() if not ask("query", query=query)]
+        return [key for key, query in queries.items() if not ask("query", query=query)]
 
     eventually(lambda: not empty(), empty, DATA_SECONDS)
     assert [target["labels"] for target in ask("query", query="up == 0")] == []
-    waking = [alert for alert in ask("alerts") if alert["labels"]["severity"] != INFO]
-    assert [alert["labels"] for alert in waking if alert["state"] == "firing"] == []
+    actionable = [alert for alert in ask("alerts") if alert["labels"]["severity"] != INFO]
+    assert [alert["labels"] for alert in actionable if alert["state"] == "firing"] == []
 
 
-def test_a_problem_in_the_cluster_is_named_by_an_alert(monitored: Stack) -> None:
-    def noticed() -> set[str]:
-        return {one["labels"]["subject"] for one in ask("alerts") if one["name"] == NOTICE.name}
+def test_alert_names_the_cluster_problem(monitored: Stack) -> None:
+    def alert_subjects() -> set[str]:
+        return {alert["labels"]["subject"] for alert in ask("alerts") if alert["name"] == NOTICE.name}
 
     faults = {
         "aggregated-apis": lasting_faults.dead_api,
@@ -49,9 +49,9 @@ def test_a_problem_in_the_cluster_is_named_by_an_alert(monitored: Stack) -> None
     }
     seconds: dict[str, list[float]] = {subject: [] for subject in faults}
     for subject, fault in [*faults.items()] * RUNS:
-        eventually(lambda: not noticed(), noticed, 180)
+        eventually(lambda: not alert_subjects(), alert_subjects, 180)
         with fault(monitored):
-            begun = time.monotonic()
-            eventually(lambda subject=subject: subject in noticed(), monitored.missing, 90)
-            seconds[subject].append(round(time.monotonic() - begun, 1))
+            start = time.monotonic()
+            eventually(lambda subject=subject: subject in alert_subjects(), monitored.missing, 90)
+            seconds[subject].append(round(time.monotonic() - start, 1))
     print(seconds)

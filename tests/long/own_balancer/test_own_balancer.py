@@ -1,4 +1,4 @@
-"""A production stack behind a load balancer of the user's own on this machine, set up as `make balancer` says."""
+"""A production stack behind the user's own load balancer on this host, configured by `make balancer`."""
 
 import shutil
 import subprocess
@@ -24,7 +24,7 @@ STARTS: Final = {"haproxy": ("haproxy", "-db", "-f"), "envoy": ("envoy", "--log-
 
 @contextmanager
 def balancing(stack: Stack, kind: str) -> Iterator[None]:
-    """For as long as the block lasts."""
+    """Run the load balancer during the block."""
     program, *options = STARTS[kind]
     binary = shutil.which(program, path=f"/usr/sbin:/usr/bin:{Path(sys.executable).parent}")
     if binary is None:
@@ -41,33 +41,33 @@ def balancing(stack: Stack, kind: str) -> Iterator[None]:
 
 
 def ways(stack: Stack) -> str:
-    """This machine's routes into the stack's network."""
-    shown = ("ip", "route", "show", stack.declaration.cidr, "dev", host_interface(stack.name))
-    return subprocess.run(shown, capture_output=True, text=True, check=False).stdout
+    """Return this host's routes to the stack's network."""
+    command = ("ip", "route", "show", stack.declaration.cidr, "dev", host_interface(stack.name))
+    return subprocess.run(command, capture_output=True, text=True, check=False).stdout
 
 
 @pytest.fixture(scope="module")
 def stack(clone: Path) -> Iterator[Stack]:
-    """Up, with nobody in front of it."""
-    made = Stack(clones.PRODUCTION, clone)
-    endpoint = IPv4Network(made.declaration.cidr)[HOST_ON_LOCAL]
-    with (clone / f"stacks/Pulumi.{made.name}.yaml").open("a") as file:
+    """Yield a running stack with no load balancer in front of it."""
+    new_stack = Stack(clones.PRODUCTION, clone)
+    endpoint = IPv4Network(new_stack.declaration.cidr)[HOST_ON_LOCAL]
+    with (clone / f"stacks/Pulumi.{new_stack.name}.yaml").open("a") as file:
         file.write(f"  kube-ha:loadBalancer: {{endpoint: {endpoint}}}\n")
-    up = made.start("make", "up", f"STACK={made.name}")
+    up = new_stack.start("make", "up", f"STACK={new_stack.name}")
     try:
-        # Before there is a way to its network, its nodes' addresses are somebody else's.
-        eventually(lambda: bool(ways(made)), up.poll, UP_SECONDS)
-        with balancing(made, "haproxy"):
-            said, _ = up.communicate(timeout=UP_SECONDS)
-            assert up.returncode == 0, said
-        yield made
+        # Until the route to the stack's network exists, the node addresses may belong to other hosts.
+        eventually(lambda: bool(ways(new_stack)), up.poll, UP_SECONDS)
+        with balancing(new_stack, "haproxy"):
+            output, _ = up.communicate(timeout=UP_SECONDS)
+            assert up.returncode == 0, output
+        yield new_stack
     finally:
         up.kill()
-        made.down()
+        new_stack.down()
 
 
 @pytest.mark.parametrize("kind", STARTS)
-def test_a_killed_node_is_left_out(stack: Stack, kind: str) -> None:
+def test_load_balancer_removes_a_killed_node(stack: Stack, kind: str) -> None:
     with balancing(stack, kind):
         stack.wait_for_redundancy()
         with writing(stack) as writer:

@@ -1,4 +1,4 @@
-"""Under the real engine, every rule refuses its broken program."""
+"""With the real Pulumi engine, every policy rule rejects its broken program."""
 
 import shutil
 
@@ -19,12 +19,12 @@ pytestmark = [
 
 
 @pytest.mark.parametrize("broken", {broken.rule: broken for broken in TABLE}.values(), ids=str)
-def test_every_rule_fails_its_broken_program_and_no_other_does(engine: Engine, broken: Broken) -> None:
-    ran = engine.preview(broken.program)
-    # What critical alone insists on is advised to a program that declares no scenario.
+def test_broken_program_violates_exactly_its_own_rule(engine: Engine, broken: Broken) -> None:
+    result = engine.preview(broken.program)
+    # A rule that is mandatory only for `critical` is advisory for a program that declares no scenario.
     if RULES[broken.rule].levels[DEFAULT_SCENARIO] is Level.ADVISORY:
-        assert (ran.rules(), ran.status) == (set(), 0), ran.output
-        assert f"{broken.rule}: " in ran.output
+        assert (result.rules(), result.status) == (set(), 0), result.output
+        assert f"{broken.rule}: " in result.output
     else:
-        assert (ran.rules(), ran.rules("advisory")) == ({broken.rule}, set()), ran.output
-        assert ran.status != 0
+        assert (result.rules(), result.rules("advisory")) == ({broken.rule}, set()), result.output
+        assert result.status != 0

@@ -1,4 +1,4 @@
-"""NetworkPolicies hold between pods of one machine and of two, fail open, and leave the API within reach."""
+"""NetworkPolicies apply on one node and across nodes, fail open, and do not block the API server."""
 
 import json
 from collections.abc import Iterator
@@ -33,7 +33,7 @@ FROM_FRIENDS: dict[str, Any] = {
 
 @pytest.fixture
 def pods(stack: Stack) -> Iterator[dict[str, str]]:
-    """Name → address: a server, and others beside it and on another machine, of which some are friends."""
+    """Yield pod addresses by name: a server, and an allowed and a denied client on its node and on another node."""
     nodes = sorted(stack.kubectl("get", "nodes", "--output=name").replace("node/", "").split())
     stack.kubectl("create", "namespace", "policies")
     try:
@@ -48,23 +48,23 @@ def pods(stack: Stack) -> Iterator[dict[str, str]]:
             overrides = json.dumps({"spec": greedy(node, program)})
             stack.kubectl("run", name, NAMESPACE, labels, "--image=none", "--overrides", overrides)
         stack.kubectl("wait", "pods", "--all", NAMESPACE, "--for=condition=Ready", f"--timeout={READY_SECONDS}s")
-        found = json.loads(stack.kubectl("get", "pods", NAMESPACE, "--output=json"))["items"]
-        yield {pod["metadata"]["name"]: pod["status"]["podIP"] for pod in found}
+        items = json.loads(stack.kubectl("get", "pods", NAMESPACE, "--output=json"))["items"]
+        yield {pod["metadata"]["name"]: pod["status"]["podIP"] for pod in items}
     finally:
         stack.kubectl("delete", "namespace", "policies", "--wait=false")
         stack.kubectl("delete", "pods", "--all", NAMESPACE, "--grace-period=0", "--force")
 
 
 def reaches(stack: Stack, pod: str, address: str, port: int = 8080) -> bool:
-    """Whether a pod connects to an address."""
-    ask = ("python3", "-c", CONNECT, address, str(port))
-    run = stack.start("kubectl", f"--kubeconfig={stack.kubeconfig}", "exec", NAMESPACE, pod, "--", *ask)
-    said, _ = run.communicate(timeout=30)
-    assert run.returncode == 0 or "timed out" in said, said
-    return run.returncode == 0
+    """Return whether the pod can connect to the address."""
+    command = ("python3", "-c", CONNECT, address, str(port))
+    process = stack.start("kubectl", f"--kubeconfig={stack.kubeconfig}", "exec", NAMESPACE, pod, "--", *command)
+    output, _ = process.communicate(timeout=30)
+    assert process.returncode == 0 or "timed out" in output, output
+    return process.returncode == 0
 
 
-def test_a_policy_cuts_off_whom_it_does_not_name_and_nobody_else(stack: Stack, pods: dict[str, str]) -> None:
+def test_policy_blocks_exactly_the_pods_that_it_does_not_allow(stack: Stack, pods: dict[str, str]) -> None:
     others, server = [pod for pod in pods if pod != "server"], pods["server"]
 
     def reaching() -> set[str]:
@@ -76,9 +76,9 @@ def test_a_policy_cuts_off_whom_it_does_not_name_and_nobody_else(stack: Stack, p
     applied.write_text(policy)
     stack.kubectl("apply", NAMESPACE, "--filename", str(applied))
     eventually(lambda: reaching() == {"near-friend", "far-friend"}, reaching, APPLIED_SECONDS)
-    # The API server beside the pod may be the one that answers, which is not to be taken for a new connection.
+    # The API server on the pod's own node may respond. Its reply must not count as a new connection.
     assert all(reaches(stack, "near", "10.96.0.1", 443) for _ in range(9))
-    # What judges is gone from all machines: nobody is judged.
+    # Without the policy DaemonSet, all traffic is allowed.
     daemons = ("daemonset", network_policies.NAME, "--namespace=kube-system")
     nowhere = json.dumps({"spec": {"template": {"spec": {"nodeSelector": {"nowhere": "yes"}}}}})
     stack.kubectl("patch", *daemons, f"--patch={nowhere}")

@@ -1,4 +1,4 @@
-"""Nodes that are drained: a master is not missed, and what a PodDisruptionBudget keeps stays."""
+"""Tests of pod eviction, and of draining control plane nodes under a PodDisruptionBudget."""
 
 import json
 import time
@@ -15,18 +15,18 @@ DNS = ("--namespace=kube-system", "--selector=k8s-app=kube-dns", "--output=json"
 
 
 def dns(stack: Stack) -> list[dict[str, Any]]:
-    """CoreDNS's pods."""
-    found: list[dict[str, Any]] = json.loads(stack.kubectl("get", "pods", *DNS))["items"]
-    return found
+    """Return the CoreDNS pods."""
+    pods: list[dict[str, Any]] = json.loads(stack.kubectl("get", "pods", *DNS))["items"]
+    return pods
 
 
 def ready(pods: list[dict[str, Any]]) -> int:
-    """How many of them are ready."""
-    conditions = [found for pod in pods for found in pod["status"].get("conditions", ())]
-    return sum(found["type"] == "Ready" and found["status"] == "True" for found in conditions)
+    """Return the number of ready pods."""
+    conditions = [condition for pod in pods for condition in pod["status"].get("conditions", ())]
+    return sum(condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions)
 
 
-def test_a_pod_that_takes_more_room_than_it_may_is_evicted(stack: Stack) -> None:
+def test_pod_that_exceeds_its_storage_limit_is_evicted(stack: Stack) -> None:
     node = stack.kubectl("get", "nodes", "--output=name").split()[0].removeprefix("node/")
     write = "import time; open('/data/a', 'wb').write(bytes(20_000_000)); time.sleep(600)"
     stack.kubectl("run", "greedy", "--image=none", "--overrides", json.dumps({"spec": greedy(node, write)}))
@@ -38,7 +38,7 @@ def test_a_pod_that_takes_more_room_than_it_may_is_evicted(stack: Stack) -> None
 
 
 def greedy(node: str, program: str) -> dict[str, Any]:
-    """A pod with 10 MB, by the machine's own Python: no image has to come from a registry."""
+    """Return a pod spec with a 10 MB volume. The pod runs the machine's Python, so no image is pulled."""
     folders = ("usr", "lib", "lib64")
     mounts = [{"name": name, "mountPath": f"/{name}", "readOnly": True} for name in folders]
     container = {
@@ -55,37 +55,37 @@ def greedy(node: str, program: str) -> dict[str, Any]:
     }
 
 
-def test_two_drained_masters_leave_one_dns_pod_at_any_time_and_the_api_up(stack: Stack) -> None:
+def test_draining_two_nodes_keeps_one_dns_pod_and_the_api_available(stack: Stack) -> None:
     eventually(lambda: len(dns(stack)) == ready(dns(stack)) == 2, lambda: dns(stack), READY_SECONDS)
     nodes = [pod["spec"]["nodeName"] for pod in dns(stack)]
     assert len(set(nodes)) == 2
-    every = stack.kubectl("get", "nodes", "--output=name").replace("node/", "").split()
-    others = [node for node in every if node not in nodes]
-    seen: list[int] = []
+    all_nodes = stack.kubectl("get", "nodes", "--output=name").replace("node/", "").split()
+    others = [node for node in all_nodes if node not in nodes]
+    ready_counts: list[int] = []
 
     def drained(node: str, seconds: int) -> tuple[int, str]:
         config, limit = f"--kubeconfig={stack.kubeconfig}", f"--timeout={seconds}s"
         drain = stack.start("kubectl", config, "drain", node, "--ignore-daemonsets", limit)
         while drain.poll() is None:
-            # Each look is a read through the endpoint: one that failed would end the test.
-            seen.append(ready(dns(stack)))
+            # Each check reads through the endpoint, so an API outage fails the test.
+            ready_counts.append(ready(dns(stack)))
             time.sleep(0.2)
         return drain.returncode, drain.communicate()[0]
 
     try:
-        # What is evicted has no node to go to, so that the second drain meets a budget that allows nothing.
+        # An evicted pod has no node to move to, so the disruption budget blocks the second drain.
         stack.kubectl("cordon", *others)
-        status, said = drained(nodes[0], 60)
-        assert status == 0, said
-        status, said = drained(nodes[1], 5)
-        assert status != 0, said
-        assert "disruption budget" in said, said
+        status, output = drained(nodes[0], 60)
+        assert status == 0, output
+        status, output = drained(nodes[1], 5)
+        assert status != 0, output
+        assert "disruption budget" in output, output
         stack.kubectl("uncordon", *others)
-        status, said = drained(nodes[1], 60)
-        assert status == 0, said
-        assert min(seen) >= 1, (seen, said)
+        status, output = drained(nodes[1], 60)
+        assert status == 0, output
+        assert min(ready_counts) >= 1, (ready_counts, output)
         stack.kubectl("create", "configmap", "drained")
         stack.kubectl("delete", "configmap", "drained")
     finally:
-        stack.kubectl("uncordon", *every)
+        stack.kubectl("uncordon", *all_nodes)
     eventually(lambda: ready(dns(stack)) == 2, lambda: dns(stack), READY_SECONDS)

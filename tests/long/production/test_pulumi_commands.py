@@ -16,19 +16,19 @@ def test_a_second_up_changes_nothing(stack: Stack) -> None:
     assert not any(word in again.output for word in (" created", " updated", " replaced", " deleted"))
 
 
-def test_refresh_and_preview_see_nothing_to_do(stack: Stack) -> None:
+def test_refresh_and_preview_show_no_changes(stack: Stack) -> None:
     refreshed = stack.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes").output
     assert "unchanged" in refreshed
     assert "unchanged" in stack.pulumi("preview", "--diff", "--expect-no-changes").output
 
 
-def test_destroy_refuses_first_and_names_what_is_protected(stack: Stack) -> None:
+def test_destroy_deletes_nothing_and_names_a_protected_resource(stack: Stack) -> None:
     before = {name: view.incarnation for name, view in stack.machines().items()}
     exported = json.loads(stack.pulumi("stack", "export").output)["deployment"]["resources"]
     protected = [stack_state.describe_resource(resource) for resource in exported if resource.get("protect")]
-    said = stack.pulumi("destroy", "--yes", "--skip-preview", fails=True).output
-    assert "protected" in said
-    assert any(name.split()[1] in said for name in protected), (protected, said)
+    output = stack.pulumi("destroy", "--yes", "--skip-preview", fails=True).output
+    assert "protected" in output
+    assert any(name.split()[1] in output for name in protected), (protected, output)
     assert {name: view.incarnation for name, view in stack.machines().items()} == before
-    # Nor is anything gone that a machine needs only when it boots the next time.
+    # Resources that a machine needs only at its next boot must also still exist.
     stack.pulumi("preview", "--expect-no-changes")

@@ -1,6 +1,6 @@
-"""A worker joins with what `make worker` prints and `kubeadm join`; its pods reach and are reached; gone is gone.
+"""A worker joins with the user data from `make worker`, runs pods, and leaves no route behind.
 
-What it prints on AWS boots here too, with stand-ins for the two commands that ask AWS.
+The user data for AWS also boots here, with mocks of the two commands that call AWS.
 """
 
 import json
@@ -21,7 +21,7 @@ READY_SECONDS = 180
 ROUTE_SECONDS = 60
 
 
-def test_a_worker_joins_runs_pods_that_find_services_by_name_and_leaves_nothing(stack: Stack) -> None:
+def test_worker_joins_resolves_services_and_leaves_no_route_behind(stack: Stack) -> None:
     with worker.joined(stack, worker.printed(stack)) as name:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
         cidr = stack.kubectl("get", "node", name, "--output=jsonpath={.spec.podCIDR}")
@@ -43,8 +43,8 @@ def test_a_worker_joins_runs_pods_that_find_services_by_name_and_leaves_nothing(
         eventually(lambda: cidr not in routes(stack), lambda: routes(stack), ROUTE_SECONDS)
 
 
-def test_a_worker_that_dies_joins_again_under_its_name(stack: Stack) -> None:
-    """Its first tries are refused: the cluster takes the Node of the machine before for Ready."""
+def test_killed_worker_rejoins_under_the_same_name(stack: Stack) -> None:
+    """The first attempts to join are refused, because the previous machine's Node is still Ready."""
     with worker.joined(stack, worker.printed(stack)) as name:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
         Client().send_order(stack.name, name, "kill")
@@ -54,7 +54,7 @@ def test_a_worker_that_dies_joins_again_under_its_name(stack: Stack) -> None:
         eventually(lambda: is_ready(stack, name), lambda: stack.console(name)[-4000:], READY_SECONDS)
 
 
-def test_a_worker_of_aws_fetches_binaries_and_token_joins_and_waits_for_the_clouds_controller_manager(
+def test_aws_worker_joins_and_waits_for_the_cloud_controller_manager(
     stack: Stack,
 ) -> None:
     with worker.joined(stack, aws_worker.user_data(stack)) as name:
@@ -64,28 +64,27 @@ def test_a_worker_of_aws_fetches_binaries_and_token_joins_and_waits_for_the_clou
     assert "node.cloudprovider.kubernetes.io/uninitialized" in {taint["key"] for taint in spec["taints"]}
 
 
-def test_the_user_data_of_a_zone_that_is_none_is_refused_with_those_that_are(stack: Stack) -> None:
-    ran = stack.make("worker", "ZONE=nowhere", fails=True)
-    assert "'nowhere' is no zone of the stack; its zones: zone-a, zone-b, zone-c" in ran.output
+def test_unknown_zone_is_refused_with_the_list_of_valid_zones(stack: Stack) -> None:
+    result = stack.make("worker", "ZONE=nowhere", fails=True)
+    assert "'nowhere' is no zone of the stack; its zones: zone-a, zone-b, zone-c" in result.output
 
 
 def is_ready(stack: Stack, name: str) -> bool:
-    """Whether the Node is there and Ready."""
     return " Ready " in stack.kubectl("get", "node", name, "--ignore-not-found")
 
 
 def journal(stack: Stack, name: str) -> str:
-    """What the program says there that looks after clients of the API."""
+    """Return the journal of the machine's API failover service."""
     return stack.injector.run(name, "journalctl", f"--unit={failover.UNIT}", "--no-pager")
 
 
 def routes(stack: Stack) -> dict[str, str]:
-    """What the stack's network sends to machines."""
+    """Return the gateway for each destination in the stack's router."""
     entries = json.loads(run("ip", "-n", f"kha-{stack.name}.router", "-json", "-4", "route", "show"))
     return {entry["dst"]: entry["gateway"] for entry in entries if "gateway" in entry}
 
 
-# By its full name: CoreDNS is on another machine, and so is the API.
+# The script uses the full Service name. CoreDNS and the API server both run on other machines.
 ASK = """\
 import ssl, sys, urllib.request
 url = "https://kubernetes.default.svc.cluster.local/livez"

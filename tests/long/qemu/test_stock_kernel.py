@@ -57,12 +57,12 @@ def run_pod(guest, name, spec):
     kubectl(guest, "run", name, "--image=none", f"--overrides={overrides}")
 
 
-def test_the_guest_differs_from_a_host_with_cgroup_v1_and_a_monolithic_kernel(guest):
+def test_guest_has_cgroup_v2_and_a_modular_kernel(guest):
     assert guest.as_root("stat --file-system --format=%T /sys/fs/cgroup").output == "cgroup2fs\n"
     guest.as_root("test ! -e /proc/config.gz; test ! -e /proc/sys/net/bridge")
 
 
-def test_without_sudo_the_only_problem_is_root(guest):
+def test_up_without_sudo_reports_only_that_it_needs_root(guest):
     output = guest.as_user(f"make up {STACK}", fails=True).output
     assert output.count("fix:") == 1
     assert f"fix: sudo make up {STACK}" in output
@@ -70,11 +70,11 @@ def test_without_sudo_the_only_problem_is_root(guest):
 
 def test_a_slow_disk_is_slow_until_it_is_healed(guest):
     tests = "tests/integration/drills/test_disk.py tests/integration/provider/test_cgroups.py"
-    ran = guest.as_user(f"sudo .venv/bin/python -B -m pytest -q -p no:cacheprovider --noconftest {tests}")
-    assert "skipped" not in ran.output
+    result = guest.as_user(f"sudo .venv/bin/python -B -m pytest -q -p no:cacheprovider --noconftest {tests}")
+    assert "skipped" not in result.output
 
 
-def test_a_cluster_runs_pods_and_leaves_the_host_as_it_was(guest):
+def test_cluster_runs_pods_and_down_restores_the_host(guest):
     before = guest.as_root(f"{SETTINGS} 2>/dev/null").output
     up = guest.as_user(f"{SUDO} up")
     print(f"{up.output}\nmake up took {up.seconds:.0f} s")

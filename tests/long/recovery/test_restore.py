@@ -1,4 +1,4 @@
-"""A cluster of three masters is restored with one command: what came after the snapshot is gone, all else is there."""
+"""Restore a cluster of three control plane nodes while one node is partitioned."""
 
 import pytest
 
@@ -8,17 +8,17 @@ pytestmark = pytest.mark.timeout(900)
 
 
 def members(stack: Stack) -> list[str]:
-    """Machines that carry one; each is a master here."""
+    """Return the names of the machines that run an etcd member."""
     return [machine.name for machine in stack.cluster.view().members]
 
 
-def test_a_machine_that_was_cut_off_comes_late_and_rewinds_nothing(stack: Stack) -> None:
+def test_partitioned_machine_joins_the_restored_cluster_without_reverting_writes(stack: Stack) -> None:
     stack.make("snapshot")
     late = next(machine for machine in members(stack) if machine != stack.cluster.leader())
     stack.injector.cut(late, "silent")
-    said = stack.make("restore", "YES=1").output
-    print(said)
-    assert f"{late}: " not in said
+    output = stack.make("restore", "YES=1").output
+    print(output)
+    assert f"{late}: " not in output
     stack.kubectl("create", "configmap", "since")
     stack.injector.heal()
     stack.wait_for_redundancy()

@@ -1,4 +1,4 @@
-"""A snapshot that could not be restored is found out before it is needed: `make prove`, metrics and machines say so."""
+"""A restore test detects a damaged snapshot. `make prove`, the metrics and the machine status all report it."""
 
 import urllib.request
 from collections.abc import Iterator
@@ -14,21 +14,21 @@ from tests.support.machines.stack import Stack, eventually
 pytestmark = pytest.mark.timeout(900)
 
 SAID_SECONDS = 90.0
-"""Agents look at themselves every two seconds."""
+"""Timeout for a result to appear. Agents update their status every two seconds."""
 
 
-def test_a_damaged_snapshot_is_told_from_a_good_one(stack: Stack) -> None:
+def test_restore_test_passes_a_good_snapshot_and_fails_a_damaged_one(stack: Stack) -> None:
     name = stack.make("snapshot").output.split()[-1]
-    # By its name: a scheduled one may be the newest by now.
-    said = stack.make("prove", f"SNAPSHOT={name}").output
-    print(said)
-    assert f"{name}: restore test passed" in said
+    # Name the snapshot, because a scheduled snapshot may be the newest by now.
+    output = stack.make("prove", f"SNAPSHOT={name}").output
+    print(output)
+    assert f"{name}: restore test passed" in output
     eventually(lambda: "1" in proven(stack), lambda: proven(stack), SAID_SECONDS)
     with damaged(stack, name):
-        said = stack.make("prove", f"SNAPSHOT={name}", fails=True).output
-        print(said)
-        assert f"{name}: restore test FAILED" in said
-        assert "sha256 is" in said
+        output = stack.make("prove", f"SNAPSHOT={name}", fails=True).output
+        print(output)
+        assert f"{name}: restore test FAILED" in output
+        assert "sha256 is" in output
         eventually(lambda: "0" in proven(stack), lambda: proven(stack), SAID_SECONDS)
         eventually(lambda: "is not good" in messages(stack), lambda: messages(stack), SAID_SECONDS)
         assert "FAILED" in stack.make("snapshots").output
@@ -36,26 +36,26 @@ def test_a_damaged_snapshot_is_told_from_a_good_one(stack: Stack) -> None:
 
 
 def proven(stack: Stack) -> set[str]:
-    """What masters' metrics say about the last drill that each knows of."""
+    """Return the values of the restore test gauge on the control plane nodes."""
     gauge = "kube_ha_restore_drill_proven "
-    found: set[str] = set()
+    values: set[str] = set()
     for machine in stack.cluster.with_role("master"):
-        with urllib.request.urlopen(f"http://{machine.address}:{AGENT_PORT}/metrics", timeout=5) as answer:
-            lines = answer.read().decode().splitlines()
-        found.update(line.removeprefix(gauge) for line in lines if line.startswith(gauge))
-    return found
+        with urllib.request.urlopen(f"http://{machine.address}:{AGENT_PORT}/metrics", timeout=5) as response:
+            lines = response.read().decode().splitlines()
+        values.update(line.removeprefix(gauge) for line in lines if line.startswith(gauge))
+    return values
 
 
 def messages(stack: Stack) -> str:
-    """What machines say about themselves, a line each."""
+    """Return the status message of each machine, one per line."""
     return "\n".join(view.message for view in stack.machines().values())
 
 
 @contextmanager
 def damaged(stack: Stack, name: str) -> Iterator[None]:
-    """One bit of a snapshot is another in the object store."""
+    """Flip one bit of a snapshot in the object store during the block."""
     bucket = BucketClient(Client(), stack.name, stack.name)
-    (key,) = (one["key"] for one in bucket.list("clusters/") if one["key"].endswith(f"/{name}/snapshot.db"))
+    (key,) = (entry["key"] for entry in bucket.list("clusters/") if entry["key"].endswith(f"/{name}/snapshot.db"))
     content, _ = bucket.get(key)
     middle = len(content) // 2
     bucket.put(key, content[:middle] + bytes([content[middle] ^ 1]) + content[middle + 1 :], {})

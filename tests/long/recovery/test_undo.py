@@ -1,4 +1,4 @@
-"""Acknowledged writes against those that the bucket has, and that a restore brings back. `RUNS=5` repeats each."""
+"""Compare acknowledged writes with the change log in the bucket and with a restore. `RUNS=5` repeats each test."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -28,7 +28,7 @@ def _uploading(stack: Stack) -> None:
 
 @pytest.mark.parametrize("run", range(RUNS))
 @pytest.mark.parametrize("fault", ["killed", "zone cut off", "bucket out of reach"])
-def test_writes_reach_the_bucket_without_the_member_that_uploads(stack: Stack, fault: str, run: int) -> None:
+def test_writes_reach_the_bucket_when_the_uploading_member_fails(stack: Stack, fault: str, run: int) -> None:
     with ExitStack() as faults:
         with Writer(stack.kubeconfig, PAUSE) as writer:
             time.sleep(4 + run)
@@ -40,14 +40,17 @@ def test_writes_reach_the_bucket_without_the_member_that_uploads(stack: Stack, f
                 faults.enter_context(bucket.out_of_reach(stack, UPLOADER))
             time.sleep(7)
             writer.await_service()
-        there = [one["metadata"] for one in Api(kubeconfig.load(stack.kubeconfig)).call("GET", CONFIG_MAPS)["items"]]
-        revisions, epoch = {one["name"]: int(one["resourceVersion"]) for one in there}, time.time() - time.monotonic()
+        stored = [item["metadata"] for item in Api(kubeconfig.load(stack.kubeconfig)).call("GET", CONFIG_MAPS)["items"]]
+        revisions, epoch = (
+            {item["name"]: int(item["resourceVersion"]) for item in stored},
+            time.time() - time.monotonic(),
+        )
         last = revisions[writer.acknowledged[-1]]
-        eventually(lambda: any(one.last >= last for one, _ in bucket.uploads(stack)), stack.machines, 300)
+        eventually(lambda: any(item.last >= last for item, _ in bucket.uploads(stack)), stack.machines, 300)
         uploads = bucket.uploads(stack)
     collected(stack)
     lag = max(
-        min((at for one, at in uploads if one.first <= revisions[name] <= one.last), default=float("inf"))
+        min((at for item, at in uploads if item.first <= revisions[name] <= item.last), default=float("inf"))
         - epoch
         - when
         for name, when in zip(writer.acknowledged, writer.answered, strict=True)
@@ -57,8 +60,8 @@ def test_writes_reach_the_bucket_without_the_member_that_uploads(stack: Stack, f
 
 
 @pytest.mark.parametrize("run", range(RUNS))
-def test_all_disks_lost_under_load_cost_only_the_last_writes(stack: Stack, run: int) -> None:
-    members = [one.name for one in stack.view().members]
+def test_losing_all_disks_under_load_loses_only_the_last_writes(stack: Stack, run: int) -> None:
+    members = [item.name for item in stack.view().members]
     with Writer(stack.kubeconfig, PAUSE) as writer, ThreadPoolExecutor() as pool:
         writer.await_service()
         since = time.time() + 10 + run
@@ -68,12 +71,12 @@ def test_all_disks_lost_under_load_cost_only_the_last_writes(stack: Stack, run: 
     assert writer.failed, "the cluster went on"
     restored = stack.make("restore", "YES=1")
     stack.wait_for_redundancy()
-    there = collected(stack)
-    lost = [when for name, when in zip(writer.acknowledged, writer.answered, strict=True) if name not in there]
+    stored = collected(stack)
+    lost = [when for name, when in zip(writer.acknowledged, writer.answered, strict=True) if name not in stored]
     seconds = writer.answered[-1] - min(lost, default=writer.answered[-1])
     print(
         f"lost {len(lost)} of {len(writer.answered)} writes, the last {seconds:.1f} s; back in {restored.seconds:.0f} s"
     )
     kept = len(writer.acknowledged) - len(lost)
     assert kept > 0, "writes after the snapshot are replayed"
-    assert set(writer.acknowledged[:kept]) <= there, "a write is lost although a later one is kept"
+    assert set(writer.acknowledged[:kept]) <= stored, "a write is lost although a later one is kept"

@@ -1,4 +1,4 @@
-"""More masters and fewer again: members join and leave by themselves, and a client that writes loses nothing."""
+"""Scale the control plane up and down. Members join and leave automatically, and no write is lost."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from tests.support.machines.steady_writer import writing
 pytestmark = pytest.mark.timeout(1800)
 
 
-def test_a_stack_gets_five_control_plane_nodes_and_then_three_again(stack):
+def test_control_plane_scales_to_five_nodes_and_back_to_three(stack):
     before = stack.member_ids(stack.leader())
     with writing(stack) as writer:
         for masters in (5, 3):

@@ -1,4 +1,4 @@
-"""New certificate authorities for three masters: a client that writes all the while loses nothing."""
+"""Rotate the CAs of three control plane nodes while a client writes. No write is lost."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from tests.support.machines.steady_writer import writing
 pytestmark = pytest.mark.timeout(1800)
 
 
-def test_every_ca_is_replaced_under_a_client_that_writes(stack):
+def test_every_ca_is_rotated_while_a_client_writes(stack):
     with writing(stack) as writer:
         for _ in range(3):
             print(stack.make("rotate-authorities", "YES=1", timeout=1200).output)

@@ -1,4 +1,4 @@
-"""Upgrades that go wrong, and etcd's own upgrade. The tests share one stack, in their order."""
+"""Kubernetes upgrades with faults, and an etcd upgrade. The tests share one stack and must run in order."""
 
 import json
 import os
@@ -33,22 +33,24 @@ pytestmark = pytest.mark.timeout(3600)
 CRASH: Final = "while sleep 0.2; do pkill -KILL --exact kube-apiserver; done"
 
 
-def test_a_target_that_does_not_start_holds_the_roll_and_the_way_back_ends_it(stack: Stack) -> None:
-    """Meanwhile another machine dies, and so gets that version too."""
+def test_crashing_version_stops_the_rolling_update_and_can_be_rolled_back(stack: Stack) -> None:
+    """A second machine dies during the upgrade, so its replacement also gets the crashing version."""
 
-    def spoil(name: str) -> None:
-        found(stack, "master", lambda one: one.machine == name and boots(one))
+    def crash_api_server(name: str) -> None:
+        found(stack, "master", lambda machine: machine.machine == name and boots(machine))
         eventually(lambda: stack.injector.run(name, "systemd-run", "sh", "-c", CRASH) is not None, stack.machines, 30)
 
     with under_load(stack, "a target that does not start, and back"):
         upgrade = stack.start("make", "upgrade", f"STACK={stack.name}", f"TO={NEWEST.kubernetes}")
         try:
-            spoil(found(stack, "master", lambda one: one.phase == "leaving"))
+            crash_api_server(found(stack, "master", lambda machine: machine.phase == "leaving"))
             time.sleep(45)
-            waiting = [name for name, one in stack.machines().items() if one.role == "master" and is_outdated(one)]
+            waiting = [
+                name for name, machine in stack.machines().items() if machine.role == "master" and is_outdated(machine)
+            ]
             assert [stack.machines()[name].ready for name in waiting] == [True, True]
             stack.injector.kill(waiting[0])
-            spoil(waiting[0])
+            crash_api_server(waiting[0])
         finally:
             os.killpg(upgrade.pid, signal.SIGINT)
             said, _ = upgrade.communicate(timeout=120)
@@ -56,38 +58,39 @@ def test_a_target_that_does_not_start_holds_the_roll_and_the_way_back_ends_it(st
         go(stack, OLDER)
 
 
-def test_a_machine_dies_in_every_step(stack: Stack) -> None:
-    def restore_tests(one: MachineView) -> bool:
+def test_upgrade_survives_a_killed_machine_in_every_step(stack: Stack) -> None:
+    def is_testing_restore(machine: MachineView) -> bool:
         with suppress(InjectionError):
-            return bool(stack.injector.run(one.machine, "pgrep", "--full", "etcd.*--force-new-cluster"))
+            return bool(stack.injector.run(machine.machine, "pgrep", "--full", "etcd.*--force-new-cluster"))
         return False
 
     steps = {
-        "it tests the snapshot": ("master", restore_tests),
-        "it leaves": ("master", lambda one: one.phase == "leaving"),
-        "it starts the new version": ("master", lambda one: boots(one) and one.phase == "kubernetes"),
+        "it tests the snapshot": ("master", is_testing_restore),
+        "it leaves": ("master", lambda machine: machine.phase == "leaving"),
+        "it starts the new version": ("master", lambda machine: boots(machine) and machine.phase == "kubernetes"),
         "add-ons follow": ("master", lambda _: control_plane_is_new(stack)),
         "it joins with the new version": ("worker", boots),
     }
     with under_load(stack, "a machine killed in every step"), ThreadPoolExecutor() as pool:
         upgrade = pool.submit(go, stack, NEWEST)
-        for when, (role, holds) in steps.items():
-            name = found(stack, role, lambda one, holds=holds: upgrade.done() or holds(one))
-            assert not upgrade.done(), f"it ended before {when}: {upgrade.exception()}"
+        for step, (role, condition) in steps.items():
+            name = found(stack, role, lambda machine, condition=condition: upgrade.done() or condition(machine))
+            assert not upgrade.done(), f"it ended before {step}: {upgrade.exception()}"
             stack.injector.kill(name)
-            print(f"{name} was killed while {when}")
+            print(f"{name} was killed while {step}")
         upgrade.result()
 
 
 def etcds(stack: Stack) -> set[str]:
-    """Versions of etcd's members."""
-    said = [
-        json.loads(stack.etcdctl(one.name, "endpoint", "status", "--write-out=json")) for one in stack.view().members
+    """Return the versions of the etcd members."""
+    statuses = [
+        json.loads(stack.etcdctl(machine.name, "endpoint", "status", "--write-out=json"))
+        for machine in stack.view().members
     ]
-    return {answer[0]["Status"]["version"] for answer in said}
+    return {status[0]["Status"]["version"] for status in statuses}
 
 
-def test_a_minor_version_of_etcd_back_and_up(stack: Stack) -> None:
+def test_etcd_minor_version_is_downgraded_and_upgraded(stack: Stack) -> None:
     for version in sorted(ETCD)[-2:]:
         with under_load(stack, f"etcd {version}"):
             stack.pulumi("config", "set", "--path", "kube-ha:etcd.version", version)

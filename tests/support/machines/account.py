@@ -1,6 +1,6 @@
 """Describe the machines of the local cloud, for the report of a failed test.
 
-A process of its own, so that whoever asks can end it: what it looks at may hang.
+The queries may hang, so they run in a separate process that the caller can kill.
 """
 
 import json
@@ -18,20 +18,20 @@ from tests.support.machines.clone import REPOSITORY
 
 SECONDS: Final = 60
 LINES: Final = 120
-"""Of the whole account, about: machines share what a CI's page shows."""
+"""Approximate limit on the log lines of all machines together, so that the report fits on a CI page."""
 LAST: Final = 15
-"""Of an agent's journal."""
+"""Maximum number of log lines for one agent."""
 EVENT: Final = re.compile(r"kube-ha [\w-]+: .*")
-"""What an agent said (kube_ha/node/agent/base/log.py): on the console itself, and again as its journal has it."""
+"""An agent's log line (kube_ha/node/agent/base/log.py). Each line appears twice: directly and from the journal."""
 WELL: Final = {"Ready": "True"}
-"""Conditions of a Node, and of a pod, that are True where all is well; all others of a Node are False."""
+"""Conditions that are True on a healthy Node or pod. All other conditions of a healthy Node are False."""
 
 
 def collected(clone: Path) -> str:
-    """The account, or why there is none; `clone` is where the kubeconfigs are."""
+    """Return the report, or the reason why it is incomplete. `clone` contains the kubeconfigs."""
     command = [sys.executable, "-m", __name__, str(clone)]
     try:
-        done = subprocess.run(
+        result = subprocess.run(
             command,
             cwd=REPOSITORY,
             stdout=subprocess.PIPE,
@@ -41,55 +41,55 @@ def collected(clone: Path) -> str:
             timeout=SECONDS,
         )
     except subprocess.TimeoutExpired as error:
-        said = error.stdout.decode(errors="replace") if isinstance(error.stdout, bytes) else error.stdout
-        return f"{said or ''}not more within {SECONDS} s"
-    return done.stdout
+        output = error.stdout.decode(errors="replace") if isinstance(error.stdout, bytes) else error.stdout
+        return f"{output or ''}not more within {SECONDS} s"
+    return result.stdout
 
 
 def account(clone: Path) -> Iterator[str]:
-    """Of every stack that has machines: what the cloud, their agents and their API server say."""
+    """Yield the machine status, agent log and unhealthy objects of every stack that has machines."""
     client = Client()
     views = client.machines() if client.has_state else []
     if not views:
         yield "there are no machines"
     for network in sorted({view.network for view in views}):
-        of_it = [view for view in views if view.network == network]
-        for view in of_it:
+        network_views = [view for view in views if view.network == network]
+        for view in network_views:
             yield line(view)
             printed = Path(client.console(network, view.machine, 0)["file"]).read_text(errors="replace")
-            yield from (f"    {event}" for event in events(printed)[-max(3, min(LAST, LINES // len(of_it))) :])
+            yield from (f"    {event}" for event in events(printed)[-max(3, min(LAST, LINES // len(network_views))) :])
         kubeconfig = clone / ".state" / f"kubeconfig-{network}"
         yield from (unwell(asked(kubeconfig)) if kubeconfig.exists() else [f"{kubeconfig}: not written yet"])
 
 
 def line(view: MachineView) -> str:
-    """A machine in the cloud's words."""
+    """Format a machine's status as one line."""
     state = "ready" if view.ready else "not ready"
     cut = f", cut ({', '.join(view.cuts)})" if view.cuts else ""
     return f"{view.machine}: {state}{cut}, incarnation {view.incarnation}, {view.phase}: {view.message}"
 
 
 def events(printed: str) -> list[str]:
-    """What an agent said, each once, where it said it last."""
+    """Return each distinct agent log line once, at the position of its last occurrence."""
     last: dict[str, str] = {}
-    for found in printed.splitlines():
-        if said := EVENT.search(found):
-            last.pop(said[0].strip(), None)
-            last[said[0].strip()] = found.strip()[:300]
+    for console_line in printed.splitlines():
+        if match := EVENT.search(console_line):
+            last.pop(match[0].strip(), None)
+            last[match[0].strip()] = console_line.strip()[:300]
     return list(last.values())
 
 
 def asked(kubeconfig: Path) -> list[dict[str, Any]]:
-    """Nodes and pods; nothing, after kubectl's own words, where no API server answers."""
+    """Return the Nodes and pods. If no API server responds, kubectl prints its error and the list is empty."""
     command = [str(binary("kubectl")), "--kubeconfig", str(kubeconfig), "--request-timeout=10s", "get", "nodes,pods"]
     command += ["--all-namespaces", "--output=json"]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=False)
-    items: list[dict[str, Any]] = [] if done.returncode else json.loads(done.stdout)["items"]
+    result = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=False)
+    items: list[dict[str, Any]] = [] if result.returncode else json.loads(result.stdout)["items"]
     return items
 
 
 def unwell(items: list[dict[str, Any]]) -> Iterator[str]:
-    """Conditions of Nodes that are not as where all is well, and pods that are not ready."""
+    """Yield a line for each abnormal Node condition and each pod that is not ready."""
     for item in items:
         for condition in item["status"].get("conditions", ()):
             usual = WELL.get(condition["type"], "False" if item["kind"] == "Node" else condition["status"])
@@ -98,9 +98,9 @@ def unwell(items: list[dict[str, Any]]) -> Iterator[str]:
 
 
 def described(condition: Mapping[str, Any]) -> str:
-    """A condition in a line."""
-    why = (condition[key] for key in ("reason", "message") if condition.get(key))
-    return ": ".join((f"{condition['type']} is {condition['status']}", *why))[:300]
+    """Format a condition as one line."""
+    details = (condition[key] for key in ("reason", "message") if condition.get(key))
+    return ": ".join((f"{condition['type']} is {condition['status']}", *details))[:300]
 
 
 if __name__ == "__main__":

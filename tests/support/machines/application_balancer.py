@@ -1,6 +1,6 @@
-"""HAProxy in the place of AWS's Application Load Balancer, with the health check that the stack gives that one.
+"""HAProxy as a mock of the AWS Application Load Balancer, with the health check that the stack configures.
 
-It ends TLS with a certificate of another CA, sends each request to the next node over HTTP/1.1, and tries none again.
+The mock terminates TLS with a certificate from another CA, balances HTTP/1.1 requests round-robin, and never retries.
 """
 
 import json
@@ -29,24 +29,26 @@ from tests.support.agent.processes import eventually
 
 HOST: Final = "127.0.0.1"
 LEFT_OUT_SECONDS: Final = 2 * LOAD_BALANCER["aws"].detection_seconds
-"""At most: HAProxy begins an interval when a check has ended, and one of a silent node takes nearly another."""
+"""Maximum time to remove a node. HAProxy starts an interval after a check ends, and a check of a silent node takes
+almost another interval.
+"""
 
 
 @dataclass(frozen=True)
 class Front:
-    """One that runs."""
+    """A running mock load balancer."""
 
     folder: Path
     port: int
 
     def kubeconfig(self, user: Mapping[str, str]) -> Path:
-        """For a client of it."""
+        """Write a kubeconfig for a client of the load balancer, and return its path."""
         path = self.folder / "kubeconfig"
         path.write_text(json.dumps(api_server.kubeconfig(self.folder, f"https://{HOST}:{self.port}", user)))
         return path
 
     def up(self) -> list[str]:
-        """The nodes that get requests, by its checks."""
+        """Return the nodes that pass the health check."""
         try:
             return haproxy.up_servers(query_haproxy("show stat", str(self.folder / "admin")))
         except OSError:
@@ -54,7 +56,7 @@ class Front:
 
 
 def render(front: Front, nodes: Sequence[Peer], port: int) -> str:
-    """Its configuration."""
+    """Return the HAProxy configuration."""
     check = health_check(probes_agents=False)
     return f"""\
 global
@@ -81,13 +83,13 @@ backend {haproxy.BACKEND}
 
 @contextmanager
 def balancing(nodes: Sequence[Peer], port: int) -> Iterator[Front]:
-    """Before the API servers at `port` of these nodes, once it has found all of them ready."""
+    """Run the mock in front of the API servers at `port` of the nodes. Yield once all nodes pass the health check."""
     binary = shutil.which("haproxy", path="/usr/sbin:/usr/bin")
     if binary is None:
         pytest.skip("haproxy is not installed")
     team = parse_ca(authority_secret("team"), "team")
     pair = issue(team, Request("api", addresses=(HOST,), server=True))
-    # A test's own folder may be too long for the path of a socket.
+    # pytest's temporary directory may be too long for a socket path.
     with tempfile.TemporaryDirectory() as folder:
         front = Front(Path(folder), free_ports(1)[0])
         (front.folder / "ca.crt").write_bytes(team.certificate)

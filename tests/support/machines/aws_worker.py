@@ -1,6 +1,6 @@
-"""What a worker on AWS boots with, for a machine of the local cloud that lacks what AWS's stock image lacks.
+"""The user data of an AWS worker, for a local machine whose Kubernetes binaries are removed, as on the stock AWS image.
 
-Stand-ins for `aws` and `cloud-init query` answer from the machine's own disk.
+Mocks of `aws` and `cloud-init query` respond from the machine's own disk.
 """
 
 import json
@@ -16,12 +16,12 @@ from tests.support.program.stacks import settings_of
 
 INSTANCE: Final = "i-0123456789abcdef0"
 PROVIDER_ID: Final = f"aws:///eu-west-1a/{INSTANCE}"
-SECRET: Final = "kube-ha/0123/worker-token"  # noqa: S105 - its name
+SECRET: Final = "kube-ha/0123/worker-token"  # noqa: S105 - the name of the secret
 BUCKET: Final = "stack"
 HEAD: Final = "#cloud-config\n"
 
 SHELF: Final = "/srv/bucket"
-"""Where the machine has what AWS would have in the bucket."""
+"""Directory on the machine that mocks the S3 bucket."""
 CLEAR: Final = f"""\
 mkdir --parents {SHELF}
 cp {catalogue.BINARIES}/* {SHELF}
@@ -29,7 +29,7 @@ for plugin in {catalogue.CNI_PLUGINS}/*; do cp "$plugin" "{SHELF}/cni-${{plugin#
 rm --recursive {catalogue.BINARIES} {catalogue.CNI_PLUGINS}
 """
 
-# As scripts call them: positions are theirs.
+# The mock depends on the argument positions that the boot scripts use.
 AWS: Final = f"""\
 #!/bin/sh
 [ "$AWS_DEFAULT_REGION" = eu-west-1 ] || exit 1
@@ -45,11 +45,11 @@ case "$2" in region) echo eu-west-1;; availability_zone) echo eu-west-1a;; insta
 
 
 def user_data(stack: Stack) -> str:
-    """As `make worker` has it on AWS, of what it printed here."""
+    """Return the user data that `make worker` would print on AWS, built from its output for the local stack."""
     printed: dict[str, Any] = json.loads(worker.printed(stack).removeprefix(HEAD))
-    joining = json.loads(next(file["content"] for file in printed["write_files"] if file["path"] == JOIN))
-    discovery = joining["discovery"]["bootstrapToken"]
-    (labels,) = (flag["value"] for flag in joining["nodeRegistration"]["kubeletExtraArgs"])
+    join_config = json.loads(next(file["content"] for file in printed["write_files"] if file["path"] == JOIN))
+    discovery = join_config["discovery"]["bootstrapToken"]
+    (labels,) = (flag["value"] for flag in join_config["nodeRegistration"]["kubeletExtraArgs"])
     config: dict[str, Any] = json.loads(
         render(
             Worker(
@@ -66,16 +66,18 @@ def user_data(stack: Stack) -> str:
             )
         ).removeprefix(HEAD)
     )
-    stand_ins = {"aws": AWS.replace("$TOKEN", discovery["token"]), "cloud-init": CLOUD_INIT}
+    mocks = {"aws": AWS.replace("$TOKEN", discovery["token"]), "cloud-init": CLOUD_INIT}
     config["write_files"] += [
         {"path": f"/usr/local/sbin/{name}", "permissions": "0755", "content": content}
-        for name, content in stand_ins.items()
+        for name, content in mocks.items()
     ]
     config["runcmd"].insert(0, ["sh", "-euc", CLEAR])
     return HEAD + json.dumps(config)
 
 
 def uploads() -> list[dict[str, Any]]:
-    """What a stack on AWS puts into its bucket, as its state has it; but for images, which a local machine has."""
+    """Return the state of the artifacts that an AWS stack uploads, except for images, which a local machine already
+    has.
+    """
     keys = [file.key for file in artifacts.load().artifacts if not file.name.startswith("image-")]
     return [{"type": OBJECT, "outputs": {"key": key}} for key in keys]

@@ -1,4 +1,4 @@
-"""A stack's bucket: what has reached it, and machines that cannot."""
+"""List the uploads in a stack's bucket, and block a machine's access to the bucket."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,14 +13,18 @@ SILENCE = "table ip bucket { chain out { type filter hook output priority 0; ip 
 
 
 def uploads(stack: Stack) -> list[tuple[Segment, float]]:
-    """Segments of changes, each with the Unix time at which it arrived."""
+    """Return each change log segment with the Unix time of its upload."""
     listed = LocalStore(BucketClient(Client(), stack.name, stack.name)).list("clusters/")
-    return [(found, one.modified) for one in listed if (found := Segment.parse(one.key.rpartition("/changes/")[2]))]
+    return [
+        (segment, entry.modified)
+        for entry in listed
+        if (segment := Segment.parse(entry.key.rpartition("/changes/")[2]))
+    ]
 
 
 @contextmanager
 def out_of_reach(stack: Stack, machine: str) -> Iterator[None]:
-    """The machine drops what it would send to its cloud."""
+    """Drop the machine's packets to the local cloud's API during the block."""
     stack.injector.run(machine, "nft", SILENCE)
     try:
         yield

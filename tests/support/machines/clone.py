@@ -1,4 +1,4 @@
-"""A clone of this repository with stacks and a local cloud of its own: what a developer has up is not touched."""
+"""A clone of this repository with its own stacks and local cloud, so that tests do not touch a developer's stacks."""
 
 import shutil
 import sys
@@ -12,7 +12,7 @@ NOT_CLONED: Final = (".git", ".venv", ".state", "*_cache", "__pycache__", ".hypo
 
 @dataclass(frozen=True)
 class Declared:
-    """What one of the clone's stacks says."""
+    """The settings of one stack in the clone."""
 
     name: str
     scenario: str
@@ -24,14 +24,14 @@ PRODUCTION: Final = Declared("acceptance", "production", "10.196.0.0/16")
 CRITICAL: Final = Declared("acceptance-critical", "critical", "10.197.0.0/16")
 DEVELOPMENT: Final = Declared("acceptance-development", "development", "10.198.0.0/16")
 SUCCESSOR: Final = Declared("acceptance-successor", "development", "10.199.0.0/16")
-"""Takes the place of the one before."""
+"""The stack into which a snapshot of another cluster is restored."""
 WORKERS: Final = Declared("acceptance-workers", "development", "10.200.0.0/16", workers=1)
-"""One that runs applications."""
+"""The stack that runs applications."""
 ALL: Final = (PRODUCTION, CRITICAL, DEVELOPMENT, SUCCESSOR, WORKERS)
 
 
 def make(folder: Path) -> None:
-    """Clone the working tree to `folder`, with the Python environment that runs now and the stacks above."""
+    """Copy the working tree to `folder`, link the current Python environment, and declare all stacks."""
     shutil.copytree(REPOSITORY, folder, ignore=shutil.ignore_patterns(*NOT_CLONED))
     (folder / ".venv").symlink_to(sys.prefix)
     for stack in ALL:
@@ -39,7 +39,7 @@ def make(folder: Path) -> None:
 
 
 def declare(folder: Path, stack: Declared, labels: str = "{}") -> None:
-    """Write a stack's file; `labels` are those of its workers."""
+    """Write a stack's settings file. `labels` are the node labels of its workers."""
     workers = f"[{{name: general, count: {stack.workers}, labels: {labels}}}]" if stack.workers else "[]"
     (folder / f"stacks/Pulumi.{stack.name}.yaml").write_text(
         "config:\n"

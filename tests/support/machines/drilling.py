@@ -1,4 +1,4 @@
-"""Runs a drill on a stack and asserts its invariants. Seconds are printed; `make drill` judges them."""
+"""Run a drill on a stack and assert its invariants. Timings are only printed; `make drill` checks them."""
 
 import os
 import random
@@ -17,15 +17,16 @@ from tests.support.machines.stack import Stack
 from tests.support.machines.steady_writer import PAUSE_SECONDS, writing
 
 RUNS: Final = int(os.environ.get("RUNS", "1"))
-"""How often drills that give a figure are repeated."""
+"""Number of repetitions of the tests that measure a time."""
 PACE: Final = 5
-"""As `make drill PACE=5`. At full pace the probe alone can saturate two slow cores, and no machine boots beside it."""
+"""The same as `make drill PACE=5`. At the full rate, the probe can saturate two slow cores, and machines cannot boot.
+"""
 PROMISED: Final = ("endpoint/new/create", "endpoint/new/read", "endpoint/kept/write", "endpoint/kept/read")
-"""Clients of the endpoint that wait for a second: with connections made anew, and with kept ones."""
+"""The probe streams that have a target: endpoint clients with a one-second timeout, on new and reused connections."""
 
 
 class HealsAfterService(LocalInjector):
-    """Ends a cut only after the cluster has served writes without the machines that are cut off."""
+    """Ends a partition only after the cluster has served writes without the partitioned machines."""
 
     stack: Stack
 
@@ -39,7 +40,7 @@ class HealsAfterService(LocalInjector):
 
 
 class LateSuccessors(HealsAfterService):
-    """Also cuts a killed machine off, so that service has to resume without its replacement."""
+    """Also partitions a killed machine, so that service has to resume without its replacement."""
 
     def kill(self, machine: str) -> None:
         super().kill(machine)
@@ -49,17 +50,17 @@ class LateSuccessors(HealsAfterService):
 def drill(
     stack: Stack, fault: Fault, folder: Path, kind: type[HealsAfterService] = HealsAfterService, pace: int = PACE
 ) -> Run:
-    """Run a drill once. Assert that no acknowledged write is lost, and that the same cluster is complete again."""
+    """Run a drill once. Assert that no acknowledged write is lost, and that the same cluster has full redundancy again."""
     injector = kind(stack.name)
     injector.stack = stack
-    chance = random.Random()  # noqa: S311
-    performer = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, chance, lambda _: None, pace)
+    rng = random.Random()  # noqa: S311
+    runner = Drill(stack.name, stack.cluster, injector, stack.kubeconfig, None, rng, lambda _: None, pace)
     before = stack.member_ids(stack.leader())
-    drilled = performer.run(fault, store.next_run_directory(folder, fault.name))
-    told(fault, drilled)
+    result = runner.run(fault, store.next_run_directory(folder, fault.name))
+    told(fault, result)
     stack.wait_for_redundancy()
     assert stack.member_ids(stack.leader()) == before, "a member came back with another ID"
-    run = drilled.run
+    run = result.run
     assert run.missing == ()
     assert run.redundancy_seconds is not None
     assert run.durability.acknowledged > 0
@@ -75,22 +76,22 @@ def failover(stack: Stack, fault: Fault, folder: Path) -> Run:
 
 
 def declared(name: str) -> Fault:
-    """A fault of the drills."""
+    """Return the built-in drill fault with this name."""
     return faults.load()[name]
 
 
 def told(fault: Fault, drilled: DrillResult) -> None:
-    """Print what clients saw, against the target."""
+    """Print the client-visible impact and the target."""
     run, target = drilled.run, TARGETS[MarkKind.FAULT]
     print(
         f"{fault.name}: target {target.last_failure_max} s; the probe was {run.probe_late:.2f} s late at most;"
         f" {run.taken:.0%} of the processors were taken before"
     )
-    for one in run.felt:
-        if one.stream in PROMISED:
-            for mark, window in zip(run.marks, one.windows, strict=True):
+    for impact in run.felt:
+        if impact.stream in PROMISED:
+            for mark, window in zip(run.marks, impact.windows, strict=True):
                 print(
-                    f"  {mark.label:32} {one.stream:20} last failure {window.last_failure:5.2f} s,"
+                    f"  {mark.label:32} {impact.stream:20} last failure {window.last_failure:5.2f} s,"
                     f" longest gap {window.longest_gap:5.2f} s, failed {window.share_failed:6.1%}"
                 )
     print(f"  whole again after {run.redundancy_seconds} s")

@@ -1,4 +1,4 @@
-"""Stacks of a clone, on a local cloud of its own; one is up at a time, since two do not fit on two cores."""
+"""Fixtures for the stacks of a clone, on a separate local cloud. Only one stack is up at a time, to fit on two cores."""
 
 import os
 import shutil
@@ -17,20 +17,20 @@ from tests.support.machines.clone import Declared
 from tests.support.machines.stack import Stack
 
 ROOT = Path("/var/lib/kube-ha/acceptance")
-"""Not below /tmp: it should be on one file system with the toolchain's cache, as a user's is."""
+"""State directory of the local cloud. Like a user's, it should be on the same file system as the toolchain cache."""
 
 BringUp = Callable[[Declared], AbstractContextManager[Stack]]
 
 CLONE = pytest.StashKey[Path]()
-"""Where the clone is, for as long as there is one."""
+"""Path of the clone while the clone exists."""
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """What fails says how the machines were."""
+    """Attach the machine diagnostics to the report of a failed test."""
     report = yield
     if report.failed and (clone := item.config.stash.get(CLONE, None)) is not None:
-        # The test's own time may end meanwhile: it has failed already.
+        # The test's timeout may expire here, but the test has already failed.
         with suppress(Exception, pytest.fail.Exception):
             report.sections.append(("machines", account.collected(clone)))
     return report
@@ -38,15 +38,15 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 @pytest.fixture(scope="session")
 def clone(pytestconfig: pytest.Config) -> Iterator[Path]:
-    """The clone, with a local cloud that is empty now and at the end."""
+    """Yield the clone. Its local cloud is empty before and after the session."""
     if os.geteuid():
         pytest.skip("boots machines: needs root")
     os.environ["KUBE_HA_LOCAL_ROOT"] = str(ROOT)
     with tempfile.TemporaryDirectory(prefix="kha-clone-") as folder:
-        # The clone of a run that was killed still owns its stacks, and nobody else may remove them.
-        for left in Path(folder).parent.glob("kha-clone-*"):
-            if left != Path(folder):
-                shutil.rmtree(left, ignore_errors=True)
+        # The clone of a killed run still owns its stacks, which prevents their removal.
+        for old_clone in Path(folder).parent.glob("kha-clone-*"):
+            if old_clone != Path(folder):
+                shutil.rmtree(old_clone, ignore_errors=True)
         path = Path(folder) / "kube-ha"
         clones.make(path)
         _purge()
@@ -60,7 +60,7 @@ def clone(pytestconfig: pytest.Config) -> Iterator[Path]:
 
 
 def _purge() -> None:
-    """What an earlier run left when it was killed; nothing otherwise."""
+    """Remove the stacks that a killed run left behind."""
     for declared in clones.ALL:
         purge = [sys.executable, "-m", "kube_ha.local.provider", "purge", "--stack", declared.name]
         subprocess.run(purge, cwd=clones.REPOSITORY, capture_output=True, check=False)
@@ -68,13 +68,13 @@ def _purge() -> None:
 
 @pytest.fixture(scope="session")
 def bring_up(clone: Path) -> BringUp:
-    """Brings a stack up as anybody does, and down again, after which nothing of it may be on the host."""
+    """Return a context manager that runs `make up`, then `make down`, and asserts that nothing is left on the host."""
 
     @contextmanager
     def brought_up(declared: Declared) -> Iterator[Stack]:
         stack = Stack(declared, clone)
         try:
-            # One that does not come up would take the processors of all that come after it.
+            # Destroy the stack even if `up` fails, or its machines would slow down all later tests.
             stack.up()
             yield stack
         finally:

@@ -1,7 +1,7 @@
-"""A cluster of one node that somebody made by hand with `kubeadm init`, as its documents have it.
+"""A single-node cluster created with `kubeadm init`, following the kubeadm documentation.
 
-Two things are not as there: etcd is a service with kubeadm's own certificates, since its image has to come from a
-registry, and the kubelet's settings are those of a container.
+There are two differences. etcd is a systemd service with kubeadm's certificates, because its image would need a
+registry. The kubelet is configured to run in a container.
 """
 
 import base64
@@ -55,7 +55,7 @@ touch /run/initialised
 
 
 def user_data() -> str:
-    """A worker's cloud-init, but for how it joins."""
+    """Return a worker's cloud-init configuration that runs `kubeadm init` instead of joining."""
     machine = host.detect()
     kind = kubelet.Host(container=True, cgroup_v1=machine.cgroup_v1, swap=machine.swap)
     common = Worker(
@@ -70,10 +70,10 @@ def user_data() -> str:
 
 
 def documents(kind: kubelet.Host) -> str:
-    """kubeadm's configuration."""
+    """Return the kubeadm configuration."""
     node = {"criSocket": kubelet.CONTAINERD_SOCKET, "imagePullPolicy": "IfNotPresent"}
     settings = {"cgroupDriver": "cgroupfs", "failCgroupV1": False, "failSwapOn": False}
-    found: list[dict[str, Any]] = [
+    configs: list[dict[str, Any]] = [
         {
             "apiVersion": API_VERSION, "kind": "InitConfiguration", "nodeRegistration": node,
             "localAPIEndpoint": {"advertiseAddress": ADDRESS},
@@ -89,25 +89,25 @@ def documents(kind: kubelet.Host) -> str:
         },
     ]  # fmt: skip
     assert kind.container
-    return "---\n".join(json.dumps(document) + "\n" for document in found)
+    return "---\n".join(json.dumps(document) + "\n" for document in configs)
 
 
 class ByHand:
-    """It, as its administrator has it."""
+    """Administrator access to the kubeadm cluster."""
 
     def __init__(self) -> None:
         self.machine = LocalInjector(NAME)
 
     def run(self, *command: str) -> str:
-        """Run a command on its node."""
+        """Run a command on the node."""
         return self.machine.run(NAME, *command, timeout=60)
 
     def kubectl(self, *words: str) -> str:
-        """What kubectl prints there."""
+        """Run kubectl on the node, and return its output."""
         return self.run("kubectl", "--kubeconfig=/etc/kubernetes/admin.conf", *words)
 
     def fetch(self, path: str, into: Path) -> Path:
-        """Copy a file or folder from its node."""
+        """Copy a file or directory from the node."""
         packed = self.run("sh", "-c", f"tar cz -C $(dirname {path}) $(basename {path}) | base64")
         with tarfile.open(fileobj=io.BytesIO(base64.b64decode(packed))) as tar:
             tar.extraction_filter = getattr(tarfile, "data_filter", None)
@@ -115,7 +115,7 @@ class ByHand:
         return into / Path(path).name
 
     def snapshot(self, into: Path) -> Path:
-        """etcd's snapshot, taken as etcd's documents say."""
+        """Take an etcd snapshot with etcdctl, and copy it from the node."""
         keys = [f"--{name}={PKI}/etcd/{file}" for name, file in
                 {"cacert": "ca.crt", "cert": "server.crt", "key": "server.key"}.items()]  # fmt: skip
         self.run("etcdctl", "--endpoints=https://127.0.0.1:2379", *keys, "snapshot", "save", "/root/snapshot.db")
@@ -124,7 +124,7 @@ class ByHand:
 
 @contextmanager
 def running() -> Iterator[ByHand]:
-    """It, for as long as the block lasts."""
+    """Run the cluster during the block."""
     client = Client()
 
     def put(kind: str, **spec: Any) -> None:
@@ -146,5 +146,5 @@ def running() -> Iterator[ByHand]:
 
 
 def console(client: Client) -> str:
-    """The end of what it printed."""
+    """Return the end of the machine's console output."""
     return Path(client.console(NAME, NAME, 0)["file"]).read_text(errors="replace")[-3000:]

@@ -1,4 +1,4 @@
-"""Faults that a production stack does not repair and can have all at once, by the alerts that they are for."""
+"""Faults that a production stack does not repair, by the alerts that they trigger. All can be active at once."""
 
 import json
 import time
@@ -27,7 +27,7 @@ def no_bucket(stack: Stack) -> Iterator[None]:
 
 @contextmanager
 def nearly_full(stack: Stack) -> Iterator[None]:
-    """100 MiB of data, and a member whose quota is a fifth more than it has."""
+    """Write 100 MiB, and set one member's quota to 20% above its database size."""
     name, file = MASTERS[0], str(Files(Paths().etcd_configuration).configuration)
     fill = 'for n in $(seq 100); do head -c 1048576 /dev/zero | "$@" put /filler/$n; done'
     stack.injector.run(name, "sh", "-c", fill, "sh", *stack.etcdctl_command(name), timeout=180)
@@ -47,16 +47,16 @@ def restless_leader(stack: Stack) -> Iterator[None]:
     for _ in range(6):
         time.sleep(3)
         leader = stack.leader()
-        following = MASTERS[0] if leader != MASTERS[0] else MASTERS[1]
-        stack.etcdctl(leader, "move-leader", stack.member_ids(leader)[following])
+        next_leader = MASTERS[0] if leader != MASTERS[0] else MASTERS[1]
+        stack.etcdctl(leader, "move-leader", stack.member_ids(leader)[next_leader])
     yield
 
 
 @contextmanager
 def ending_certificate(stack: Stack) -> Iterator[None]:
     def issue(days: int) -> None:
-        made = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN=drill -days {days} -keyout /dev/null"
-        stack.injector.run(MASTERS[1], *made.split(), "-out", "/etc/kubernetes/pki/drill.crt")
+        command = f"openssl req -x509 -newkey ed25519 -nodes -subj /CN=drill -days {days} -keyout /dev/null"
+        stack.injector.run(MASTERS[1], *command.split(), "-out", "/etc/kubernetes/pki/drill.crt")
 
     issue(20)
     yield
@@ -98,15 +98,15 @@ def webhook_without_server(stack: Stack, group: str = "coordination.k8s.io", wha
 
 @contextmanager
 def failing_requests(stack: Stack) -> Iterator[None]:
-    """A client keeps asking for what a webhook without a server has to judge."""
+    """Keep creating an object that an unreachable admission webhook has to validate."""
     named = {"metadata": {"name": "drill"}}
     template, file = {"spec": {"containers": [{"name": "none", "image": "none"}]}}, stack.clone / "template.json"
     file.write_text(json.dumps({"apiVersion": "v1", "kind": "PodTemplate", **named, "template": template}))
 
-    def ask() -> None:
+    def create() -> None:
         stack.kubectl("create", f"--filename={file}", "--validate=false", fails=True)
 
-    with webhook_without_server(stack, "", "podtemplates"), heartbeat(2, ask):
+    with webhook_without_server(stack, "", "podtemplates"), heartbeat(2, create):
         yield
 
 
@@ -118,7 +118,7 @@ def silent_balancer(stack: Stack) -> Iterator[None]:
 
 
 FAULTS: Final = {
-    # Undone last, as they need the API: etcd may have run full, and makes room only when the bucket is back.
+    # These faults are undone last, because that needs the API. etcd may be full until the bucket is reachable again.
     ("BadRequests",): failing_requests,
     ("ControllersDnsOrServicesDown",): no_dns,
     ("ClusterDegraded",): dead_api,

@@ -1,4 +1,4 @@
-"""What a stack has on the host, found by its names and addresses, whatever the records say."""
+"""Find what a stack has left on the host by names and addresses, independently of the provider's state."""
 
 import os
 import subprocess
@@ -11,9 +11,9 @@ from tests.support.machines.stack import Stack
 
 
 def of(stack: Stack, root: Path) -> list[str]:
-    """Everything of a stack, and of the cloud whose root this is, that is on the host; nothing after `make down`."""
+    """List everything on the host that belongs to the stack or to the local cloud at `root`."""
     return [
-        *(f"process {found}" for found in processes(stack, root)),
+        *(f"process {process}" for process in processes(stack, root)),
         *(f"mount {line}" for line in Path("/proc/self/mounts").read_text().splitlines() if str(root) in line),
         *(f"namespace {name}" for name in netns.names(label(stack))),
         *(f"cgroup {name}" for name in cgroups.names(label(stack))),
@@ -27,38 +27,38 @@ def of(stack: Stack, root: Path) -> list[str]:
 
 
 def label(stack: Stack) -> str:
-    """What the names of the stack's machines and namespaces start with."""
+    """Return the name prefix of the stack's machines and namespaces."""
     return f"kha-{stack.name}."
 
 
 def addresses(stack: Stack) -> str:
-    """What the stack's addresses start with."""
+    """Return the prefix of the stack's IP addresses."""
     return stack.declaration.cidr.partition(".0.0/")[0] + "."
 
 
 def processes(stack: Stack, root: Path) -> Iterator[str]:
-    """Processes in a cgroup of the stack's machines, and those that serve its cloud: the supervisor, plugins."""
+    """Yield the processes of the stack's machines, and the supervisor and plugins of its local cloud."""
     for folder in Path("/proc").iterdir():
         if not folder.name.isdigit() or int(folder.name) == os.getpid():
             continue
         try:
             inside = label(stack) in (folder / "cgroup").read_text()
-            words = (folder / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace").strip()
+            command_line = (folder / "cmdline").read_bytes().replace(b"\0", b" ").decode(errors="replace").strip()
             variables = (folder / "environ").read_bytes().decode(errors="replace").split("\0")
         except OSError:
             continue
-        serves = f"KUBE_HA_LOCAL_ROOT={root}" in variables and ("providers" in words or "pulumi" in words)
-        if inside or serves or label(stack) in words:
-            yield f"{folder.name} {words}"
+        serves = f"KUBE_HA_LOCAL_ROOT={root}" in variables and ("providers" in command_line or "pulumi" in command_line)
+        if inside or serves or label(stack) in command_line:
+            yield f"{folder.name} {command_line}"
 
 
 def said(*command: str) -> list[str]:
-    """The lines that a command prints."""
+    """Run a command, and return the lines of its output."""
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
 
 
 def settled(stack: Stack, root: Path) -> list[str]:
-    """What is left after a moment: a plugin whose host was gone before its engine ends a few seconds later."""
+    """Return the leftovers after up to a minute. An orphaned Pulumi plugin exits a few seconds after its engine."""
     deadline = time.monotonic() + 60
     while (left := of(stack, root)) and time.monotonic() < deadline:
         time.sleep(1)

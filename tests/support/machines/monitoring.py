@@ -14,7 +14,7 @@ from kube_ha.cli.monitor import PORT
 from tests.support.machines.stack import Stack, eventually
 
 START_SECONDS = 600
-"""The first time its programs are built."""
+"""Startup timeout. The first start builds the monitoring binaries."""
 
 
 @pytest.fixture
@@ -25,12 +25,12 @@ def monitored(stack: Stack) -> Iterator[Stack]:
         yield stack
     finally:
         os.killpg(process.pid, signal.SIGINT)
-        said, _ = process.communicate(timeout=60)
-    assert "closed" in said, said
+        output, _ = process.communicate(timeout=60)
+    assert "closed" in output, output
 
 
 def ask(what: str, **parameters: str) -> Any:
-    """What Prometheus' API answers."""
+    """Return the data from an endpoint of the Prometheus API."""
     url = f"http://127.0.0.1:{PORT}/api/v1/{what}?{urllib.parse.urlencode(parameters)}"
-    with urllib.request.urlopen(url, timeout=10) as answer:
-        return json.loads(answer.read())["data"]["result" if what == "query" else what]
+    with urllib.request.urlopen(url, timeout=10) as response:
+        return json.loads(response.read())["data"]["result" if what == "query" else what]

@@ -1,5 +1,6 @@
-"""A pod's program: writes through the `kubernetes` Service over a kept connection, with one retry. What it writes is
-how that went so far, so it outlives the pod. Only the standard library.
+"""A program for a pod that writes through the `kubernetes` Service, over a reused connection and with one retry.
+
+It writes its own counters, so they outlive the pod. It may use only the standard library.
 """
 
 import http.client
@@ -21,12 +22,12 @@ def write(connection: http.client.HTTPSConnection, content: str) -> bool:
     headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/merge-patch+json"}
     try:
         connection.request("PATCH", PATH, content, headers)
-        answer = connection.getresponse()
-        answer.read()
+        response = connection.getresponse()
+        response.read()
     except (OSError, http.client.HTTPException):
         connection.close()
         return False
-    return answer.status == http.client.OK
+    return response.status == http.client.OK
 
 
 def main() -> None:
@@ -37,7 +38,7 @@ def main() -> None:
     for _ in range(50_000):
         content = json.dumps({"data": {name: json.dumps(counts)}})
         outcome = "written" if write(connection, content) else "retried" if write(connection, content) else "failed"
-        # On a new node it may start before kube-proxy.
+        # On a new node, the pod may start before kube-proxy. Count only from the first successful write.
         if counts["written"] or outcome == "written":
             counts[outcome] += 1
         time.sleep(0.2)

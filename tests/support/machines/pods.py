@@ -1,4 +1,4 @@
-"""Pods that run a Python program with the machine's own interpreter: no image has to come from a registry."""
+"""Pods that run a Python program with the machine's own interpreter, so that no image is pulled."""
 
 from typing import Any, Final
 
@@ -6,13 +6,13 @@ FOLDERS: Final = ("usr", "lib", "lib64")
 
 
 def python(node: str, program: str, *arguments: str) -> dict[str, Any]:
-    """What `kubectl run --overrides` takes for one on `node`, be it a master."""
+    """Return the `kubectl run --overrides` value for a pod on `node`, which may be a control plane node."""
     placed = {"nodeName": node, "restartPolicy": "OnFailure", "tolerations": [{"operator": "Exists"}]}
     return {"spec": {**placed, **running("-c", program, *arguments)}}
 
 
 def running(*arguments: str) -> dict[str, Any]:
-    """The part of a pod's spec that says what it runs: Python with these arguments."""
+    """Return the containers and volumes of a pod that runs Python with these arguments."""
     return {
         "containers": [
             {

@@ -1,4 +1,4 @@
-"""The production stack, up for all tests of this folder; each leaves it whole."""
+"""The production stack that all tests in a directory share. Each test leaves the stack healthy."""
 
 from collections.abc import Iterator
 
@@ -11,14 +11,13 @@ from tests.support.machines.stack import Stack
 
 @pytest.fixture(scope="package")
 def running(bring_up: BringUp) -> Iterator[Stack]:
-    """The stack."""
     with bring_up(clone.PRODUCTION) as stack:
         yield stack
 
 
 @pytest.fixture
 def stack(running: Stack) -> Iterator[Stack]:
-    """The stack, whole before the test and after it."""
+    """Yield the stack. Wait for full redundancy before and after the test."""
     running.wait_for_redundancy()
     yield running
     running.injector.heal()

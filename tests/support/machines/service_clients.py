@@ -1,7 +1,7 @@
-"""Clients of the API, as pods and people have them: what a fault does to each.
+"""API clients with new, reused and idle connections, which record the impact of a fault.
 
-Runs alone, also as a pod's program: `python3 service_clients.py ADDRESS PORT SECONDS`. Prints one line of JSON: client
-→ requests, each as its time, how long it took, and what was wrong with it. Only the standard library.
+The module also runs in a pod, so it may use only the standard library: `python3 service_clients.py ADDRESS PORT
+SECONDS`. It prints one line of JSON with the requests of each client, as start time, duration and error.
 """
 
 import http.client
@@ -14,109 +14,112 @@ import time
 
 PERIOD_SECONDS = 0.2
 KEPT = 6
-"""So many that some lead to the master that is harmed."""
+"""Number of reused and of idle connections. With this many, some lead to the node that fails."""
 NEW_SECONDS = 10.0
 NOTICED_SECONDS = 1.0
 KEPT_SECONDS = 60.0
-"""How long a request may take, and from when on it counts. The last is longer than client-go needs to notice silence,
-which is 45 s."""
+"""Timeout on a reused connection. It is longer than the 45 s that client-go needs to detect a silent connection."""
 
 
 Said = dict[str, list[tuple[float, float, str]]]
 
 
 def felt(said: Said, since: float) -> dict[str, float]:
-    """Client → seconds from a fault until the last request ended that it harmed, or the last client that only listened
-    was told."""
+    """Return for each client the seconds from the fault to the end of its last failed or slow request."""
     return {
         client: max(
-            (begun + took - since for begun, took, problem in found if problem or harmed(client, took)), default=0
+            (
+                start + duration - since
+                for start, duration, problem in client_requests
+                if problem or harmed(client, duration)
+            ),
+            default=0,
         )
-        for client, found in said.items()
+        for client, client_requests in said.items()
     }
 
 
 def harmed(client: str, took: float) -> bool:
-    """Whether a request that succeeded is one that a client has noticed."""
+    """Return whether a successful request was slow enough for the client to notice."""
     return client != "idle" and took > NOTICED_SECONDS
 
 
 def connect(address: str, port: int, timeout: float) -> http.client.HTTPSConnection:
-    """A connection that is not made yet. It asks who answers, not whether that is the right one."""
+    """Return an unopened connection that does not verify the server's certificate."""
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return http.client.HTTPSConnection(address, port, timeout=timeout, context=context)
 
 
 def ask(connection: http.client.HTTPSConnection) -> str:
-    """What is wrong with the answer; nothing when all is well."""
+    """Request `/livez`, and return the error, or an empty string on success."""
     try:
         connection.request("GET", "/livez")
-        answer = connection.getresponse()
-        answer.read()
+        response = connection.getresponse()
+        response.read()
     except (OSError, http.client.HTTPException) as error:
         connection.close()
         return type(error).__name__
-    return "" if answer.status == http.client.OK else str(answer.status)
+    return "" if response.status == http.client.OK else str(response.status)
 
 
 def new(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
-    """A connection for each request, whatever became of the one before."""
+    """Send each request on a new connection, without waiting for the previous request."""
 
-    def one(begun: float) -> None:
+    def send(start: float) -> None:
         connection = connect(address, port, NEW_SECONDS)
         problem = ask(connection)
         connection.close()
-        said.append((begun, time.time() - begun, problem))
+        said.append((start, time.time() - start, problem))
 
-    asking = []
+    threads = []
     while time.time() < until:
-        asking.append(threading.Thread(target=one, args=(time.time(),)))
-        asking[-1].start()
+        threads.append(threading.Thread(target=send, args=(time.time(),)))
+        threads[-1].start()
         time.sleep(PERIOD_SECONDS)
-    for each in asking:
-        each.join()
+    for thread in threads:
+        thread.join()
 
 
 def kept(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
-    """One connection for all requests, as long as it lasts."""
+    """Send all requests on one connection, and reconnect only after an error."""
     connection = connect(address, port, KEPT_SECONDS)
-    while (begun := time.time()) < until:
+    while (start := time.time()) < until:
         problem = ask(connection)
-        said.append((begun, time.time() - begun, problem))
+        said.append((start, time.time() - start, problem))
         time.sleep(PERIOD_SECONDS)
 
 
 def idle(address: str, port: int, until: float, said: list[tuple[float, float, str]]) -> None:
-    """One that only listens, as a watch does, and asks after 30 s of silence whether anybody is there."""
+    """Keep an idle connection like a watch does, with a TCP keepalive probe after 30 s."""
     connection = connect(address, port, KEPT_SECONDS)
-    problem, begun = ask(connection), time.time()
+    problem, start = ask(connection), time.time()
     if connection.sock is not None:
         for option, value in ((socket.TCP_KEEPIDLE, 30), (socket.TCP_KEEPINTVL, 15), (socket.TCP_KEEPCNT, 1)):
             connection.sock.setsockopt(socket.IPPROTO_TCP, option, value)
         connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        connection.sock.settimeout(max(until - begun, 0.1))
+        connection.sock.settimeout(max(until - start, 0.1))
         try:
             problem = "" if connection.sock.recv(1) else "closed"
         except TimeoutError:
-            # The kernel's own, after its questions, has a number.
+            # A timeout before the deadline comes from the failed keepalive probe.
             problem = "" if time.time() >= until else "silent"
         except OSError as error:
             problem = type(error).__name__
-    said.append((begun, time.time() - begun, problem))
+    said.append((start, time.time() - start, problem))
 
 
 def main(address: str, port: int, seconds: float) -> None:
-    """All of them, for so long."""
-    said: Said = {"new": [], "kept": [], "idle": []}
+    """Run all clients for `seconds`, and print their requests."""
+    requests: Said = {"new": [], "kept": [], "idle": []}
     until = time.time() + seconds
     clients = [(new, "new"), *[(kept, "kept"), (idle, "idle")] * KEPT]
-    threads = [threading.Thread(target=run, args=(address, port, until, said[name])) for run, name in clients]
+    threads = [threading.Thread(target=run, args=(address, port, until, requests[name])) for run, name in clients]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    print(json.dumps(said))
+    print(json.dumps(requests))
 
 
 if __name__ == "__main__":

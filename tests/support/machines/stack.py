@@ -1,4 +1,4 @@
-"""A stack as its user has it: make, pulumi and kubectl, typed in the clone."""
+"""Operate a stack as a user does, with make, pulumi and kubectl in the clone."""
 
 import os
 import signal
@@ -23,15 +23,15 @@ from kube_ha.toolchain.cache import binary
 from tests.support.machines.clone import Declared
 
 UP_SECONDS: Final = 900.0
-"""Bounds a run that hangs; how long it may take says the test that measures it."""
+"""Timeout against a hang. Tests that measure the time have their own limits."""
 WHOLE_SECONDS: Final = 300.0
-"""Longer than the cluster's lock outlives a holder that died (three minutes)."""
+"""Longer than the three minutes after which the cluster lock of a dead holder expires."""
 VIEW_SECONDS: Final = 60.0
 
 
 @dataclass(frozen=True)
 class Ran:
-    """A command that ended."""
+    """The result of a finished command."""
 
     status: int
     output: str
@@ -45,23 +45,23 @@ class Stack:
     declaration: Declared
     clone: Path
     ups: list[Ran] = field(default_factory=list)
-    """What bringing it up took, the first time and again."""
+    """The result of each `make up`, in order."""
 
     @property
     def name(self) -> str:
-        """The stack's name, and its network's."""
+        """Name of the stack and of its network."""
         return self.declaration.name
 
     @property
     def kubeconfig(self) -> Path:
-        """Where `make up` writes it."""
+        """Path of the kubeconfig that `make up` writes."""
         return self.clone / ".state" / f"kubeconfig-{self.name}"
 
     # -- commands ------------------------------------------------------------------------------------------------
 
     def start(self, *command: str) -> subprocess.Popen[str]:
-        """Start a command in the clone, in a process group of its own as a terminal does."""
-        # What the make around the tests says is not for the make of the clone.
+        """Start a command in the clone, in its own process group, as a shell does."""
+        # Do not pass the variables of the outer make and of CI to the clone's make.
         outer = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAGS", "CI"))}
         return subprocess.Popen(
             command,
@@ -74,7 +74,7 @@ class Stack:
         )
 
     def run(self, *command: str, fails: bool = False, timeout: float = 120) -> Ran:
-        """Run a command to its end; what it printed is the message where it did not end as expected."""
+        """Run a command, and assert that it fails or succeeds as expected."""
         started = time.monotonic()
         process = self.start(*command)
         try:
@@ -83,37 +83,35 @@ class Stack:
             os.killpg(process.pid, signal.SIGKILL)
             output, _ = process.communicate()
             raise AssertionError(f"{' '.join(command)} did not end in {timeout:g} s:\n{output}") from None
-        ran = Ran(process.returncode, output, time.monotonic() - started)
-        assert (ran.status != 0) == fails, f"{' '.join(command)} ended with {ran.status}:\n{output}"
-        return ran
+        result = Ran(process.returncode, output, time.monotonic() - started)
+        assert (result.status != 0) == fails, f"{' '.join(command)} ended with {result.status}:\n{output}"
+        return result
 
     def make(self, target: str, *words: str, fails: bool = False, timeout: float = UP_SECONDS) -> Ran:
-        """`make <target> STACK=<this>`."""
+        """Run `make <target> STACK=<name>`."""
         command = ("make", "--no-print-directory", target, f"STACK={self.name}", *words)
         return self.run(*command, fails=fails, timeout=timeout)
 
     def up(self) -> Ran:
-        """Bring it up, with what anybody types; whole when it returns."""
-        ran = self.make("up")
-        self.ups.append(ran)
-        return ran
+        """Run `make up`, which returns when the stack is healthy."""
+        result = self.make("up")
+        self.ups.append(result)
+        return result
 
     def down(self) -> Ran:
-        """Destroy it."""
         return self.make("down")
 
     def pulumi(self, *words: str, fails: bool = False) -> Ran:
-        """Run the engine on the stack."""
+        """Run a pulumi command on the stack."""
         command = (str(binary("pulumi")), *words, "--stack", self.name, "--non-interactive", "--color", "never")
         return self.run(*command, fails=fails, timeout=300)
 
     def kubectl(self, *words: str, fails: bool = False, timeout: float = 120) -> str:
-        """What kubectl prints, through the endpoint."""
+        """Run kubectl through the API endpoint, and return its output."""
         command = (str(binary("kubectl")), "--kubeconfig", str(self.kubeconfig), *words)
         return self.run(*command, fails=fails, timeout=timeout).output
 
     def apply(self, *objects: Mapping[str, Any]) -> None:
-        """`kubectl apply`."""
         file = self.clone / "objects.json"
         file.write_text(as_json_list(map(dict, objects)))
         self.kubectl("apply", f"--filename={file}")
@@ -122,44 +120,44 @@ class Stack:
 
     @cached_property
     def injector(self) -> LocalInjector:
-        """Faults of its machines."""
         return LocalInjector(self.name)
 
     @property
     def cluster(self) -> Cluster:
-        """The cluster as drills see it."""
         return Cluster(self.kubeconfig, self.injector)
 
     def machines(self) -> dict[str, MachineView]:
-        """Its machines by name."""
+        """Return the stack's machines by name."""
         return {view.machine: view for view in Client().machines(stack=self.name)}
 
     def missing(self) -> list[str]:
-        """What keeps it from being whole: what drills ask for, and every machine's own word."""
-        unwell = [f"{view.machine}: {view.phase} {view.message}" for view in self.machines().values() if not view.ready]
-        return [*unwell, *self.cluster.redundancy_problems()]
+        """Return the machines that are not ready, and the other problems that prevent full redundancy."""
+        unready = [
+            f"{view.machine}: {view.phase} {view.message}" for view in self.machines().values() if not view.ready
+        ]
+        return [*unready, *self.cluster.redundancy_problems()]
 
     def wait_for_redundancy(self, seconds: float = WHOLE_SECONDS) -> None:
-        """Wait until nothing is missing."""
+        """Wait until all machines are ready and the cluster has full redundancy."""
         eventually(lambda: not self.missing(), self.missing, seconds)
 
     def view(self) -> View:
-        """The cluster as targets are chosen from it, once a member leads and a balancer has the address.
+        """Return the cluster view once it has an etcd leader and an active load balancer.
 
-        A single look misses either where a machine is too busy to answer within a second.
+        A single query can miss either one if a machine is too busy to respond within a second.
         """
         views: list[View] = []
 
         def complete() -> bool:
             views.append(self.cluster.view())
-            found = views[-1]
-            return bool(found.leader and (found.active_balancer or not found.with_role("balancer")))
+            latest = views[-1]
+            return bool(latest.leader and (latest.active_balancer or not latest.with_role("balancer")))
 
         eventually(complete, lambda: (views[-1:], self.missing()), VIEW_SECONDS)
         return views[-1]
 
     def leader(self) -> str:
-        """The machine of etcd's leader."""
+        """Return the name of the machine that runs the etcd leader."""
         return self.view().leader or ""
 
     def lead_beside_balancer(self) -> str:
@@ -177,11 +175,11 @@ class Stack:
         return {name: view.incarnation for name, view in self.machines().items()}
 
     def etcdctl(self, machine: str, *words: str) -> str:
-        """What etcdctl prints on a member's machine, with its own certificate, asked of that member."""
+        """Run etcdctl on a machine against its own member, and return the output."""
         return self.injector.run(machine, *self.etcdctl_command(machine), *words)
 
     def etcdctl_command(self, machine: str) -> tuple[str, ...]:
-        """How that begins."""
+        """Return the etcdctl command with the endpoint and certificates of the machine's member."""
         files = Files(Paths().etcd_configuration)
         return (
             "etcdctl",
@@ -193,24 +191,24 @@ class Stack:
         )
 
     def member_ids(self, asked: str) -> dict[str, str]:
-        """etcd's members: name → ID in hexadecimal, as the member on the machine `asked` has them."""
+        """Return the hexadecimal etcd member IDs by name, as the member on the given machine lists them."""
         rows = [line.split(", ") for line in self.etcdctl(asked, "member", "list").splitlines()]
         return {name: identity for identity, _, name, *_ in rows}
 
     def console(self, machine: str) -> str:
-        """All that a machine printed, over its incarnations."""
+        """Return the console output of all incarnations of a machine."""
         view = self.machines()[machine]
         return Path(Client().console(view.network, machine, 0)["file"]).read_text(errors="replace")
 
 
 def eventually(holds: Callable[[], bool], otherwise: Callable[[], Any], seconds: float) -> None:
-    """Wait until something holds; what is so instead is the message when it does not in time.
+    """Wait until a condition returns True. An exception, such as during a leader election, counts as False.
 
-    A look that fails, as one does while a leader is elected, is one at which it does not hold.
+    On timeout, the assertion message contains the result of the second callable.
     """
     until = time.monotonic() + seconds
-    while (seen := _look(holds)) is not True:
-        assert time.monotonic() < until, f"not within {seconds:g} s: {_look(otherwise)}; the last look: {seen!r}"
+    while (result := _look(holds)) is not True:
+        assert time.monotonic() < until, f"not within {seconds:g} s: {_look(otherwise)}; the last look: {result!r}"
         time.sleep(0.5)
 
 

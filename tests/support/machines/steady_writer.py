@@ -27,7 +27,7 @@ PAUSE_SECONDS: Final = 0.5
 
 
 class Writer:
-    """Makes an object every `pause` seconds, with the kubeconfig that it was given last."""
+    """Creates an object every `pause` seconds, with the most recent kubeconfig."""
 
     def __init__(self, access: Path, pause: float = 0.1, objects: str = CONFIG_MAPS, *, retries: int = 0) -> None:
         self._api = api(access)
@@ -41,7 +41,7 @@ class Writer:
         self.acknowledged: list[str] = []
         self.answered: list[float] = []
         self.taken: list[float] = []
-        """Seconds that each acknowledged one took, with its retries."""
+        """Duration of each acknowledged write in seconds, including retries."""
         self.retried: list[str] = []
         self.failed: list[str] = []
         self.failed_at: list[float] = []
@@ -57,12 +57,12 @@ class Writer:
         self._ended = time.monotonic()
 
     def take(self, access: Path) -> None:
-        """Go on with another kubeconfig."""
+        """Switch to another kubeconfig."""
         self._api = api(access)
 
     @property
     def longest_gap(self) -> float:
-        """Seconds without an acknowledged write; from the beginning, and up to the end or to now."""
+        """Longest time without an acknowledged write, in seconds, including the start and the end of the run."""
         moments = (self._started_at, *self.answered, self._ended or time.monotonic())
         return max(after - before for before, after in pairwise(moments))
 
@@ -85,7 +85,7 @@ class Writer:
         for number in itertools.count(1):
             if self._stop.wait(self._pause):
                 return
-            name, begun = f"rotation-{number}", time.monotonic()
+            name, start = f"rotation-{number}", time.monotonic()
             try:
                 self._create(name, self._retries)
             except ApiError as error:
@@ -94,7 +94,7 @@ class Writer:
             else:
                 self.acknowledged.append(name)
                 self.answered.append(time.monotonic())
-                self.taken.append(time.monotonic() - begun)
+                self.taken.append(time.monotonic() - start)
 
     def _create(self, name: str, retries: int) -> None:
         key, value = LABEL.split("=")
@@ -127,15 +127,15 @@ def writing(stack: Stack, access: Path | None = None, pause: float = 0.1, *, ret
 
 
 def collected(stack: Stack) -> set[str]:
-    """Names of the objects that are there; they are deleted."""
+    """Delete the writer's ConfigMaps, and return their names."""
     listed = stack.kubectl("get", "configmaps", f"--selector={LABEL}", "--output=name").split()
-    all_of_them = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"
-    # Thousands take long enough to meet a load balancer that leaves a busy node out.
-    delete = partial(api(stack.kubeconfig).call, "DELETE", all_of_them, timeout=60)
+    collection = f"{CONFIG_MAPS}?labelSelector={LABEL.replace('=', '%3D')}"
+    # Deleting thousands of objects is slow, and the load balancer may remove the busy node meanwhile.
+    delete = partial(api(stack.kubeconfig).call, "DELETE", collection, timeout=60)
     waiting.retry_call(delete, ApiError, lambda error: error.retriable, 180, 1)
     return {name.removeprefix("configmap/") for name in listed}
 
 
 def api(access: Path) -> Api:
-    """Whoever has this kubeconfig, with the patience of the drills' clients."""
+    """Return an API client with the same one-second timeout as the drill clients."""
     return Api(kubeconfig.load(access), timeout=1)

@@ -22,7 +22,7 @@ from tests.support.machines.steady_writer import writing
 
 OLDER: Final = next(release for release in RELEASES if release.minor != NEWEST.minor)
 UP_SECONDS: Final = 2400.0
-"""Where downloads cannot be reached, the other version is built first."""
+"""Timeout for `up`. Without access to downloads, the other version is built from source first."""
 ADDONS_SECONDS: Final = 180.0
 CALM_SECONDS: Final = 15.0
 CLIENT: Final = "pod-client"
@@ -30,18 +30,18 @@ CLIENT: Final = "pod-client"
 
 @pytest.fixture(scope="module")
 def stack(clone: Path) -> Iterator[Stack]:
-    """A production stack of the older version, with a client on its worker."""
-    made = Stack(replace(clones.PRODUCTION, workers=1), clone)
-    clones.declare(clone, made.declaration)
+    """Yield a production stack of the older version, with a client on its worker."""
+    new_stack = Stack(replace(clones.PRODUCTION, workers=1), clone)
+    clones.declare(clone, new_stack.declaration)
     try:
-        made.pulumi("stack", "select", "--create")
-        made.pulumi("config", "set", "kube-ha:kubernetesVersion", OLDER.kubernetes)
-        made.make("up", timeout=UP_SECONDS)
-        made.wait_for_redundancy()
-        deploy_client(made)
-        yield made
+        new_stack.pulumi("stack", "select", "--create")
+        new_stack.pulumi("config", "set", "kube-ha:kubernetesVersion", OLDER.kubernetes)
+        new_stack.make("up", timeout=UP_SECONDS)
+        new_stack.wait_for_redundancy()
+        deploy_client(new_stack)
+        yield new_stack
     finally:
-        made.down()
+        new_stack.down()
         clones.declare(clone, clones.PRODUCTION)
 
 
@@ -56,31 +56,31 @@ def deploy_client(stack: Stack) -> None:
 
 
 def in_pods(stack: Stack) -> Counter[str]:
-    """What became of the writes of all its pods so far."""
-    said = json.loads(stack.kubectl("get", "configmap", CLIENT, "--output=json")).get("data", {})
-    return sum((Counter(json.loads(one)) for one in said.values()), Counter())
+    """Return the write counters, summed over all client pods so far."""
+    data = json.loads(stack.kubectl("get", "configmap", CLIENT, "--output=json")).get("data", {})
+    return sum((Counter(json.loads(counters)) for counters in data.values()), Counter())
 
 
 @contextmanager
 def under_load(stack: Stack, what: str) -> Iterator[None]:
-    """Write from outside and from a pod until the cluster is complete again, and print what both clients saw."""
-    # `make upgrade` refuses while a disruption budget lets no pod go.
+    """Write from outside and from a pod until the cluster has full redundancy again, and print both clients' results."""
+    # `make upgrade` is refused while a PodDisruptionBudget allows no disruption.
     budgets = ("get", "poddisruptionbudgets", "--all-namespaces", "--output=jsonpath={..disruptionsAllowed}")
     eventually(lambda: "0" not in stack.kubectl(*budgets).split(), lambda: stack.kubectl(*budgets[:3]), ADDONS_SECONDS)
     with writing(stack, pause=0.2, retries=1) as writer:
         time.sleep(CALM_SECONDS)
-        calm, before, begun = len(writer.taken), in_pods(stack), time.monotonic()
+        baseline_count, before, start = len(writer.taken), in_pods(stack), time.monotonic()
         yield
-        seconds = time.monotonic() - begun
+        seconds = time.monotonic() - start
         stack.wait_for_redundancy()
     pod = in_pods(stack) - before
     p99 = [
-        1000 * statistics.quantiles(some, n=100, method="inclusive")[-1]
-        for some in (writer.taken[:calm], writer.taken[calm:])
+        1000 * statistics.quantiles(durations, n=100, method="inclusive")[-1]
+        for durations in (writer.taken[:baseline_count], writer.taken[baseline_count:])
     ]
     print(
         f"{what}: {seconds:.0f} s; outside {len(writer.acknowledged)} written, {len(writer.retried)} retried"
-        f" {dict(Counter(one.rpartition(': ')[2][:30] for one in writer.retried))},"
+        f" {dict(Counter(error.rpartition(': ')[2][:30] for error in writer.retried))},"
         f" {len(writer.failed)} failed {writer.failed[-1:]}, gap {writer.longest_gap:.2f} s,"
         f" p99 {p99[0]:.0f} ms before and {p99[1]:.0f} ms meanwhile; in the pod {dict(pod)}"
     )
@@ -91,7 +91,7 @@ def under_load(stack: Stack, what: str) -> Iterator[None]:
 
 
 def running(stack: Stack) -> set[str]:
-    """Versions of kubelets, kube-proxy and CoreDNS."""
+    """Return the versions of the kubelets, kube-proxy and CoreDNS."""
     nodes = stack.kubectl("get", "nodes", "--output=jsonpath={.items[*].status.nodeInfo.kubeletVersion}").split()
     addons = ("daemonset/kube-proxy", "deployment/coredns")
     image = "--output=jsonpath={.items[*].spec.template.spec.containers[0].image}"
@@ -109,14 +109,14 @@ def go(stack: Stack, to: Release) -> None:
 
 
 def found(stack: Stack, role: str, holds: Callable[[MachineView], object]) -> str:
-    """The first machine of a role of which something holds, as soon as there is one."""
+    """Wait until a machine of the role meets the condition, and return its name."""
     names: list[str] = []
 
-    def look() -> bool:
-        names.extend(name for name, one in stack.machines().items() if one.role == role and holds(one))
+    def has_match() -> bool:
+        names.extend(name for name, machine in stack.machines().items() if machine.role == role and holds(machine))
         return bool(names)
 
-    eventually(look, stack.machines, 600)
+    eventually(has_match, stack.machines, 600)
     return names[0]
 
 
@@ -125,4 +125,6 @@ def boots(one: MachineView) -> bool:
 
 
 def control_plane_is_new(stack: Stack) -> bool:
-    return all(one.ready and not is_outdated(one) for one in stack.machines().values() if one.role == "master")
+    return all(
+        machine.ready and not is_outdated(machine) for machine in stack.machines().values() if machine.role == "master"
+    )

@@ -1,4 +1,4 @@
-"""A worker machine, as a user of a local stack would add one: a machine group with a cloud-init of its own."""
+"""Add a worker to a local stack as a user would: as a machine group with its own cloud-init configuration."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -15,7 +15,7 @@ MEMORY_MB: Final = 1024
 
 @contextmanager
 def joined(stack: Stack, user_data: str) -> Iterator[str]:
-    """The name of a worker that boots with this, for as long as the block lasts."""
+    """Run a worker with this user data during the block, and yield its name."""
     client, identity = Client(), f"{stack.name}-{NAME}"
     owner = {"stack": stack.name, "urn": f"urn:pulumi:{stack.name}::kube-ha::local:index:MachineGroup::{NAME}"}
     client.put(identity, {"kind": "MachineGroup", "owner": owner, "spec": group(stack, user_data)})
@@ -27,14 +27,14 @@ def joined(stack: Stack, user_data: str) -> Iterator[str]:
 
 
 def printed(stack: Stack) -> str:
-    """What `make worker` prints."""
+    """Return the user data that `make worker` prints."""
     output = stack.make("worker", f"ZONE={ZONE}").output
     return output[output.index("#cloud-config") :]
 
 
 def group(stack: Stack, user_data: str) -> dict[str, object]:
-    """Its group, with the image that the masters have."""
-    machines = [found["spec"] for found in Client().resources() if found["owner"]["stack"] == stack.name]
+    """Return the spec of the worker's machine group, with the image of the control plane nodes."""
+    machines = [resource["spec"] for resource in Client().resources() if resource["owner"]["stack"] == stack.name]
     image = next(spec["image"] for spec in machines if spec.get("role") == "master")
     return {
         "name": NAME,

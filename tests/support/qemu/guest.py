@@ -1,4 +1,4 @@
-"""Boots a guest under software emulation, without a network, and runs commands in it through QEMU's guest agent."""
+"""Boot a guest under software emulation, without a network, and run commands through the QEMU guest agent."""
 
 import base64
 import json
@@ -31,9 +31,9 @@ class Guest:
 
     def ask(self, command, **arguments):
         self.connection.sendall(json.dumps({"execute": command, "arguments": arguments}).encode() + b"\n")
-        answer = json.loads(self.answers.readline())
-        assert "return" in answer, answer
-        return answer["return"]
+        response = json.loads(self.answers.readline())
+        assert "return" in response, response
+        return response["return"]
 
     def as_root(self, script, *, fails=False):
         """Run a shell script to its end, and assert that it fails or succeeds as expected."""
@@ -43,9 +43,9 @@ class Guest:
         while not (status := self.ask("guest-exec-status", pid=pid))["exited"]:
             time.sleep(1)
         output = base64.b64decode(status.get("out-data", "")).decode(errors="replace")
-        ran = Ran(status.get("exitcode", -1), output, time.monotonic() - started)
-        assert (ran.status != 0) == fails, f"{script}\nended with {ran.status}:\n{output}"
-        return ran
+        result = Ran(status.get("exitcode", -1), output, time.monotonic() - started)
+        assert (result.status != 0) == fails, f"{script}\nended with {result.status}:\n{output}"
+        return result
 
     def as_user(self, script, *, fails=False):
         """Run a script in the checkout as the ordinary user, who has a strict umask."""

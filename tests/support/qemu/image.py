@@ -20,12 +20,12 @@ PACKAGES = (
     *(f"linux-image-{host_platform().architecture}", "systemd", "systemd-sysv", "udev", "dbus", "qemu-guest-agent"),
     # The libraries of Debian's Python also serve a Python that was built on this host.
     *("ca-certificates", "make", "python3", "python3-venv", "sudo"),
-    # The guest has no network, so it gets what `make up` would install.
+    # The guest has no network, so preinstall the packages that `make up` would install.
     *(
-        way.package
+        method.package
         for tool in versions.TOOLS
-        for way in tool.install_methods
-        if isinstance(way, DebianPackage) and not tool.on_demand and tool.name not in versions.TEST_ONLY_TOOLS
+        for method in tool.install_methods
+        if isinstance(method, DebianPackage) and not tool.on_demand and tool.name not in versions.TEST_ONLY_TOOLS
     ),
 )
 

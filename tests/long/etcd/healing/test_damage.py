@@ -15,7 +15,7 @@ __all__ = ["_frequent_checks", "small"]
 pytestmark = pytest.mark.timeout(240)
 
 
-def test_data_that_differs_is_found_at_the_start_and_rebuilt(three: Machines) -> None:
+def test_member_with_divergent_data_is_detected_at_start_and_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
     mark(three, name)
@@ -27,7 +27,7 @@ def test_data_that_differs_is_found_at_the_start_and_rebuilt(three: Machines) ->
     assert three.value("marker", by=name) == MARKER.decode()
 
 
-def test_a_damaged_log_is_rebuilt(three: Machines) -> None:
+def test_member_with_a_damaged_wal_is_rebuilt(three: Machines) -> None:
     name = three.follower()
     before = three.listed(name)[name]
     with case(three, "three voters", "a dead member's log has changed bytes", "checksum fails, rebuilt"):
@@ -40,9 +40,9 @@ def test_a_damaged_log_is_rebuilt(three: Machines) -> None:
         rebuilt(three, name, before)
 
 
-def test_a_corrupt_member_is_not_removed_while_the_others_need_it(three: Machines) -> None:
+def test_corrupt_member_is_not_removed_while_quorum_needs_it(three: Machines) -> None:
     name = three.follower()
-    other = next(one for one in three.names if one not in {name, three.leader()})
+    other = next(member for member in three.names if member not in {name, three.leader()})
     before = three.listed(name)[name]
     with case(three, "a corrupt member, one away", "it cannot start", "kept until the other is back, then rebuilt"):
         three.die(name, other)
@@ -54,9 +54,9 @@ def test_a_corrupt_member_is_not_removed_while_the_others_need_it(three: Machine
         rebuilt(three, name, before)
 
 
-def test_a_corrupt_member_that_is_half_of_a_quorum_goes_on_until_the_other_is_back(three: Machines) -> None:
+def test_member_with_a_corrupt_alarm_keeps_serving_while_quorum_needs_it(three: Machines) -> None:
     name = three.follower()
-    other = next(one for one in three.names if one not in {name, three.leader()})
+    other = next(member for member in three.names if member not in {name, three.leader()})
     before = three.listed(name)[name]
     with case(three, "CORRUPT of a member, one away", "its repair would end the quorum", "serves, rebuilt when it may"):
         three.die(other)
@@ -69,7 +69,7 @@ def test_a_corrupt_member_that_is_half_of_a_quorum_goes_on_until_the_other_is_ba
         rebuilt(three, name, before)
 
 
-def test_a_database_full_of_objects_says_so_and_takes_deletions(small: Machines) -> None:
+def test_full_database_is_reported_and_accepts_deletions(small: Machines) -> None:
     with case(small, "three voters, 16 MiB quota", "live objects fill it; some are deleted", "said; then room again"):
         fill(small, keys=10_000)
         eventually(

@@ -1,4 +1,4 @@
-"""etcd goes up by a minor version and back, a member after the other, under load: real ones, and no write is lost."""
+"""Real etcd members are upgraded and downgraded by a minor version, one at a time, without losing a write."""
 
 from collections.abc import Iterator
 
@@ -21,16 +21,16 @@ NEW, OLD = list(ETCD)[:2]
 
 @pytest.fixture(scope="module", autouse=True)
 def _binaries() -> None:
-    """The desk has the newest alone."""
+    """Install the older etcd. The workstation has only the newest version by default."""
     with versions.use_release(NEWEST.kubernetes, OLD), store.lock(print):
         Installer().install(versions.tool("etcd"))
 
 
 @pytest.fixture
 def machines(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
-    made = Machines(tmp_path_factory.mktemp("versions"))
-    yield made
-    made.end()
+    cluster = Machines(tmp_path_factory.mktemp("versions"))
+    yield cluster
+    cluster.end()
 
 
 def boot(machines: Machines, etcd: str, *names: str) -> None:
@@ -39,13 +39,13 @@ def boot(machines: Machines, etcd: str, *names: str) -> None:
 
 
 def tell(machines: Machines, etcd: str) -> None:
-    """The program says which version the stack has from now on."""
-    addresses = {one.name: one.address for one in machines.members}
+    """Publish the stack's desired etcd version, as the Pulumi program does."""
+    addresses = {member.name: member.address for member in machines.members}
     machines.objects[size.KEY] = (size.Size(masters=3, members=addresses, etcd=etcd).encode(), f"etcd-{etcd}")
 
 
 def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) -> None:
-    """A machine leaves as one whose template has changed, and comes back from the new one."""
+    """Replace a machine as a rolling update does: leave the cluster, and boot with the given etcd version."""
     context = machines.machines[name]
 
     def ready() -> bool:
@@ -67,7 +67,7 @@ def replace(machines: Machines, name: str, etcd: str, *, empty: bool = False) ->
 
 
 def begin(machines: Machines, etcd: str) -> None:
-    """A whole cluster of this version."""
+    """Start a healthy cluster with the given etcd version."""
     tell(machines, etcd)
     boot(machines, etcd)
     machines.heal()
@@ -78,12 +78,12 @@ def running(machines: Machines) -> set[str]:
 
 
 def stored(machines: Machines) -> set[str]:
-    """The oldest versions that open what members have."""
+    """Return the members' storage versions: the oldest etcd versions that can open their data."""
     return {machines.status(name).storage_version for name in machines.names}
 
 
 @pytest.mark.parametrize(("before", "after"), [(OLD, NEW), (NEW, OLD)], ids=["up", "back"])
-def test_a_minor_version(before: str, after: str, machines: Machines) -> None:
+def test_minor_version_is_changed_one_member_at_a_time(before: str, after: str, machines: Machines) -> None:
     begin(machines, before)
     with case(machines, f"etcd {before}", f"the stack wants {after}", f"all have {after}"):
         tell(machines, after)
@@ -94,8 +94,8 @@ def test_a_minor_version(before: str, after: str, machines: Machines) -> None:
 
 
 @pytest.mark.parametrize("lost", ["member-1", "member-2"])
-def test_a_disk_is_lost_on_the_way_back(lost: str, machines: Machines) -> None:
-    """While members are told to go back etcd lets none join."""
+def test_downgrade_survives_a_lost_disk(lost: str, machines: Machines) -> None:
+    """etcd lets no member join while a downgrade is enabled."""
     begin(machines, NEW)
     with case(machines, f"etcd {NEW}", f"on the way to {OLD} the disk of {lost} is lost", f"all have {OLD}"):
         tell(machines, OLD)
@@ -105,7 +105,7 @@ def test_a_disk_is_lost_on_the_way_back(lost: str, machines: Machines) -> None:
 
 
 @pytest.mark.parametrize("disk", ["stays", "is lost"])
-def test_a_machine_dies_before_the_members_were_told_to_go_back(disk: str, machines: Machines) -> None:
+def test_downgrade_survives_a_machine_that_dies_before_it_is_enabled(disk: str, machines: Machines) -> None:
     begin(machines, NEW)
     eventually(lambda: stored(machines) == {f"{NEW}.0"}, "the data is in the newer format")
     with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, its disk {disk}", f"all have {OLD}"):
@@ -120,7 +120,7 @@ def test_a_machine_dies_before_the_members_were_told_to_go_back(disk: str, machi
     assert running(machines) == {ETCD[OLD]}
 
 
-def test_the_way_back_is_turned_round(machines: Machines) -> None:
+def test_downgrade_can_be_reversed(machines: Machines) -> None:
     begin(machines, NEW)
     with case(machines, f"etcd {NEW}", f"one goes back to {OLD}, then all are to have {NEW}", f"all have {NEW}"):
         tell(machines, OLD)
@@ -130,8 +130,8 @@ def test_the_way_back_is_turned_round(machines: Machines) -> None:
     assert running(machines) == {ETCD[NEW]}
 
 
-def test_a_version_that_cannot_open_the_data_leaves_it_alone(machines: Machines) -> None:
-    """The stack does not want that version, or not any more: it serves again in the newer version."""
+def test_etcd_version_that_cannot_open_the_data_leaves_it_intact(machines: Machines) -> None:
+    """The stack does not want the older version, so the member serves again with the newer version."""
     begin(machines, NEW)
     with case(machines, f"etcd {NEW}", f"a member gets {OLD} unprepared, then {NEW} again", "three voters"):
         before = machines.listed("member-2")

@@ -1,4 +1,4 @@
-"""A member that loses power at any step of a restore goes on with it, and so does the cluster when all of them do."""
+"""A restore resumes after one member, or every member, loses power at any step."""
 
 import pytest
 
@@ -10,7 +10,7 @@ pytestmark = pytest.mark.timeout(240)
 
 @pytest.mark.parametrize("step", STEPS)
 @pytest.mark.parametrize("names", [{"member-2"}, {"member-1", "member-2", "member-3"}], ids=["one", "all"])
-def test_members_that_crash_at_any_step_go_on(
+def test_restore_resumes_after_a_crash_at_any_step(
     machines: Restorable, names: set[str], step: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     survives(machines, names, step, monkeypatch)

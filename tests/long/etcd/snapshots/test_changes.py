@@ -1,4 +1,4 @@
-"""Every write between two snapshots is kept, and replayed to what etcd itself had: proven by its own hash."""
+"""The change log stores every write between two snapshots. etcd's own hash verifies the replay."""
 
 import os
 import time
@@ -20,15 +20,17 @@ __all__ = ["kept", "quick"]
 
 
 @pytest.mark.timeout(900)
-def test_the_cost_of_500_writes_a_second_and_of_their_replay(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
-    """90,000 of 1 KiB that cannot be packed: as many as 100 a second are in 15 minutes."""
+def test_500_writes_per_second_are_logged_in_bounded_memory_and_replayed(
+    kept: Kept, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The test writes 90,000 incompressible values of 1 KiB, which equals 100 writes per second for 15 minutes."""
     monkeypatch.setattr(change_writer, "SEGMENT_SECONDS", SEGMENT_SECONDS)
     snapshot, context, clients = kept.public_source.snapshot(), kept.public_source.context("member-1"), 40
 
     def write(client: int) -> None:
         with connected(context.machine.address, Files(context.paths.etcd_configuration)) as etcd:
             for number in range(client, 90_000, clients):
-                time.sleep(max(0, begun + number / 500 - time.monotonic()))
+                time.sleep(max(0, start + number / 500 - time.monotonic()))
                 etcd.call(
                     "etcdserverpb.KV/Put", field(1, b"/registry/%d" % (number % 5000)) + field(2, os.urandom(1024))
                 )
@@ -37,15 +39,15 @@ def test_the_cost_of_500_writes_a_second_and_of_their_replay(kept: Kept, monkeyp
         return int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1024**2
 
     with uploading(context) as thread, ThreadPoolExecutor(clients) as pool:
-        begun, memory = time.monotonic(), [resident()]
+        start, memory = time.monotonic(), [resident()]
         writing = [pool.submit(write, client) for client in range(clients)]
         while wait(writing, timeout=0.5).not_done:
             memory.append(resident())
-        seconds, used = time.monotonic() - begun, time.clock_gettime(time.pthread_getcpuclockid(thread.ident))
+        seconds, cpu_seconds = time.monotonic() - start, time.clock_gettime(time.pthread_getcpuclockid(thread.ident))
         kept.await_kept(snapshot, end := snapshot.revision + 90_000)
-    grown, begun = max(memory) - memory[0], time.monotonic()
+    growth, start = max(memory) - memory[0], time.monotonic()
     result = kept.replayed(snapshot, end)
-    print(f"{90_000 / seconds:.0f} writes a second: {used / seconds:.1%} of a core, {grown:.0f} MiB more")
-    print(f"replayed in {time.monotonic() - begun:.0f} s")
+    print(f"{90_000 / seconds:.0f} writes a second: {cpu_seconds / seconds:.1%} of a core, {growth:.0f} MiB more")
+    print(f"replayed in {time.monotonic() - start:.0f} s")
     assert hash_of(TOOLS, result, end)[0] == kept.live_hash(end)
-    assert grown < 40
+    assert growth < 40
