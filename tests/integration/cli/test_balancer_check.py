@@ -1,4 +1,4 @@
-"""Whether a team's own load balancer behaves: real ones as `make balancer` sets them up, and some that don't."""
+"""Tests of the check of an external load balancer, with real load balancers and with misconfigured ones."""
 
 import itertools
 import shutil
@@ -29,13 +29,13 @@ STARTS = {
     "envoy": (str(Path(sys.executable).with_name("envoy")), "--use-dynamic-base-id", "--log-level", "error", "-c"),
 }
 ASKING = ("haproxy", "envoy")
-"""Those that ask nodes whether they are ready."""
+"""Load balancers that check the readiness of nodes."""
 
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Nodes]:
-    with answering(tmp_path) as found:
-        yield found
+    with answering(tmp_path) as running_nodes:
+        yield running_nodes
 
 
 @pytest.fixture
@@ -45,7 +45,9 @@ def stack() -> Iterator[ExitStack]:
 
 
 def balanced(kind: str, nodes: Nodes, stack: ExitStack, written: str = "", instead: str = "") -> int:
-    """The port of a load balancer that runs until `stack` ends; `instead` of what is written for it."""
+    """Start a load balancer that runs until `stack` closes, and return its port. `instead` replaces the text `written`
+    in the generated configuration.
+    """
     program, *options = STARTS[kind]
     binary = shutil.which(program, path=f"/usr/sbin:/usr/bin:{Path(sys.executable).parent}")
     if binary is None:
@@ -69,9 +71,11 @@ def listens(port: int) -> bool:
 
 
 def found(port: int, nodes: Nodes, idle: float = 0.2) -> dict[str, str]:
-    """What is said of a load balancer, each with its kind."""
+    """Return the kind of each finding, keyed by its text."""
     text = nodes.kubeconfig(port)
-    return {one.text: one.kind for one in balancer_check.findings(text, nodes.peers, port=nodes.port, idle=idle)}
+    return {
+        finding.text: finding.kind for finding in balancer_check.findings(text, nodes.peers, port=nodes.port, idle=idle)
+    }
 
 
 def problems(port: int, nodes: Nodes, idle: float = 0.2) -> list[str]:
@@ -79,51 +83,51 @@ def problems(port: int, nodes: Nodes, idle: float = 0.2) -> list[str]:
 
 
 @pytest.mark.parametrize("kind", STARTS)
-def test_what_is_written_for_a_load_balancer_behaves(kind: str, nodes: Nodes, stack: ExitStack) -> None:
-    said = found(balanced(kind, nodes, stack), nodes)
-    assert Kind.PROBLEM not in said.values(), said
-    # Each of Envoy's threads goes round by itself.
-    assert not any("got none" in text for text in said)
+def test_generated_configuration_passes_the_check(kind: str, nodes: Nodes, stack: ExitStack) -> None:
+    findings = found(balanced(kind, nodes, stack), nodes)
+    assert Kind.PROBLEM not in findings.values(), findings
+    # Each Envoy thread has its own round robin.
+    assert not any("got none" in text for text in findings)
 
 
 @pytest.mark.parametrize("kind", STARTS)
-def test_a_node_that_is_not_ready_gets_nothing_where_it_is_asked(
+def test_unready_node_gets_connections_only_without_readiness_checks(
     kind: str, nodes: Nodes, stack: ExitStack, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(balancer_check, "DETECTION_SECONDS", 2.5)
     port = balanced(kind, nodes, stack)
     nodes.running["master-2"].ready = False
-    says = ["master-2 is not ready and gets connections: have the load balancer check HTTPS /readyz"]
-    assert problems(port, nodes) == ([] if kind in ASKING else says)
+    expected = ["master-2 is not ready and gets connections: have the load balancer check HTTPS /readyz"]
+    assert problems(port, nodes) == ([] if kind in ASKING else expected)
 
 
 @pytest.mark.parametrize("kind", ASKING)
-def test_connections_to_a_node_that_is_no_longer_ready_end(kind: str, nodes: Nodes, stack: ExitStack) -> None:
+def test_connections_to_a_node_are_closed_when_it_becomes_unready(kind: str, nodes: Nodes, stack: ExitStack) -> None:
     port = balanced(kind, nodes, stack)
-    time.sleep(1)  # Envoy and HAProxy know by then that all are ready.
+    time.sleep(1)  # Envoy and HAProxy have marked all nodes ready by then.
     tls = ssl.create_default_context(cadata=nodes.issuer.certificate.decode())
     front = balancer_check.Endpoint("127.0.0.1", port, tls)
     node = nodes.running["master-3"]
 
-    def of_the_node(one: ssl.SSLSocket) -> bool:
-        return str(node.server_address[0]) in str(one.getpeercert())
+    def of_the_node(connection: ssl.SSLSocket) -> bool:
+        return str(node.server_address[0]) in str(connection.getpeercert())
 
-    # Each of Envoy's threads goes round by itself: how many connections it takes until a node has one is chance.
-    open_ones = [stack.enter_context(front.connect()) for _ in range(30)]
-    lost, others = [*filter(of_the_node, open_ones)], [*itertools.filterfalse(of_the_node, open_ones)]
+    # Each Envoy thread has its own round robin, so a node gets its first connection after a random number.
+    connections = [stack.enter_context(front.connect()) for _ in range(30)]
+    lost, others = [*filter(of_the_node, connections)], [*itertools.filterfalse(of_the_node, connections)]
     assert lost and others
     node.ready = False
-    for one in lost:
-        one.settimeout(5)
+    for connection in lost:
+        connection.settimeout(5)
         with suppress(ConnectionError, ssl.SSLEOFError):
-            assert one.recv(1) == b""
-    for one in others:
-        one.settimeout(0.05)
+            assert connection.recv(1) == b""
+    for connection in others:
+        connection.settimeout(0.05)
         with pytest.raises(TimeoutError):
-            one.recv(1)
+            connection.recv(1)
 
 
-def test_one_that_ends_tls_is_told_to_pass_it_on(nodes: Nodes, stack: ExitStack) -> None:
+def test_load_balancer_that_terminates_tls_is_a_problem(nodes: Nodes, stack: ExitStack) -> None:
     other = parse_ca(authority_secret("another"), "another")
     request = Request("balancer", addresses=("127.0.0.1",), server=True)
     (problem,) = problems(serving(nodes.tls("other", request, other), stack), nodes)
@@ -131,7 +135,7 @@ def test_one_that_ends_tls_is_told_to_pass_it_on(nodes: Nodes, stack: ExitStack)
     assert problem.endswith("have it pass TCP on as it is (layer 4)")
 
 
-def test_one_that_has_the_apis_certificate_and_loses_the_clients_is_found_out(nodes: Nodes, stack: ExitStack) -> None:
+def test_load_balancer_that_drops_the_client_certificate_is_a_problem(nodes: Nodes, stack: ExitStack) -> None:
     tls = nodes.tls("same", Request("balancer", addresses=("127.0.0.1",), server=True))
     tls.verify_mode = ssl.CERT_NONE
     (problem,) = problems(serving(tls, stack), nodes)
@@ -139,13 +143,13 @@ def test_one_that_has_the_apis_certificate_and_loses_the_clients_is_found_out(no
 
 
 def serving(tls: ssl.SSLContext, stack: ExitStack) -> int:
-    """The port of one that answers itself."""
+    """Start a server that terminates TLS itself, and return its port."""
     return stack.enter_context(Node(("127.0.0.1", 0), tls).serving()).server_port
 
 
-def test_one_that_does_not_run_or_ends_silent_connections_is_found_out(nodes: Nodes, stack: ExitStack) -> None:
-    (nobody,) = free_ports(1)
-    (problem,) = problems(nobody, nodes)
+def test_unreachable_load_balancer_and_short_idle_timeout_are_problems(nodes: Nodes, stack: ExitStack) -> None:
+    (closed_port,) = free_ports(1)
+    (problem,) = problems(closed_port, nodes)
     assert "leads to no API server that answers" in problem
     port = balanced("haproxy", nodes, stack, "timeout client 1h", "timeout client 500ms")
     (problem,) = problems(port, nodes, idle=1.0)

@@ -1,4 +1,4 @@
-"""A rotation of the keys of service accounts and of Secrets, on a real API server that starts anew for each step."""
+"""Tests of the rotation of service account keys and Secret encryption keys, with a real API server."""
 
 import base64
 import http.client
@@ -33,7 +33,7 @@ SECRETS = {number: base64.b64encode(bytes([number]) * 32).decode() for number in
 
 
 class Cluster:
-    """One etcd, and an API server for as long as a step lasts."""
+    """One etcd member, and an API server that is restarted for each rotation step."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -43,12 +43,12 @@ class Cluster:
 
     @contextmanager
     def at(self, number: int) -> Iterator[None]:
-        """Serve with the keys of this step, as a master writes them."""
+        """Run the API server with the keys that a control plane node writes at this rotation step."""
         settings = step(number)
-        order = sorted(settings.trusted, key=lambda one: one != settings.signing)
-        keys = {encryption.name(one): SECRETS[one] for one in order}
+        order = sorted(settings.trusted, key=lambda generation: generation != settings.signing)
+        keys = {encryption.name(generation): SECRETS[generation] for generation in order}
         (self.folder / "encryption.json").write_text(json.dumps(encryption.render(keys)))
-        (self.folder / "sa.pub").write_text("".join(self.accounts[one][0] for one in order))
+        (self.folder / "sa.pub").write_text("".join(self.accounts[generation][0] for generation in order))
         (self.folder / "sa.key").write_text(self.accounts[settings.signing][1])
         command = api_server.api(self.folder, self.etcd, self.port)
         command = [part for part in command if "accounts.key" not in part]
@@ -71,21 +71,21 @@ class Cluster:
         return self.kubectl.run("create", "token", "default").strip()
 
     def accepts(self, token: str) -> bool:
-        """Whether the API server knows whose it is."""
+        """Return whether the API server authenticates the token."""
         review = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": {"token": token}}
         answer = self.kubectl.run("create", "--filename=-", "--output=json", typed=json.dumps(review))
         return bool(json.loads(answer)["status"].get("authenticated"))
 
     def stored(self) -> dict[str, str]:
-        """Secret → name of the key that encrypted it, out of etcd."""
+        """Return the name of each Secret's encryption key, as stored in etcd."""
         endpoint = f"--endpoints=http://{HOST}:{self.etcd}"
         command = [str(cache.binary("etcdctl")), endpoint, "get", "/registry/secrets/", "--prefix", "--write-out=json"]
-        found = json.loads(subprocess.run(command, check=True, capture_output=True).stdout).get("kvs", [])
-        decoded = [(base64.b64decode(one["key"]).decode(), base64.b64decode(one["value"])) for one in found]
+        entries = json.loads(subprocess.run(command, check=True, capture_output=True).stdout).get("kvs", [])
+        decoded = [(base64.b64decode(entry["key"]).decode(), base64.b64decode(entry["value"])) for entry in entries]
         return {key.rpartition("/")[2]: value.split(b":")[4].decode() for key, value in decoded}
 
     def published_for(self) -> str:
-        """How long others may keep the published keys."""
+        """Check that two public keys are published, and return their Cache-Control header."""
         tls = ssl.create_default_context(cafile=str(self.folder / "ca.crt"))
         tls.load_cert_chain(self.folder / "admin.crt", self.folder / "admin.key")
         connection = http.client.HTTPSConnection(HOST, self.port, context=tls)
@@ -97,7 +97,7 @@ class Cluster:
 
 
 def pair() -> tuple[str, str]:
-    """Public and private key."""
+    """Return a new public key and private key in PEM format."""
     key = ec.generate_private_key(ec.SECP256R1())
     public = key.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
     private = key.private_bytes(
@@ -108,27 +108,29 @@ def pair() -> tuple[str, str]:
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    made = Cluster(tmp_path)
+    cluster = Cluster(tmp_path)
     api_server.keys(tmp_path)
     administrator = {"client-certificate": str(tmp_path / "admin.crt"), "client-key": str(tmp_path / "admin.key")}
-    document = api_server.kubeconfig(tmp_path, f"https://{HOST}:{made.port}", administrator)
+    document = api_server.kubeconfig(tmp_path, f"https://{HOST}:{cluster.port}", administrator)
     (tmp_path / "kubeconfig").write_text(json.dumps(document))
-    with api_server.process("etcd", api_server.etcd(tmp_path, made.etcd, made.peer), tmp_path):
-        yield made
+    with api_server.process("etcd", api_server.etcd(tmp_path, cluster.etcd, cluster.peer), tmp_path):
+        yield cluster
 
 
-def test_tokens_and_secrets_outlive_every_step_but_the_last(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_secrets_survive_rotation_and_old_tokens_end_at_the_last_step(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     kubectl, names = cluster.kubectl, ("a", "b", "c")
     with cluster.at(0):
         for namespace in ("default", tokens.SYSTEM):
-            # There is no controller manager that makes it.
+            # No controller manager runs, so nothing else creates this account.
             kubectl.run("create", "serviceaccount", "default", f"--namespace={namespace}")
         for name in names:
             kubectl.run("create", "secret", "generic", name, "--from-literal=word=open")
         old = cluster.token()
         annotations = {"kubernetes.io/service-account.name": "default"}
-        kept = {"type": tokens.SECRET_TYPE, "metadata": {"name": "kept", "annotations": annotations}}
-        kubectl.create({"apiVersion": "v1", "kind": "Secret", **kept, "stringData": {"token": old}})
+        token_secret = {"type": tokens.SECRET_TYPE, "metadata": {"name": "kept", "annotations": annotations}}
+        kubectl.create({"apiVersion": "v1", "kind": "Secret", **token_secret, "stringData": {"token": old}})
         assert tokens.secrets_with_old_tokens(kubectl) == []
     with cluster.at(1):
         assert cluster.accepts(old)
@@ -143,7 +145,7 @@ def test_tokens_and_secrets_outlive_every_step_but_the_last(cluster: Cluster, mo
         assert tokens.secrets_with_old_tokens(kubectl) == ["default/kept"]
         interrupted(kubectl, monkeypatch)
         assert set(cluster.stored().values()) == {"key1", "key2"}
-        # What was written before is left as it is.
+        # A second run completes the interrupted run.
         reencryption.reencrypt_secrets(kubectl)
         assert cluster.stored() == dict.fromkeys((*names, "kept", "meanwhile"), "key2")
         reencryption.touch(kubectl, [("default", "deleted-meanwhile"), ("default", "a")])
@@ -154,15 +156,15 @@ def test_tokens_and_secrets_outlive_every_step_but_the_last(cluster: Cluster, mo
 
 
 def interrupted(kubectl: Kubectl, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Write the first page, and no more."""
-    whole = reencryption.touch
+    """Re-encrypt the first batch of Secrets, then interrupt the run."""
+    real_touch = reencryption.touch
     pages: list[object] = []
 
     def once(kubectl: Kubectl, page: list[reencryption.Name]) -> None:
         if pages:
             raise KeyboardInterrupt
         pages.append(page)
-        whole(kubectl, page)
+        real_touch(kubectl, page)
 
     with monkeypatch.context() as patch:
         patch.setattr(reencryption, "BATCH_SIZE", 2)
@@ -171,14 +173,14 @@ def interrupted(kubectl: Kubectl, monkeypatch: pytest.MonkeyPatch) -> None:
             reencryption.reencrypt_secrets(kubectl)
 
 
-def test_a_write_that_is_refused_is_named_and_the_old_key_stays(monkeypatch: pytest.MonkeyPatch) -> None:
-    said = {"get": "shop paid Opaque 1 5d\n"}
-    gone = 'Error from server (NotFound): secrets "x" not found'
+def test_rejected_secret_write_is_reported_and_the_old_key_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+    outputs = {"get": "shop paid Opaque 1 5d\n"}
+    not_found = 'Error from server (NotFound): secrets "x" not found'
 
     def run(_: Kubectl, verb: str, *__: str, typed: str | None = None) -> str:
-        if verb in said:
-            return said[verb]
-        raise RefusedError(f"kubectl: {gone}\nError from server: admission webhook denied the request")
+        if verb in outputs:
+            return outputs[verb]
+        raise RefusedError(f"kubectl: {not_found}\nError from server: admission webhook denied the request")
 
     monkeypatch.setattr(Kubectl, "run", run)
     monkeypatch.setattr(reencryption, "RETRY_SECONDS", -1)

@@ -1,4 +1,4 @@
-"""What is said of a stack that is not there, or not up."""
+"""Tests of the Pulumi CLI wrapper: missing stacks, failures, interrupts and the state cache."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from kube_ha.cli import object_store
 from kube_ha.cli.engine import Engine, EngineError
 
 
-def test_an_unknown_stack_is_named_with_those_there_are(tmp_path: Path) -> None:
+def test_unknown_stack_error_lists_the_available_stacks(tmp_path: Path) -> None:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.local.yaml").touch()
     with pytest.raises(EngineError, match=r"stack lokal: no file stacks/Pulumi\.lokal\.yaml; there are local"):
@@ -25,24 +25,20 @@ def engine_that_says(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     return Engine("prod-gke", tmp_path)
 
 
-def test_asking_about_a_stack_that_was_never_up_does_not_make_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_reading_an_undeployed_stack_does_not_create_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     engine = engine_that_says("no stack named 'prod-gke' found", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="stack prod-gke is not up"):
         object_store.open_storage(engine)
     assert (tmp_path / "told").read_text().splitlines() == ["stack export --stack prod-gke --non-interactive"]
 
 
-def test_a_backend_that_does_not_answer_is_no_stack_that_was_never_up(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_backend_error_is_not_treated_as_an_undeployed_stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     engine = engine_that_says("could not list bucket", tmp_path, monkeypatch)
     with pytest.raises(EngineError, match="could not list bucket"):
         engine.resources()
 
 
-def test_an_engine_that_was_interrupted_ends_as_an_interrupt_and_one_that_failed_as_an_error(
+def test_failed_run_raises_engine_error_and_sigint_raises_interrupt(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     engine = engine_that_says("cancelled", tmp_path, monkeypatch)
@@ -54,7 +50,7 @@ def test_an_engine_that_was_interrupted_ends_as_an_interrupt_and_one_that_failed
         engine.run("up")
 
 
-def test_the_state_is_exported_again_only_after_what_may_have_changed_it(
+def test_state_is_exported_again_only_after_a_modifying_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     engine = engine_that_says("", tmp_path, monkeypatch)
@@ -69,5 +65,5 @@ def test_the_state_is_exported_again_only_after_what_may_have_changed_it(
         assert engine.pending() == []
         change()
     engine.resources()
-    told = [line.strip() for line in (tmp_path / "told").read_text().splitlines()]
-    assert told == ["stack export", "preview --non-interactive", "refresh --yes", "stack export", "up", "stack export"]
+    calls = [line.strip() for line in (tmp_path / "told").read_text().splitlines()]
+    assert calls == ["stack export", "preview --non-interactive", "refresh --yes", "stack export", "up", "stack export"]

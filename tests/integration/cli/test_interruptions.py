@@ -1,4 +1,4 @@
-"""What an interrupted engine leaves: its lock, and creates that nobody saw the end of."""
+"""Tests of the cleanup after an interrupted Pulumi run: stale locks and pending creates."""
 
 import json
 import os
@@ -23,27 +23,27 @@ def lock(backend: Path, stack: str, **content: object) -> None:
     (folder / f"{len(list(folder.iterdir()))}.json").write_text(json.dumps(content))
 
 
-def test_only_the_stacks_own_locks_are_read(tmp_path: Path) -> None:
+def test_locks_of_other_stacks_are_not_read(tmp_path: Path) -> None:
     lock(tmp_path, "local", pid=1)
     lock(tmp_path, "local-critical", pid=2)
     assert interrupted.read_locks(tmp_path, "local") == [{"pid": 1}]
     assert interrupted.read_locks(tmp_path / "absent", "local") == []
 
 
-def test_a_lock_is_left_over_only_if_its_process_was_here_and_is_gone() -> None:
-    gone = subprocess.Popen(["true"])
-    gone.wait()
-    unburied = subprocess.Popen(["true"])
-    os.waitid(os.P_PID, unburied.pid, os.WEXITED | os.WNOWAIT)
-    here = socket.gethostname()
-    assert interrupted.is_stale({"pid": gone.pid, "hostname": here})
-    assert interrupted.is_stale({"pid": unburied.pid, "hostname": here})
-    assert not interrupted.is_stale({"pid": os.getpid(), "hostname": here})
-    assert not interrupted.is_stale({"pid": gone.pid, "hostname": "another"})
-    assert not interrupted.is_stale({"hostname": here})
+def test_lock_is_stale_only_if_its_process_on_this_host_has_exited() -> None:
+    exited = subprocess.Popen(["true"])
+    exited.wait()
+    zombie = subprocess.Popen(["true"])
+    os.waitid(os.P_PID, zombie.pid, os.WEXITED | os.WNOWAIT)
+    hostname = socket.gethostname()
+    assert interrupted.is_stale({"pid": exited.pid, "hostname": hostname})
+    assert interrupted.is_stale({"pid": zombie.pid, "hostname": hostname})
+    assert not interrupted.is_stale({"pid": os.getpid(), "hostname": hostname})
+    assert not interrupted.is_stale({"pid": exited.pid, "hostname": "another"})
+    assert not interrupted.is_stale({"hostname": hostname})
 
 
-def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) -> None:
+def test_lock_of_a_running_process_is_not_released(tmp_path: Path) -> None:
     engine = SimpleNamespace(stack="local", env={"PULUMI_BACKEND_URL": f"file://{tmp_path}"})
     lock(tmp_path, "local", pid=os.getpid(), hostname="another")
     interrupted.release_lock(engine)
@@ -53,7 +53,7 @@ def test_a_run_that_goes_on_is_not_taken_for_an_interrupted_one(tmp_path: Path) 
 
 
 class Interrupted:
-    """An engine whose stack has pending operations; it remembers what it was told to run."""
+    """Fake engine with pending operations. It records the commands that it receives."""
 
     def __init__(self, *operations: tuple[str, dict[str, Any]]) -> None:
         self.stack = "local"
@@ -61,7 +61,7 @@ class Interrupted:
         self.told: list[str] = []
 
     def pending(self) -> list[dict[str, Any]]:
-        return [{"type": kind, "resource": found} for kind, found in self.operations]
+        return [{"type": kind, "resource": pending_resource} for kind, pending_resource in self.operations]
 
     def read(self, *arguments: str) -> str:
         self.told += arguments[:2]
@@ -77,7 +77,7 @@ class Interrupted:
         ([("creating", LOCAL[5]), ("creating", resource("aws:ec2/vpc:Vpc", "network"))], []),
     ],
 )
-def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them(
+def test_pending_creates_are_cleared_only_if_the_cloud_rolls_them_back(
     operations: list[tuple[str, dict[str, Any]]], told: list[str]
 ) -> None:
     engine = Interrupted(*operations)
@@ -86,7 +86,7 @@ def test_creates_that_were_interrupted_are_forgotten_where_the_cloud_undoes_them
 
 
 @pytest.mark.skipif(PULUMI is None, reason="pulumi is not on PATH")
-def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_path: Path) -> None:
+def test_real_pulumi_lock_is_released_only_after_its_process_is_killed(tmp_path: Path) -> None:
     project = Project.begun(tmp_path)
     project.program("import os, time\nwhile os.path.exists('busy'):\n    time.sleep(0.1)\n")
     busy, state, locks = tmp_path / "busy", tmp_path / "state", ".pulumi/locks/**/*.json"
@@ -94,7 +94,7 @@ def test_the_engines_own_lock_refuses_a_second_up_until_the_first_is_killed(tmp_
     engine = SimpleNamespace(stack="test", env=project.env, read=project.run)
     with project.start("up", "--yes", "--skip-preview") as first:
         try:
-            assert waiting.wait_until(lambda: any(one.stat().st_size for one in state.glob(locks)), 60, 0.1)
+            assert waiting.wait_until(lambda: any(path.stat().st_size for path in state.glob(locks)), 60, 0.1)
             with pytest.raises(RefusedError, match=f"stack test is being changed by process {first.pid}"):
                 interrupted.release_lock(engine)
         finally:

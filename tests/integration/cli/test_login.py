@@ -1,4 +1,4 @@
-"""`make` and plain `pulumi` mean the same cloud stack."""
+"""Tests that kube-ha and plain `pulumi` use the same state backend for a cloud stack."""
 
 import os
 import subprocess
@@ -13,7 +13,7 @@ from kube_ha.toolchain import cache
 
 @pytest.fixture
 def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """With a stack that its user has made by plain `pulumi`, in a backend of their own."""
+    """Return a project with a stack that was created by plain `pulumi` in the user's own backend."""
     for name in (login.BACKEND, login.CREDENTIALS):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("PULUMI_HOME", str(tmp_path / "home"))
@@ -22,25 +22,25 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "Pulumi.yaml").write_text("name: kube-ha\nruntime: python\nstackConfigDir: stacks\n")
     for folder in ("stacks", "theirs"):
         (tmp_path / folder).mkdir()
-    for words in (("login", f"file://{tmp_path}/theirs"), ("stack", "init", "prod-aws")):
-        subprocess.run([cache.binary("pulumi"), *words], cwd=tmp_path, check=True, capture_output=True)
+    for arguments in (("login", f"file://{tmp_path}/theirs"), ("stack", "init", "prod-aws")):
+        subprocess.run([cache.binary("pulumi"), *arguments], cwd=tmp_path, check=True, capture_output=True)
     (tmp_path / "stacks/Pulumi.local.yaml").touch()
     return tmp_path
 
 
-def test_a_cloud_stack_is_found_by_the_login_and_a_local_one_stays_in_the_clone(project: Path) -> None:
+def test_cloud_stack_uses_the_pulumi_login_and_local_stack_the_checkout(project: Path) -> None:
     assert "prod-aws" in Engine("prod-aws", project).read("stack", "ls")
     assert Engine("local", project).env[login.BACKEND].endswith("/.state")
 
 
-def test_a_stack_that_the_clone_has_stays_there(project: Path) -> None:
+def test_stack_with_state_in_the_checkout_keeps_that_backend(project: Path) -> None:
     (project / ".state").mkdir()
     env = {**os.environ, login.BACKEND: f"file://{project}/.state"}
     subprocess.run([cache.binary("pulumi"), "stack", "init", "prod-aws"], cwd=project, env=env, check=True)
     assert login.backend_variables("prod-aws", project, os.environ) == {}
 
 
-def test_the_variable_comes_first_and_pulumis_service_gets_its_token(project: Path) -> None:
+def test_backend_variable_wins_and_pulumi_cloud_gets_the_credentials(project: Path) -> None:
     assert login.backend_variables("prod-aws", project, {**os.environ, login.BACKEND: "s3://state"}) == {}
     service = {**os.environ, login.BACKEND: "https://pulumi.example.test"}
     assert login.backend_variables("prod-aws", project, service) == {login.CREDENTIALS: str(project / "home")}

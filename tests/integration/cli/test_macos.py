@@ -1,4 +1,4 @@
-"""The commands of cloud stacks run on macOS, whose standard library lacks what only Linux has."""
+"""Tests that commands for cloud stacks start on macOS, where the standard library lacks Linux-only names."""
 
 import os
 import subprocess
@@ -25,13 +25,13 @@ importlib.import_module(sys.argv[1])
 
 
 @pytest.mark.parametrize("module", ["kube_ha.cli.__main__", "kube_ha.toolchain.__main__", "kube_ha.program"])
-def test_nothing_of_linux_is_needed_to_start(module: str) -> None:
+def test_module_imports_without_linux_only_names(module: str) -> None:
     command = [sys.executable, "-c", WITHOUT, module]
-    done = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+    result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
 
 
-def test_pytest_counts_the_cores_without_linuxs_scheduler_calls(monkeypatch) -> None:
+def test_pytest_counts_cores_without_sched_getaffinity(monkeypatch) -> None:
     monkeypatch.delattr(os, "sched_getaffinity", raising=False)
     monkeypatch.setattr(os, "cpu_count", lambda: 3)
     assert conftest.pytest_xdist_auto_num_workers(SimpleNamespace(args=["tests/unit"])) == 3

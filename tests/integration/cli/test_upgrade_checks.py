@@ -1,4 +1,4 @@
-"""Before an upgrade: what would stop it on its way is a problem with its remedy, and nothing else is one."""
+"""Tests of the pre-upgrade cluster checks, with a real API server."""
 
 import json
 from collections.abc import Iterator
@@ -39,14 +39,14 @@ SERVING: Final = {
 
 @pytest.fixture(scope="module")
 def kubectl(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubectl]:
-    """Of a real API server that nobody has used."""
+    """Yield a kubectl client for a new API server."""
     with api_server.running(tmp_path_factory.mktemp("cluster")) as api:
         yield Kubectl(str(api.folder / "kubeconfig"))
 
 
 def problems(kubectl: Kubectl) -> list[str]:
-    found = upgrade_checks.check_cluster(kubectl, NEWEST.kubernetes, 1, drains=True)
-    return [one.text for one in found if one.kind is Kind.PROBLEM]
+    findings = upgrade_checks.check_cluster(kubectl, NEWEST.kubernetes, 1, drains=True)
+    return [finding.text for finding in findings if finding.kind is Kind.PROBLEM]
 
 
 def make(kubectl: Kubectl, manifest: dict[str, Any], status: dict[str, Any]) -> None:
@@ -55,20 +55,20 @@ def make(kubectl: Kubectl, manifest: dict[str, Any], status: dict[str, Any]) -> 
     kubectl.run("patch", name, "--subresource=status", "--type=merge", f"--patch={json.dumps({'status': status})}")
 
 
-def test_a_cluster_is_asked_for_all_that_would_stop_an_upgrade(kubectl: Kubectl) -> None:
-    # Deprecated for years, and of no release that removes it.
+def test_webhooks_nodes_and_budgets_that_block_an_upgrade_are_reported(kubectl: Kubectl) -> None:
+    # This API is deprecated, but no release is set to remove it.
     kubectl.run("get", "--raw=/api/v1/componentstatuses")
     assert problems(kubectl) == []
 
     kubectl.create(HOOK)
-    assert [one.partition(" refuses")[0] for one in problems(kubectl)] == ["webhook fail.example.test"]
+    assert [problem.partition(" refuses")[0] for problem in problems(kubectl)] == ["webhook fail.example.test"]
     assert "start its pods, or delete ValidatingWebhookConfiguration guard" in problems(kubectl)[0]
     kubectl.create(SERVING)
     assert problems(kubectl) == []
 
-    silent = {"conditions": [{"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting"}]}
+    not_ready = {"conditions": [{"type": "Ready", "status": "Unknown", "message": "Kubelet stopped posting"}]}
     version = {"nodeInfo": node_info("v1.33.1")}
-    make(kubectl, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1"}}, {**silent, **version})
+    make(kubectl, {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "worker-1"}}, {**not_ready, **version})
     budget = {"selector": {"matchLabels": {"app": "web"}}, "minAvailable": 2}
     metadata = {"name": "web", "namespace": "default"}
     make(
@@ -85,6 +85,6 @@ def test_a_cluster_is_asked_for_all_that_would_stop_an_upgrade(kubectl: Kubectl)
 
 
 def node_info(version: str) -> dict[str, str]:
-    """All that a kubelet says."""
+    """Return a Node's `nodeInfo` with all required fields."""
     names = ("architecture", "bootID", "containerRuntimeVersion", "kernelVersion", "kubeProxyVersion", "machineID")
     return {**dict.fromkeys((*names, "operatingSystem", "osImage", "systemUUID"), ""), "kubeletVersion": version}

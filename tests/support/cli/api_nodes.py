@@ -1,4 +1,4 @@
-"""Control plane nodes that say of themselves whether they are ready, on loopback addresses, with a cluster's keys."""
+"""Fake API servers on loopback addresses, with TLS and a readiness state that tests can change."""
 
 import json
 import ssl
@@ -18,7 +18,7 @@ from tests.support.agent.authorities import authority_secret
 
 
 class Answers(BaseHTTPRequestHandler):
-    """Those of an API server, as far as anybody here asks."""
+    """Request handler that serves /readyz and requires a client certificate for all other paths."""
 
     protocol_version = "HTTP/1.1"
     server: "Node"
@@ -37,22 +37,22 @@ class Answers(BaseHTTPRequestHandler):
 
 
 class Node(ThreadingHTTPServer):
-    """One of them."""
+    """Fake API server of one control plane node."""
 
     daemon_threads = True
     ready = True
 
     def __init__(self, address: tuple[str, int], tls: ssl.SSLContext) -> None:
         super().__init__(address, Answers)
-        # Whoever connects and says nothing keeps nobody else waiting.
+        # Defer the handshake, so that a silent client does not block other clients.
         self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
 
     def handle_error(self, *about: Any) -> None:
-        """Checks hang up as they like."""
+        """Ignore errors, because health checks close connections at any time."""
 
     @contextmanager
     def serving(self) -> Iterator[Self]:
-        """It ends with the context."""
+        """Serve in a background thread until the context exits."""
         with self:
             threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
             try:
@@ -63,7 +63,7 @@ class Node(ThreadingHTTPServer):
 
 @dataclass
 class Nodes:
-    """A control plane of them."""
+    """Fake API servers of one control plane."""
 
     folder: Path
     issuer: KeyPair
@@ -72,21 +72,21 @@ class Nodes:
 
     @property
     def peers(self) -> Sequence[Peer]:
-        """As a load balancer's configuration names them."""
+        """The nodes, in the form that a load balancer configuration takes."""
         return [Peer(name=name, zone="a", address=str(node.server_address[0])) for name, node in self.running.items()]
 
     def tls(self, name: str, request: Request, issuer: KeyPair | None = None) -> ssl.SSLContext:
-        """A server's."""
-        made = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        """Return a server TLS context with a new certificate."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         pair = issue(issuer or self.issuer, request)
         (self.folder / name).write_bytes(pair.certificate + pair.key)
-        made.load_cert_chain(self.folder / name)
-        made.load_verify_locations(cadata=self.issuer.certificate.decode())
-        made.verify_mode = ssl.CERT_OPTIONAL
-        return made
+        context.load_cert_chain(self.folder / name)
+        context.load_verify_locations(cadata=self.issuer.certificate.decode())
+        context.verify_mode = ssl.CERT_OPTIONAL
+        return context
 
     def kubeconfig(self, port: int) -> str:
-        """The administrator's, for a load balancer at a port of this machine."""
+        """Return an admin kubeconfig for a load balancer on a local port."""
         pair = issue(self.issuer, Request("admin", organization="system:masters", client=True))
         cluster = {
             "server": f"https://127.0.0.1:{port}",
@@ -101,12 +101,12 @@ class Nodes:
 
 @contextmanager
 def answering(folder: Path, count: int = 3) -> Iterator[Nodes]:
-    """They end with the context."""
+    """Run `count` fake API servers until the context exits."""
     (port,) = free_ports(1)
-    found = Nodes(folder, parse_ca(authority_secret("kubernetes"), "kubernetes-ca"), port)
+    nodes = Nodes(folder, parse_ca(authority_secret("kubernetes"), "kubernetes-ca"), port)
     with ExitStack() as stack:
         for number in range(1, count + 1):
             name, address = f"master-{number}", f"127.0.77.{number}"
             request = Request("kube-apiserver", addresses=(address, "127.0.0.1"), server=True)
-            found.running[name] = stack.enter_context(Node((address, port), found.tls(name, request)).serving())
-        yield found
+            nodes.running[name] = stack.enter_context(Node((address, port), nodes.tls(name, request)).serving())
+        yield nodes

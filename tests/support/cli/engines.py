@@ -1,4 +1,4 @@
-"""Engines whose stack is up, without any; what is in a stack, and what a check finds."""
+"""A fake Pulumi engine, and helpers for stack resources and check findings."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -8,13 +8,13 @@ from kube_ha.cli.finding import Finding, Kind
 
 
 def resource(kind: str, name: str, /, *, protect: bool = False, kept: bool = False, **outputs: Any) -> dict[str, Any]:
-    named = {"type": kind, "urn": f"urn:pulumi:local::kube-ha::{kind}::{name}", "id": f"{name}-id"}
-    return {**named, "protect": protect, "retainOnDelete": kept, "outputs": outputs}
+    identity = {"type": kind, "urn": f"urn:pulumi:local::kube-ha::{kind}::{name}", "id": f"{name}-id"}
+    return {**identity, "protect": protect, "retainOnDelete": kept, "outputs": outputs}
 
 
 def said(found: Iterable[Finding], kind: Kind) -> list[str]:
-    """The findings of a kind."""
-    return [one.text for one in found if one.kind is kind]
+    """Return the texts of the findings of one kind."""
+    return [finding.text for finding in found if finding.kind is kind]
 
 
 LOCAL = [
@@ -29,7 +29,7 @@ LOCAL = [
 
 
 class Up:
-    """An engine whose stack is up; it remembers what it was told to run."""
+    """Fake engine for a deployed stack. It records the commands that it receives."""
 
     repository = Path()
     env: ClassVar[dict[str, str]] = {"PULUMI_BACKEND_URL": "file:///nowhere"}

@@ -1,6 +1,4 @@
-"""No test of the command line reaches a cloud: whatever it forgets to say, it asks a closed port of this machine, or
-has no credentials.
-"""
+"""Fixture that keeps CLI tests away from real clouds: requests go to a closed local port or have no credentials."""
 
 from unittest.mock import Mock
 
@@ -15,7 +13,7 @@ NOWHERE = f"{LOOPBACK}9"
 
 @pytest.fixture(autouse=True)
 def no_account(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Neither credentials of somebody who runs the tests, nor the instance metadata service, nor AWS itself."""
+    """Hide the user's credentials, and disable the instance metadata service and the real AWS endpoints."""
     for name in ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_ROLE_ARN", "AWS_REGION"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("AWS_ENDPOINT_URL", NOWHERE)

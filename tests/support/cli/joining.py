@@ -1,4 +1,4 @@
-"""The API server's answers to `kube-ha worker`."""
+"""Fake API server responses for `kube-ha worker`."""
 
 import json
 from base64 import b64encode

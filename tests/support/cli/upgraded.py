@@ -1,4 +1,4 @@
-"""Stacks whose machines follow the version of Kubernetes that they are told, without any machine."""
+"""Fake stacks for upgrade tests. Their simulated nodes follow the configured Kubernetes version."""
 
 import json
 from contextlib import nullcontext
@@ -28,7 +28,7 @@ def node(name: str, version: str, *, ready: bool = True) -> dict[str, Any]:
 
 
 class Stack:
-    """A stack that replaces a machine at each look, by the rules of its program."""
+    """Fake stack that uses the program's version rules and replaces one machine at each poll of the nodes."""
 
     stack = "s"
 
@@ -41,7 +41,7 @@ class Stack:
         self.stuck = ""
         self.env: dict[str, str] = {}
         self.seen: list[tuple[set[str], set[str]]] = []
-        """Versions of API servers and of the worker's kubelet, at each look."""
+        """Versions of the API servers and of the worker's kubelet at each poll."""
 
     def resources(self) -> list[dict[str, Any]]:
         plane = {
@@ -62,26 +62,29 @@ class Stack:
     def up(self) -> int:
         settings = load({f"kube-ha:{key}": value for key, value in self.config.items()})
         assert versions.version_change_error(settings.kubernetes_version, self.before, managed=False) is None
-        given = versions.versions_to_deploy(settings, self.before)
-        self.declaration = given.control_plane
-        self.before = {**self.before, **versions.versions_to_save(given, self.before)}
+        to_deploy = versions.versions_to_deploy(settings, self.before)
+        self.declaration = to_deploy.control_plane
+        self.before = {**self.before, **versions.versions_to_save(to_deploy, self.before)}
         return 0
 
     def get(self, what: str, *_: str) -> dict[str, Any]:
         assert what == "nodes"
-        found = list(self.nodes.values())
-        running = {one["metadata"]["name"]: one["status"]["nodeInfo"]["kubeletVersion"] for one in found}
+        nodes = list(self.nodes.values())
+        running = {item["metadata"]["name"]: item["status"]["nodeInfo"]["kubeletVersion"] for item in nodes}
         self.seen.append(({running[name] for name in MASTERS}, {running[WORKER]}))
-        told = {**dict.fromkeys(MASTERS, self.declaration), WORKER: self.before.get("workersVersion", self.declaration)}
-        late = [name for name, version in running.items() if version != f"v{told[name]}"]
-        if late and late[0] != self.stuck:
-            self.nodes[late[0]] = node(late[0], told[late[0]])
-        return {"items": found}
+        desired = {
+            **dict.fromkeys(MASTERS, self.declaration),
+            WORKER: self.before.get("workersVersion", self.declaration),
+        }
+        outdated = [name for name, version in running.items() if version != f"v{desired[name]}"]
+        if outdated and outdated[0] != self.stuck:
+            self.nodes[outdated[0]] = node(outdated[0], desired[outdated[0]])
+        return {"items": nodes}
 
 
 @pytest.fixture
 def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The stack is its own API and its own `up`; only sleeping moves the clock."""
+    """Use the fake stack as both the API client and `up`, with a clock that only `sleep` advances."""
     for module in (upgrade, upgrade_rollout, upgrade_state):
         monkeypatch.setattr(module, "administrator", nullcontext)
     monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: None)
@@ -98,7 +101,7 @@ def no_machines(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Managed(Stack):
-    """One whose control plane is the cloud's."""
+    """Fake stack with a managed control plane."""
 
     def __init__(self) -> None:
         super().__init__("1.35")

@@ -1,4 +1,4 @@
-"""A cluster of EKS gets the default StorageClass that EKS does not make, and keeps its own."""
+"""Tests of the default StorageClass that kube-ha creates on managed clusters."""
 
 import json
 from typing import Any
@@ -21,10 +21,10 @@ THEIRS = {"metadata": {"name": "fast", "annotations": {"storageclass.kubernetes.
 
 
 class Api(Kubectl):
-    """A cluster that has these StorageClasses."""
+    """Fake kubectl for a cluster with the given StorageClasses."""
 
     def __init__(self, *classes: dict[str, Any], refuses: bool = False) -> None:
-        # Its base is frozen.
+        # The base class is a frozen dataclass.
         self.__dict__.update(kubeconfig="", classes=list(classes), refuses=refuses)
 
     def run(self, *arguments: str, typed: str | None = None) -> str:
@@ -40,41 +40,41 @@ def complete(api: Api, *resources: dict[str, Any]) -> int:
     return add_ons.create_default_storage_class(Up(*resources), api)
 
 
-def test_volumes_are_encrypted_under_the_stacks_key_unless_a_claim_says_otherwise() -> None:
+def test_default_storage_class_encrypts_with_the_stack_key() -> None:
     api = Api()
     assert complete(api, CLUSTER, KEY) == complete(api, CLUSTER, KEY) == 0
-    (made,) = api.classes
-    assert made["metadata"]["annotations"] == THEIRS["metadata"]["annotations"]
-    assert made["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": KEY["outputs"]["arn"]}
+    (storage_class,) = api.classes
+    assert storage_class["metadata"]["annotations"] == THEIRS["metadata"]["annotations"]
+    assert storage_class["parameters"] == {"type": "gp3", "encrypted": "true", "kmsKeyId": KEY["outputs"]["arn"]}
 
 
 @pytest.mark.parametrize(("there", "resources"), [([THEIRS], [CLUSTER, KEY]), ([], [KEY])], ids=["theirs", "no EKS"])
-def test_nothing_is_made_where_there_is_a_default(there: list[Any], resources: list[Any]) -> None:
+def test_nothing_is_created_with_an_existing_default_or_without_eks(there: list[Any], resources: list[Any]) -> None:
     api = Api(*there)
     assert complete(api, *resources) == 0
     assert api.classes == there
 
 
-def test_volumes_of_gke_are_under_the_key_that_its_nodes_disks_are_under() -> None:
-    googles = {**THEIRS, "metadata": {**THEIRS["metadata"], "name": "standard-rwo"}}
+def test_gke_storage_class_uses_the_key_of_the_boot_disks() -> None:
+    gke_default = {**THEIRS, "metadata": {**THEIRS["metadata"], "name": "standard-rwo"}}
     node = {"resourceLabels": {"kube-ha-cluster": "small-gke"}}
     pool = {**resource("gcp:container/nodePool:NodePool", "small-gke-nodes"), "outputs": {"nodeConfig": node}}
-    api = Api(googles)
+    api = Api(gke_default)
     assert complete(api, pool) == 0
-    assert api.classes == [googles], "Google's own key is good enough for both"
+    assert api.classes == [gke_default], "Google's own key is good enough for both"
     node["bootDiskKmsKey"] = "projects/p/locations/l/keyRings/r/cryptoKeys/k"
     assert complete(api, pool, pool) == complete(api, pool, pool) == 0
-    _, made = api.classes
-    assert made["parameters"]["disk-encryption-kms-key"] == node["bootDiskKmsKey"]
-    assert made["parameters"]["labels"] == "kube-ha-cluster=small-gke"
+    _, storage_class = api.classes
+    assert storage_class["parameters"]["disk-encryption-kms-key"] == node["bootDiskKmsKey"]
+    assert storage_class["parameters"]["labels"] == "kube-ha-cluster=small-gke"
 
 
-def test_an_api_that_refuses_is_said_with_what_to_do(capsys: pytest.CaptureFixture[str]) -> None:
+def test_api_error_is_reported_with_the_fix(capsys: pytest.CaptureFixture[str]) -> None:
     assert complete(Api(refuses=True), CLUSTER, KEY) == 1
     assert "run `make up` again: kubectl: Unauthorized" in " ".join(capsys.readouterr().err.split())
 
 
-def test_it_is_printed_for_whoever_types_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
+def test_storage_class_is_printed_for_plain_pulumi_up(capsys: pytest.CaptureFixture[str]) -> None:
     assert add_ons.print_manifests(Up(PLANE, CLUSTER, KEY)) == 0
-    (made,) = yaml.safe_load_all(capsys.readouterr().out)
-    assert made["kind"] == "StorageClass"
+    (storage_class,) = yaml.safe_load_all(capsys.readouterr().out)
+    assert storage_class["kind"] == "StorageClass"

@@ -1,4 +1,4 @@
-"""`make check`, and what `make up` makes of it."""
+"""Tests of `kube-ha check`, and of how `kube-ha up` uses its result."""
 
 from types import SimpleNamespace
 from typing import Any
@@ -15,11 +15,11 @@ def engine(stack: str) -> Any:
     return SimpleNamespace(stack=stack, repository=ROOT)
 
 
-def find(monkeypatch: pytest.MonkeyPatch, *found: Finding) -> None:
-    monkeypatch.setattr("kube_ha.cli.aws.check.findings", lambda *_: iter(found))
+def find(monkeypatch: pytest.MonkeyPatch, *findings: Finding) -> None:
+    monkeypatch.setattr("kube_ha.cli.aws.check.findings", lambda *_: iter(findings))
 
 
-def test_a_problem_stops_an_up_before_it_makes_anything(
+def test_problem_fails_the_check_and_stops_up(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     find(monkeypatch, fact("account 1"), problem("5 of 11"))
@@ -32,7 +32,7 @@ def test_a_problem_stops_an_up_before_it_makes_anything(
     check.require_usable_account(engine("prod-aws"))
 
 
-def test_a_stack_without_an_account_to_look_at_goes_up_unasked() -> None:
+def test_local_stack_has_no_account_check() -> None:
     check.require_usable_account(engine("local"))
     with pytest.raises(RefusedError, match="there is no cloud account"):
         check.check(engine("local"))

@@ -1,4 +1,4 @@
-"""`make cis`: every check can fail, and what is wrong on one machine is said with its name."""
+"""Tests of `kube-ha cis`."""
 
 import json
 from collections.abc import Mapping
@@ -18,7 +18,7 @@ from tests.support.agent.memory_cloud import MemoryCloud
 from tests.support.planes import built
 
 MASTER = json.loads((Path(__file__).parent / "master.json").read_text())
-"""What a master of a local stack wrote of itself, without what no check looks at."""
+"""Report of a control plane node of a local stack, reduced to the fields that the checks read."""
 WORDS = "AlwaysAllow,AlwaysAdmit,ServiceAccount,NamespaceLifecycle,RotateKubeletServerCertificate=false"
 UNLIKELY = (None, "true", "false", True, False, "0s", "0", "none", "0.0.0.0:10249", WORDS)
 
@@ -34,7 +34,7 @@ def write(memory: ClusterStorage, **machines: Mapping[str, Any]) -> None:
         memory.store.put(Keys(memory.uid).settings(name), json.dumps(facts).encode())
 
 
-def test_numbers_are_the_benchmarks_and_none_is_left_out() -> None:
+def test_check_numbers_cover_the_benchmark_without_gaps() -> None:
     last: dict[str, int] = {}
     for check in CHECKS:
         section, _, number = check.number.rpartition(".")
@@ -54,15 +54,13 @@ def test_numbers_are_the_benchmarks_and_none_is_left_out() -> None:
     }
 
 
-def test_a_master_as_it_boots_fails_nothing(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
+def test_default_control_plane_node_fails_no_check(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     write(memory, one=MASTER, two=MASTER)
     assert cis.print_results(memory) == 0
     assert "one, two: 89 pass, 8 are exceptions, 0 fail" in capsys.readouterr().out
 
 
-def test_what_is_wrong_on_one_machine_is_said_with_its_name(
-    memory: ClusterStorage, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_failure_names_the_machine(memory: ClusterStorage, capsys: pytest.CaptureFixture[str]) -> None:
     key = "/etc/kubernetes/pki/ca.key"
     files = {**MASTER["files"], key: {"owner": "root:root", "mode": "644"}}
     write(memory, one=MASTER, two={**MASTER, "files": files})
@@ -72,7 +70,7 @@ def test_what_is_wrong_on_one_machine_is_said_with_its_name(
 
 @pytest.fixture(autouse=True)
 def clock(monkeypatch):
-    """A clock that only sleeping advances. Each sleep runs the next function in `events`."""
+    """Install a clock that only `sleep` advances. Each sleep runs the next function in `events`."""
     fake = SimpleNamespace(now=0.0, events=[])
 
     def sleep(seconds):
@@ -84,7 +82,7 @@ def clock(monkeypatch):
     return fake
 
 
-def test_right_after_up_it_waits_until_every_machine_has_reported(memory, clock, capsys):
+def test_command_waits_until_every_machine_has_reported(memory, clock, capsys):
     clock.events = [
         lambda: write(memory, one=MASTER),
         lambda: write(memory, two={**MASTER, "kubelet": {}}),
@@ -96,20 +94,20 @@ def test_right_after_up_it_waits_until_every_machine_has_reported(memory, clock,
     assert "one, two: 89 pass" in capsys.readouterr().out
 
 
-def test_the_machines_to_wait_for_come_from_the_state():
+def test_expected_machines_come_from_the_state():
     state = [{"type": one.type, "inputs": one.inputs} for one in built("local-critical")]
     assert cis.machine_names(state) == {*(f"master-{n}" for n in "123"), *(f"member-{n}" for n in "12345")}
     assert cis.machine_names([]) == set()
 
 
-def test_machines_that_never_report_are_named(memory: ClusterStorage) -> None:
+def test_timeout_names_the_machines_that_did_not_report(memory: ClusterStorage) -> None:
     write(memory, one=MASTER, two={**MASTER, "kubelet": {}}, member={**MASTER, "role": "etcd", "kubelet": {}})
     with pytest.raises(RefusedError, match=r"^no settings from three, two after 180 s"):
         cis.print_results(memory, {"one", "two", "three"})
 
 
 @pytest.mark.parametrize(("flags", "words"), [(None, "pass: no machine runs it"), ({}, "FAIL: one: metricsBind")])
-def test_kube_proxy_is_judged_only_where_it_runs(
+def test_kube_proxy_is_checked_only_where_it_runs(
     memory: ClusterStorage, capsys: pytest.CaptureFixture[str], flags: dict[str, str] | None, words: str
 ) -> None:
     write(memory, one={**MASTER, "kube-proxy": {}, "flags": {**MASTER["flags"], "kube-proxy": flags}})
@@ -117,7 +115,7 @@ def test_kube_proxy_is_judged_only_where_it_runs(
     assert words in capsys.readouterr().out
 
 
-def test_a_machine_that_has_written_nothing_for_long_is_there_no_more(memory: ClusterStorage) -> None:
+def test_stale_reports_are_ignored(memory: ClusterStorage) -> None:
     with pytest.raises(RefusedError, match="no settings from any machine"):
         cis.print_results(memory)
     write(memory, gone={})
@@ -127,31 +125,31 @@ def test_a_machine_that_has_written_nothing_for_long_is_there_no_more(memory: Cl
 
 
 @pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.number)
-def test_every_check_that_a_machine_can_tell_may_fail(check: Check) -> None:
-    look = check.rule
-    if look is None:
+def test_every_automated_check_can_fail(check: Check) -> None:
+    rule = check.rule
+    if rule is None:
         assert check.reason
-    elif isinstance(look, SettingRule):
-        assert not all(look.requirement.holds(value) for value in UNLIKELY if fits(look, value))
-    elif isinstance(look, FileRule):
-        path = look.pattern.replace("*", "a")
-        assert look.violation({"files": {path: {"owner": "somebody:root", "mode": "777"}}})
+    elif isinstance(rule, SettingRule):
+        assert not all(rule.requirement.holds(value) for value in UNLIKELY if fits(rule, value))
+    elif isinstance(rule, FileRule):
+        path = rule.pattern.replace("*", "a")
+        assert rule.violation({"files": {path: {"owner": "somebody:root", "mode": "777"}}})
     else:
         same = {"sha256": "same"}
         files = {"/etc/kubernetes/pki/ca.crt": same, "/etc/kubernetes/pki/etcd/ca.crt": same}
-        assert look.violation({"files": files, "encryption": [["identity"]], "audit": []})
+        assert rule.violation({"files": files, "encryption": [["identity"]], "audit": []})
 
 
-def fits(look: SettingRule, value: object) -> bool:
-    """Whether a value is of the kind that the wanted one is."""
+def fits(rule: SettingRule, value: object) -> bool:
+    """Return whether the value has a type that the rule can evaluate."""
     try:
-        look.requirement.holds(value)
+        rule.requirement.holds(value)
     except (TypeError, ValueError, AttributeError):
         return False
     return True
 
 
-def test_the_security_page_has_every_exception_with_its_reason() -> None:
+def test_security_page_lists_every_exception_with_its_reason() -> None:
     page = (Path(__file__).parents[3] / "docs/security.md").read_text()
     rows = [line for line in page.splitlines() if line.startswith("| ") and line[2].isdigit() and line[3] == "."]
     assert rows == [f"| {check.number} | {check.title} | {check.reason} |" for check in CHECKS if check.reason]

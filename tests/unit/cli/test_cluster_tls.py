@@ -1,11 +1,11 @@
-"""A workstation accepts the same API servers on every version of Python."""
+"""Tests that the CLI accepts the same API server certificates on every Python version."""
 
 import ssl
 
 from kube_ha import cluster_tls
 
 
-def test_the_strict_checks_of_python_3_13_are_off_and_verification_stays_on(monkeypatch):
+def test_strict_x509_checks_are_off_and_verification_stays_on(monkeypatch):
     strict = ssl.create_default_context()
     strict.verify_flags |= ssl.VERIFY_X509_STRICT
     monkeypatch.setattr(ssl, "create_default_context", lambda cadata: strict)

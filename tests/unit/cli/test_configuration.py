@@ -1,4 +1,4 @@
-"""A stack's file, read as the engine reads it."""
+"""Tests that the CLI reads a stack file in the same way as Pulumi."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -30,21 +30,21 @@ def engine(tmp_path: Path, text: str) -> Any:
     return SimpleNamespace(stack="s", repository=tmp_path, read=lambda *_: '[{"externalId":"clear"}]\n')
 
 
-def test_settings_are_those_of_the_program(tmp_path: Path) -> None:
+def test_settings_are_loaded_from_the_stack_file(tmp_path: Path) -> None:
     settings = configuration.load_settings(engine(tmp_path, FILE))
     assert (settings.cloud, settings.etcd.members) == ("aws", 7)
 
 
-def test_only_what_is_encrypted_is_asked_of_the_engine(tmp_path: Path) -> None:
-    found = configuration.read_namespace(engine(tmp_path, FILE), "aws")
-    assert found == {"profile": "platform", "assumeRoles": '[{"externalId":"clear"}]'}
+def test_only_encrypted_values_are_read_through_pulumi(tmp_path: Path) -> None:
+    config = configuration.read_namespace(engine(tmp_path, FILE), "aws")
+    assert config == {"profile": "platform", "assumeRoles": '[{"externalId":"clear"}]'}
 
 
-def test_settings_that_cannot_be_name_the_stack(tmp_path: Path) -> None:
+def test_invalid_settings_error_names_the_stack(tmp_path: Path) -> None:
     with pytest.raises(EngineError, match=r"^stack s:\nkube-ha:scenario: missing"):
         configuration.load_settings(engine(tmp_path, "config:\n  cloud: local\n"))
 
 
-def test_a_date_without_quotes_is_a_text(tmp_path: Path) -> None:
+def test_unquoted_date_is_read_as_a_string(tmp_path: Path) -> None:
     text = FILE.replace("  aws:profile", "  kube-ha:tags: {Ends: 2027-01-31}\n  aws:profile")
     assert configuration.load_settings(engine(tmp_path, text)).tags == {"Ends": "2027-01-31"}

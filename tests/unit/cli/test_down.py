@@ -1,4 +1,4 @@
-"""What `make down` adds to `pulumi destroy`."""
+"""Tests of the steps that `kube-ha down` adds to `pulumi destroy`."""
 
 import json
 import sys
@@ -16,7 +16,7 @@ from kube_ha.cli.refused import RefusedError
 from tests.support.cli.engines import LOCAL, Up, resource
 
 
-def test_down_names_everything_that_holds_data_or_is_protected() -> None:
+def test_resources_with_data_or_protection_are_listed() -> None:
     assert stack_state.describe_data(LOCAL) == [
         "PrivateKey etcd-peer-ca (protected)",
         "Volume master-1 (protected)",
@@ -24,14 +24,14 @@ def test_down_names_everything_that_holds_data_or_is_protected() -> None:
     ]
 
 
-def test_what_outlives_the_stack_is_not_among_what_is_lost(capsys: pytest.CaptureFixture[str]) -> None:
+def test_retained_resources_are_listed_apart_from_deleted_data(capsys: pytest.CaptureFixture[str]) -> None:
     kept = {**resource("aws:s3/bucket:Bucket", "prod-aws", protect=True), "retainOnDelete": True}
     down.print_deletion_plan("prod-aws", [kept, resource("aws:ebs/volume:Volume", "member-1", protect=True)])
-    said = capsys.readouterr().err
-    assert "its data:\n  Volume member-1 (protected)\nit keeps:\n  Bucket prod-aws (protected)\n" in said
+    output = capsys.readouterr().err
+    assert "its data:\n  Volume member-1 (protected)\nit keeps:\n  Bucket prod-aws (protected)\n" in output
 
 
-def test_what_stays_is_named_also_when_the_destroy_fails(
+def test_retained_resources_are_listed_even_if_destroy_fails(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(down, "confirm", lambda *_: None)
@@ -49,14 +49,14 @@ def test_what_stays_is_named_also_when_the_destroy_fails(
     assert (tmp_path / "prod-aws").exists(), "the cluster may still be there"
 
 
-def test_a_stack_that_another_clone_made_is_not_touched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stack_created_by_another_checkout_is_not_destroyed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
     urn = "urn:pulumi:local::kube-ha::local:index:Volume::v"
     spec = {"name": "v", "network": "local", "zone": "zone-a", "sizeMb": 8}
     (tmp_path / "theirs/.state").mkdir(parents=True)
-    made = {"id": "v", "kind": "Volume", "owner": {"stack": "local", "urn": urn}, "spec": spec}
+    volume = {"id": "v", "kind": "Volume", "owner": {"stack": "local", "urn": urn}, "spec": spec}
     backend = f"file://{tmp_path}/theirs/.state"
-    (tmp_path / "state.json").write_text(json.dumps({"resources": {"v": {**made, "backend": backend}}}))
+    (tmp_path / "state.json").write_text(json.dumps({"resources": {"v": {**volume, "backend": backend}}}))
     engine = Up()
     engine.stack = "local"
     with pytest.raises(RefusedError, match=f"stack local on this machine is that of {tmp_path}/theirs"):
@@ -64,7 +64,7 @@ def test_a_stack_that_another_clone_made_is_not_touched(tmp_path: Path, monkeypa
     assert engine.told == []
 
 
-def test_a_stack_with_one_resource_in_a_cloud_is_not_local() -> None:
+def test_stack_with_a_cloud_resource_is_not_local() -> None:
     assert stack_state.is_local(LOCAL)
     assert not stack_state.is_local([*LOCAL, resource("aws:ec2/vpc:Vpc", "network")])
 
@@ -77,7 +77,7 @@ def test_a_stack_with_one_resource_in_a_cloud_is_not_local() -> None:
         (False, "", "nothing was changed: confirming it takes a terminal; run `make down` on a terminal"),
     ],
 )
-def test_down_of_a_cloud_stack_begins_when_its_name_was_typed(
+def test_cloud_stack_is_destroyed_only_after_its_name_is_typed(
     terminal: bool, answer: str, refused: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(sys.stdin, "isatty", lambda: terminal, raising=False)
@@ -89,11 +89,11 @@ def test_down_of_a_cloud_stack_begins_when_its_name_was_typed(
     assert engine.told == ([] if refused else ["state unprotect", "destroy"])
 
 
-def test_volumes_of_pods_are_named_when_all_else_of_a_stack_is_gone(
+def test_pod_volumes_are_listed_after_the_destroy(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Gone(Up):
-        """Whose `destroy` leaves nothing."""
+        """Fake engine whose state is empty after `destroy`."""
 
         def resources(self) -> list[dict[str, Any]]:
             return [] if "destroy" in self.told else super().resources()
@@ -104,12 +104,12 @@ def test_volumes_of_pods_are_named_when_all_else_of_a_stack_is_gone(
     monkeypatch.setattr(aws_session, "for_stack", lambda engine: engine.stack)
     monkeypatch.setattr(aws_leftovers, "pod_volumes", lambda session, stack: [f"volume vol-1 of {stack}"])
     down.down(Gone(resource("aws:ec2/vpc:Vpc", "network")))
-    said = capsys.readouterr()
-    assert "volume vol-1 of prod-aws" in said.out + said.err
+    output = capsys.readouterr()
+    assert "volume vol-1 of prod-aws" in output.out + output.err
 
 
-def test_a_control_plane_is_found_also_within_somebody_elses_component() -> None:
+def test_control_plane_is_found_inside_another_component() -> None:
     planes = ["kube-ha:index:ControlPlane", "kube-ha:aws:ControlPlane"]
-    found = [{**resource(kind, "company"), "inputs": {"of": kind}} for kind in planes]
-    assert stack_state.control_plane_inputs(found) == {"of": "kube-ha:aws:ControlPlane"}
-    assert stack_state.control_plane_inputs(found[:1]) is None
+    resources = [{**resource(kind, "company"), "inputs": {"of": kind}} for kind in planes]
+    assert stack_state.control_plane_inputs(resources) == {"of": "kube-ha:aws:ControlPlane"}
+    assert stack_state.control_plane_inputs(resources[:1]) is None

@@ -1,4 +1,4 @@
-"""Volumes of members and load balancers that a stack has no more can be deleted by an `up`, and by nothing else."""
+"""Tests that only `up` can delete etcd volumes and load balancers that were removed from the settings."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ PUBLIC = {"public": True, "cidrs": CLIENTS}
 
 
 class Telling(Up):
-    """An engine that remembers which resources it was told of."""
+    """Fake engine that records the resource names in each command."""
 
     def read(self, *arguments: str) -> str:
         self.told.append(" ".join(word.split("::")[-1] for word in arguments[1:-3]))
@@ -30,21 +30,21 @@ def engine(monkeypatch: pytest.MonkeyPatch) -> Telling:
     return Telling(*volumes, resource("aws:s3/bucket:Bucket", "prod-aws", protect=True))
 
 
-def test_only_volumes_of_members_that_are_no_more_can_be_deleted(engine: Telling) -> None:
+def test_only_volumes_of_removed_members_are_unprotected(engine: Telling) -> None:
     with removed_resources.unprotect_removed_volumes(engine):
         assert engine.told == ["unprotect master-4 master-5"]
         engine.found = engine.found[:3]
     assert engine.told == ["unprotect master-4 master-5"]
 
 
-def test_what_is_still_there_afterwards_is_protected_again(engine: Telling) -> None:
+def test_remaining_volumes_are_protected_again_after_a_failure(engine: Telling) -> None:
     with pytest.raises(EngineError), removed_resources.unprotect_removed_volumes(engine):
         del engine.found[3]
         raise EngineError("up")
     assert engine.told == ["unprotect master-4 master-5", "protect master-5"]
 
 
-def test_a_stack_that_keeps_its_members_is_left_alone(engine: Telling) -> None:
+def test_nothing_is_unprotected_when_no_member_is_removed(engine: Telling) -> None:
     engine.found = engine.found[:3]
     with removed_resources.unprotect_removed_volumes(engine):
         pass
@@ -54,8 +54,8 @@ def test_a_stack_that_keeps_its_members_is_left_alone(engine: Telling) -> None:
 def there(**internal: bool) -> list[dict[str, Any]]:
     names = {"own": "prod-aws", "public": "prod-aws-public", "tokens": "prod-aws-tokens"}
     return [
-        {**resource(removed_resources.BALANCER, names[one]), "inputs": {"internal": given}}
-        for one, given in internal.items()
+        {**resource(removed_resources.BALANCER, names[role]), "inputs": {"internal": is_internal}}
+        for role, is_internal in internal.items()
     ]
 
 
@@ -71,15 +71,15 @@ def there(**internal: bool) -> list[dict[str, Any]]:
     ],
     ids=["kept", "public", "no longer public", "for tokens", "no longer for tokens", "moves into the internet"],
 )
-def test_only_what_the_settings_do_not_have_is_given_up(
+def test_only_load_balancers_missing_from_the_settings_are_removed(
     said: dict[str, Any], internal: dict[str, bool], gone: list[str]
 ) -> None:
-    found = removed_resources.removed_balancers(
+    removed = removed_resources.removed_balancers(
         settings_of("prod-aws", loadBalancer=said), "prod-aws", there(**internal)
     )
-    assert [resource_name(one) for one in found] == gone
+    assert [resource_name(balancer) for balancer in removed] == gone
 
 
-def test_without_a_load_balancer_the_first_one_goes_too() -> None:
+def test_main_load_balancer_is_removed_when_the_stack_needs_none() -> None:
     settings = settings_of("small-aws", scenario="development", masters=1)
     assert len(removed_resources.removed_balancers(settings, "prod-aws", there(own=True))) == 1

@@ -1,4 +1,4 @@
-"""`make rotate-keys`: no step while a token of before, or published keys of before, would be turned away by it."""
+"""Tests that `kube-ha rotate-keys` takes no step that would invalidate tokens or cached public keys still in use."""
 
 import base64
 import json
@@ -28,11 +28,11 @@ def ago(minutes: float) -> str:
     return (datetime.now(UTC) - timedelta(minutes=minutes)).isoformat()
 
 
-def pod(name: str, made: float, started: float, *, token: bool = True) -> dict[str, Any]:
-    """One that was made and whose container began so many minutes ago."""
+def pod(name: str, created: float, started: float, *, token: bool = True) -> dict[str, Any]:
+    """Return a pod. The arguments are the minutes since its creation and since its container started."""
     sources: list[dict[str, Any]] = [{"serviceAccountToken": {}}] if token else [{"configMap": {}}]
     return {
-        "metadata": {"namespace": "shop", "name": name, "creationTimestamp": ago(made)},
+        "metadata": {"namespace": "shop", "name": name, "creationTimestamp": ago(created)},
         "spec": {"volumes": [{"emptyDir": {}}, {"projected": {"sources": sources}}]},
         "status": {"containerStatuses": [{"state": {"running": {"startedAt": ago(started)}}}]},
     }
@@ -43,7 +43,7 @@ def token(key: str) -> str:
 
 
 class Cluster:
-    """What kubectl finds; its API servers began two hours ago."""
+    """Fake kubectl results for a cluster whose newest API server started two hours ago."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.servers = [pod("kube-apiserver-1", 9999, 150), pod("kube-apiserver-2", 9999, 120)]
@@ -74,7 +74,7 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
 
 
 @pytest.mark.parametrize("number", [1, 2])
-def test_two_steps_are_further_apart_than_tokens_and_published_keys_live(
+def test_next_step_waits_for_tokens_and_cached_keys_to_expire(
     cluster: Cluster, number: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
     ServiceKeyRotation().check_next_step(ENGINE, step(number))
@@ -85,12 +85,14 @@ def test_two_steps_are_further_apart_than_tokens_and_published_keys_live(
     assert "not waited for: tokens" in capsys.readouterr().err
 
 
-def test_a_rotation_begins_at_any_time(cluster: Cluster) -> None:
+def test_first_step_does_not_wait(cluster: Cluster) -> None:
     cluster.servers = [pod("kube-apiserver-1", 1, 1)]
     ServiceKeyRotation().check_next_step(ENGINE, step(0))
 
 
-def test_a_secret_with_an_old_token_keeps_its_key(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
+def test_secret_with_an_old_token_blocks_removal_of_the_old_key(
+    cluster: Cluster, capsys: pytest.CaptureFixture[str]
+) -> None:
     cluster.keep("deployer", "old")
     cluster.keep("renewed", "new")
     cluster.secrets.append({"metadata": {"namespace": "ci", "name": "not-filled-yet"}})
@@ -101,7 +103,7 @@ def test_a_secret_with_an_old_token_keeps_its_key(cluster: Cluster, capsys: pyte
     assert "not waited for: ci/deployer" in capsys.readouterr().err
 
 
-def test_pods_that_may_have_read_an_old_token_are_named(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
+def test_pods_that_may_hold_an_old_token_are_listed(cluster: Cluster, capsys: pytest.CaptureFixture[str]) -> None:
     cluster.pods = [
         pod("of-before", 600, 600),
         pod("whose-container-had-an-old-file", 600, 90),
@@ -110,27 +112,29 @@ def test_pods_that_may_have_read_an_old_token_are_named(cluster: Cluster, capsys
         pod("made-since", 119, 119),
     ]
     ServiceKeyRotation().check_next_step(ENGINE, step(2))
-    said = capsys.readouterr().err
-    assert "since before (2): shop/of-before, shop/whose-container-had-an-old-file\n" in said
+    stderr = capsys.readouterr().err
+    assert "since before (2): shop/of-before, shop/whose-container-had-an-old-file\n" in stderr
 
 
 @pytest.mark.parametrize(("number", "rewritten"), [(0, 0), (1, 0), (2, 1), (3, 1)])
-def test_secrets_are_encrypted_anew_before_a_key_goes_and_after_a_restore(
+def test_secrets_are_reencrypted_before_key_removal_and_after_a_restore(
     cluster: Cluster, number: int, rewritten: int
 ) -> None:
     store: Any = MemoryCloud(ENGINE, {}, {})
-    known = ClusterStorage("u", store)
-    ServiceKeyRotation().finish_step(ENGINE, known, step(number))
+    storage = ClusterStorage("u", store)
+    ServiceKeyRotation().finish_step(ENGINE, storage, step(number))
     assert cluster.rewritten == rewritten
     assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=0) if rewritten else None)
     order = RestoreOrder(generation=2, token="t", members={"m": "https://m"}, snapshot="s", sha256="0")  # noqa: S106
     store.put(Keys("u").restore, order.encode())
     assert read_encrypted(store, "u") is None
-    ServiceKeyRotation().finish_step(ENGINE, known, step(number))
+    ServiceKeyRotation().finish_step(ENGINE, storage, step(number))
     assert read_encrypted(store, "u") == (Encrypted(key="key2", generation=2) if rewritten else None)
 
 
-def test_an_interrupted_rewriting_leaves_nobody_sure(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_reencryption_is_not_recorded_as_complete(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(reencryption, "reencrypt_secrets", Mock(side_effect=KeyboardInterrupt))
     store: Any = MemoryCloud(ENGINE, {}, {})
     with pytest.raises(KeyboardInterrupt):
@@ -138,14 +142,14 @@ def test_an_interrupted_rewriting_leaves_nobody_sure(cluster: Cluster, monkeypat
     assert read_encrypted(store, "u") is None
 
 
-def test_an_up_goes_no_further_than_a_step(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_up_refuses_to_skip_a_key_rotation_step(monkeypatch: pytest.MonkeyPatch) -> None:
     plane = {"controlPlane": "self-managed", "authorities": {"signing": 2, "trusted": [2]}}
     resources = [{"type": "kube-ha:local:ControlPlane", "inputs": plane}]
     engine: Any = SimpleNamespace(resources=lambda: resources)
-    said = {"cloud": "local", "scenario": "production", "authorities": '{"signing": 2, "trusted": [2]}'}
-    monkeypatch.setattr("kube_ha.cli.configuration.read_namespace", lambda *_: said)
+    stderr = {"cloud": "local", "scenario": "production", "authorities": '{"signing": 2, "trusted": [2]}'}
+    monkeypatch.setattr("kube_ha.cli.configuration.read_namespace", lambda *_: stderr)
     key_generations.validate_rotation_step(engine)
-    said["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
+    stderr["keys"] = json.dumps({"signing": 2, "trusted": [1, 2]})
     with pytest.raises(RefusedError, match=r"^kube-ha:keys: got signing 2, .* \(make rotate-keys does a step\)"):
         key_generations.validate_rotation_step(engine)
     assert key_generations.SERVICE_KEYS.from_record(plane) == AuthoritySettings()

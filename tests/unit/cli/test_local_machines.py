@@ -1,4 +1,4 @@
-"""What this host has of a stack, where Pulumi's state says something else."""
+"""Tests of local stacks whose machines differ from the Pulumi state."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -35,21 +35,19 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(local_machines, "POLL_SECONDS", 0)
 
 
-def test_a_stack_whose_machines_are_gone_does_not_go_up_in_silence(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_up_is_refused_when_machines_in_the_state_are_missing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KUBE_HA_LOCAL_ROOT", str(tmp_path))
     local_machines.require_machines_exist(Up())
     with pytest.raises(RefusedError, match=r"this host has no local-master-1 any more.*make down STACK=prod-aws; then"):
         local_machines.require_machines_exist(Up(GROUP))
     spec = parse(Kind.SECRET, {"name": "s", "network": "local", "value": "v", "readers": []})
-    there = Resource(id="group-1", kind=Kind.SECRET, owner=Owner.of(GROUP["urn"]), spec=spec)
-    state.save(State(resources={"group-1": there}), tmp_path / "state.json")
+    existing = Resource(id="group-1", kind=Kind.SECRET, owner=Owner.of(GROUP["urn"]), spec=spec)
+    state.save(State(resources={"group-1": existing}), tmp_path / "state.json")
     local_machines.require_machines_exist(Up(GROUP))
 
 
 class Rolling:
-    """A local cloud in which master-1 is replaced while somebody looks."""
+    """Fake local cloud that returns the next template and readiness of master-1 at each poll."""
 
     def __init__(self, *looks: tuple[str, bool]) -> None:
         self.looks: Iterator[tuple[str, bool]] = iter(looks)
@@ -63,25 +61,25 @@ class Rolling:
         ]
 
 
-def test_an_up_after_an_interrupted_one_waits_for_machines_of_the_template() -> None:
+def test_up_waits_for_machines_with_the_current_template() -> None:
     rolling: Any = Rolling((OLD, True), (OLD, True), (NEW, False), (NEW, True))
     local_machines.await_ready(Up(readiness()), rolling)
     assert list(rolling.looks) == []
 
 
-def test_machines_that_do_not_get_ready_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeout_names_the_unready_machines(monkeypatch: pytest.MonkeyPatch) -> None:
     rolling: Any = Rolling(*[(NEW, False)] * 1000)
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
     with pytest.raises(EngineError, match="0 of 1 ready; master-1: addons; more: make machines STACK=prod-aws"):
         local_machines.await_ready(Up(readiness()), rolling)
 
 
-def test_members_whose_disks_are_gone_are_not_waited_for_until_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lost_quorum_ends_the_wait_early_and_suggests_a_restore(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(local_machines, "unready_machines", lambda client, wanted: {"master-1": f"etcd: {NO_QUORUM}"})
     monkeypatch.setattr("time.monotonic", iter(range(0, 100_000, 10)).__next__)
     with pytest.raises(EngineError, match="`make restore STACK=prod-aws` brings back a snapshot"):
         local_machines.await_ready(Up(readiness(seconds=600)), Rolling())  # type: ignore[arg-type]
 
 
-def test_a_stack_of_a_cloud_has_none_here() -> None:
+def test_cloud_stack_has_no_local_machines_to_wait_for() -> None:
     local_machines.await_ready(Up(resource("aws:ec2/vpc:Vpc", "network")))

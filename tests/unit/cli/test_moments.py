@@ -1,4 +1,4 @@
-"""A time is taken as it was meant, or not at all."""
+"""Tests of time parsing. Ambiguous input is rejected."""
 
 import time
 from collections.abc import Iterator
@@ -35,7 +35,7 @@ def berlin(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         ("12/18/2026 10:00", "2026-12-18T10:00:00+01:00"),
         ("18/12/2026 10:00", "2026-12-18T10:00:00+01:00"),
         ("Yesterday 14:00", "2026-12-19T14:00:00+01:00"),
-        # At half past two in Berlin it is the twentieth in Honolulu's yesterday.
+        # At 02:30 in Berlin, it is still the 19th in Honolulu.
         ("yesterday 14:00 -10:00", "2026-12-18T14:00:00-10:00"),
         ("today at 1:00", "2026-12-20T01:00:00+01:00"),
         ("01:00", "2026-12-20T01:00:00+01:00"),
@@ -43,7 +43,7 @@ def berlin(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         ("15 min ago", "2026-12-20T02:15:00+01:00"),
     ],
 )
-def test_a_time_is_read_as_people_type_it(typed: str, meant: str) -> None:
+def test_common_time_formats_are_parsed(typed: str, meant: str) -> None:
     assert parse_time(typed, NOW).isoformat() == meant
 
 
@@ -61,14 +61,14 @@ def test_a_time_is_read_as_people_type_it(typed: str, meant: str) -> None:
         ("10:00 +25:00", "there is no time zone"),
     ],
 )
-def test_what_may_mean_two_times_or_none_is_refused(typed: str, says: str) -> None:
+def test_ambiguous_or_invalid_time_is_rejected(typed: str, says: str) -> None:
     with pytest.raises(InvalidTimeError, match=says):
         parse_time(typed, NOW)
 
 
 @settings(deadline=None, max_examples=50)
 @given(st.text() | st.from_regex(r"[\d./-]{0,11}[ tT]\d{1,3}:\d{2}(:\d{2})?(Z|[+-]\d{4})?", fullmatch=True))
-def test_any_text_is_a_time_or_refused(typed: str) -> None:
+def test_any_text_gives_an_aware_time_or_invalid_time_error(typed: str) -> None:
     try:
         assert parse_time(typed, NOW).utcoffset() is not None
     except InvalidTimeError as error:
@@ -77,7 +77,7 @@ def test_any_text_is_a_time_or_refused(typed: str) -> None:
 
 @settings(deadline=None, max_examples=50)
 @given(st.datetimes(datetime(2001, 1, 1), datetime(2098, 1, 1)), st.timezones())  # noqa: DTZ001 - as hypothesis wants them
-def test_what_python_writes_is_read_back(moment: datetime, zone: object) -> None:
+def test_isoformat_output_round_trips(moment: datetime, zone: object) -> None:
     aware = moment.replace(tzinfo=zone)  # type: ignore[arg-type]
     offset = aware.utcoffset()
     if offset is not None and not offset % timedelta(minutes=1):

@@ -1,4 +1,4 @@
-"""What pods are told to trust before an authority signs, and which workers were there before."""
+"""Tests of the wait for the CA bundle of pods, and of finding workers that have an old bundle."""
 
 from base64 import b64encode
 from types import SimpleNamespace
@@ -20,20 +20,20 @@ EARLY, PUBLISHED, LATE = (f"2026-03-01T10:00:{second}Z" for second in ("00", "30
 
 
 def config_map(namespace: str, certificates: str, written: str = PUBLISHED) -> dict[str, Any]:
-    """One as the controller manager published it, and kubectl touched it afterwards."""
+    """Return a ConfigMap that the controller manager published and kubectl modified later."""
     fields = [{"manager": pod_trust.PUBLISHER, "time": written}, {"manager": "kubectl", "time": LATE}]
     metadata = {"namespace": namespace, "creationTimestamp": EARLY, "managedFields": fields}
     return {"metadata": metadata, "data": {"ca.crt": certificates}}
 
 
 class Cluster:
-    """What it answers, and a clock that only sleeping moves."""
+    """Fake kubectl results, and a clock that only `sleep` advances."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.config_maps = [config_map("kube-system", BOTH), config_map("shop", BOTH)]
         self.nodes: list[dict[str, Any]] = []
         self.slept = 0
-        monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
+        monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # the API needs no tunnel
         monkeypatch.setattr(Kubectl, "get", lambda _, kind, *more: {"items": self.answer(kind, *more)})
         clock = SimpleNamespace(monotonic=lambda: float(self.slept), sleep=self.sleep)
         monkeypatch.setattr(pod_trust, "time", clock)
@@ -48,7 +48,7 @@ class Cluster:
 
     @property
     def engine(self) -> Any:
-        """One that trusts both."""
+        """Fake engine whose kubeconfig trusts both CAs."""
         authorities = b64encode(BOTH.encode()).decode()
         text = yaml.safe_dump({"clusters": [{"cluster": {"certificate-authority-data": authorities}}]})
         return SimpleNamespace(stack="s", resources=lambda: [{}], outputs=lambda: {"kubeconfig": text})
@@ -59,7 +59,7 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
     return Cluster(monkeypatch)
 
 
-def test_a_namespace_that_is_not_told_yet_is_waited_for(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_continues_until_every_namespace_has_the_bundle(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
 
     def sleep(_: float) -> None:
@@ -72,31 +72,30 @@ def test_a_namespace_that_is_not_told_yet_is_waited_for(cluster: Cluster, monkey
     assert cluster.slept == 3
 
 
-def test_an_api_server_that_does_not_answer_is_asked_again(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_api_error_is_retried(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     answers = [RefusedError("kubectl: connection refused"), {"items": cluster.config_maps}]
     monkeypatch.setattr(Kubectl, "get", Mock(side_effect=answers))
     pod_trust.wait_for_ca_bundle(cluster.engine)
     assert cluster.slept == pod_trust.POLL_SECONDS
 
 
-def test_what_is_not_published_in_time_names_the_namespace_and_who_should(cluster: Cluster) -> None:
+def test_timeout_names_the_namespace_and_the_controller_manager(cluster: Cluster) -> None:
     cluster.config_maps[1] = config_map("shop", FIRST)
     with pytest.raises(EngineError, match=r"not what the stack trusts after 300 s: shop; .* kube-controller-manager$"):
         pod_trust.wait_for_ca_bundle(cluster.engine)
 
 
-def test_workers_that_joined_before_are_named_and_those_of_the_same_second(cluster: Cluster) -> None:
+def test_workers_that_joined_up_to_the_publish_second_are_listed(cluster: Cluster) -> None:
     cluster.nodes = [node("worker-3", LATE), node("worker-2", PUBLISHED), node("worker-1", EARLY)]
     assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1", "worker-2"]
 
 
-def test_where_nobody_is_said_to_have_published_every_worker_joined_before(cluster: Cluster) -> None:
-    for one in cluster.config_maps:
-        del one["metadata"]["managedFields"]
+def test_all_workers_are_listed_when_the_publish_time_is_unknown(cluster: Cluster) -> None:
+    for manifest in cluster.config_maps:
+        del manifest["metadata"]["managedFields"]
     cluster.nodes = [node("worker-1", LATE)]
     assert pod_trust.workers_with_old_bundle(cluster.engine) == ["worker-1"]
 
 
 def node(name: str, joined: str) -> dict[str, Any]:
-    """A worker."""
     return {"metadata": {"name": name, "creationTimestamp": joined}}

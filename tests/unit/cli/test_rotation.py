@@ -1,4 +1,4 @@
-"""`make rotate-authorities`: one step at a time, none before the last one is whole, and none left out by `make up`."""
+"""Tests that CA rotation takes one step at a time, and that `kube-ha up` cannot skip a step."""
 
 import json
 from dataclasses import dataclass, field
@@ -18,14 +18,14 @@ NAMES = ("master-1", "master-2", "master-3")
 
 @dataclass
 class Engine:
-    """A stack with a configuration, what was last brought up, and machines that say what they began with."""
+    """Fake engine and object store: the stack configuration, the deployed settings, and the settings of each machine."""
 
     stack: str = "s"
     config: dict[str, Any] = field(default_factory=dict)
     declaration: dict[str, Any] = field(default_factory=dict)
     machines: dict[str, Any] = field(default_factory=dict)
     events: list[str] = field(default_factory=list)
-    """Brought up, or pods' trust settled."""
+    """Calls of `up` ("up") and waits for the CA bundle of pods ("settled"), in order."""
 
     def __post_init__(self) -> None:
         self.up()
@@ -75,21 +75,21 @@ class Engine:
 
 @pytest.fixture
 def engine(monkeypatch: pytest.MonkeyPatch) -> Engine:
-    made = Engine()
-    store: Any = made
+    fake = Engine()
+    store: Any = fake
     monkeypatch.setattr(rotation, "open_storage", lambda _: ClusterStorage("u", store))
     monkeypatch.setattr(configuration, "read_namespace", lambda engine, _: engine.said())
     monkeypatch.setattr(rotation, "up", lambda engine: engine.up())
     monkeypatch.setattr(pod_trust, "wait_for_ca_bundle", lambda engine: engine.events.append("settled"))
     monkeypatch.setattr(pod_trust, "workers_with_old_bundle", lambda _: ["worker-1", "worker-2"])
-    return made
+    return fake
 
 
 def rotate(engine: Any) -> int:
     return rotation.rotate(engine, rotation.CaRotation(), yes=True)
 
 
-def test_three_times_lead_to_the_next_generation(engine: Engine, capsys: pytest.CaptureFixture[str]) -> None:
+def test_three_steps_reach_the_next_generation(engine: Engine, capsys: pytest.CaptureFixture[str]) -> None:
     steps = []
     for _ in range(3):
         assert rotate(engine) == 0
@@ -99,30 +99,32 @@ def test_three_times_lead_to_the_next_generation(engine: Engine, capsys: pytest.
         {"signing": 2, "trusted": [1, 2]},
         {"signing": 2, "trusted": [2]},
     ]
-    said = capsys.readouterr().err
+    stderr = capsys.readouterr().err
     assert (
-        said.index("also trusts CA generation 2") < said.index("generation 2 signs") < said.index("no longer trusted")
+        stderr.index("also trusts CA generation 2")
+        < stderr.index("generation 2 signs")
+        < stderr.index("no longer trusted")
     )
 
 
-def test_pods_trust_what_a_step_brought_before_it_ends_and_before_the_next(engine: Engine) -> None:
+def test_step_waits_for_the_ca_bundle_before_and_after_up(engine: Engine) -> None:
     engine.events.clear()
     rotate(engine)
     assert engine.events == ["settled", "up", "settled"]
 
 
-def test_who_will_not_believe_the_new_signer_is_named_before_it_signs(
+def test_workers_with_the_old_bundle_are_listed_before_the_new_ca_signs(
     engine: Engine, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    named = []
+    listed = []
     for _ in range(3):
         rotate(engine)
-        said = capsys.readouterr().err
-        named.append("workers to replace first (2): worker-1, worker-2\n" in said)
-    assert named == [False, True, False]
+        stderr = capsys.readouterr().err
+        listed.append("workers to replace first (2): worker-1, worker-2\n" in stderr)
+    assert listed == [False, True, False]
 
 
-def test_no_step_is_taken_before_every_machine_took_the_last_one(engine: Engine) -> None:
+def test_next_step_is_refused_until_every_machine_has_the_current_one(engine: Engine) -> None:
     rotate(engine)
     engine.machines["master-2"] = {}
     with pytest.raises(RefusedError, match=r"^master-2: without signing 1, trusted \[1, 2\] yet"):
@@ -133,20 +135,20 @@ def test_no_step_is_taken_before_every_machine_took_the_last_one(engine: Engine)
     assert engine.config == {"signing": 1, "trusted": [1, 2]}
 
 
-def test_a_step_whose_up_did_not_end_is_taken_up_again_first(engine: Engine) -> None:
+def test_next_step_is_refused_until_the_current_one_is_deployed(engine: Engine) -> None:
     engine.config = {"signing": 1, "trusted": [1, 2]}
     with pytest.raises(RefusedError, match=r"is set to signing 1, trusted \[1, 2\], and runs with signing 1, trusted"):
         rotate(engine)
 
 
-def test_nobody_to_ask_changes_nothing(engine: Any) -> None:
+def test_rotation_without_a_terminal_or_yes_changes_nothing(engine: Any) -> None:
     with pytest.raises(RefusedError, match="confirming it takes a terminal; YES=1 answers"):
         rotation.rotate(engine, rotation.CaRotation(), yes=False)
     assert engine.config == {}
 
 
-def test_what_waits_for_the_last_machine_ends_with_it(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
-    def slowly(_: float) -> None:
+def test_step_waits_for_the_last_machine(engine: Engine, monkeypatch: pytest.MonkeyPatch) -> None:
+    def update_last_machine(_: float) -> None:
         engine.machines["master-3"] = engine.declaration
 
     def up(engine: Any) -> int:
@@ -155,7 +157,7 @@ def test_what_waits_for_the_last_machine_ends_with_it(engine: Engine, monkeypatc
         return 0
 
     monkeypatch.setattr(rotation, "up", up)
-    monkeypatch.setattr("time.sleep", slowly)
+    monkeypatch.setattr("time.sleep", update_last_machine)
     assert rotate(engine) == 0
     assert engine.machines["master-3"] == {"signing": 1, "trusted": [1, 2]}
 
@@ -163,7 +165,7 @@ def test_what_waits_for_the_last_machine_ends_with_it(engine: Engine, monkeypatc
 @pytest.mark.parametrize(
     "jump", [{"signing": 2, "trusted": [1, 2]}, {"signing": 2, "trusted": [2]}, {"signing": 7, "trusted": [7]}]
 )
-def test_an_up_that_leaves_a_step_out_is_refused(engine: Any, jump: dict[str, Any]) -> None:
+def test_up_refuses_to_skip_a_step(engine: Any, jump: dict[str, Any]) -> None:
     engine.config = jump
     with pytest.raises(
         RefusedError, match=r"would not trust each other; accepted: .* next signing 1, trusted \[1, 2\]"
@@ -171,7 +173,7 @@ def test_an_up_that_leaves_a_step_out_is_refused(engine: Any, jump: dict[str, An
         key_generations.validate_rotation_step(engine)
 
 
-def test_an_up_may_take_a_step_and_take_it_back(engine: Any) -> None:
+def test_up_may_take_one_step_forward_or_back(engine: Any) -> None:
     for config in ({}, {"signing": 1, "trusted": [1, 2]}):
         engine.config = config
         key_generations.validate_rotation_step(engine)
@@ -180,7 +182,7 @@ def test_an_up_may_take_a_step_and_take_it_back(engine: Any) -> None:
     key_generations.validate_rotation_step(engine)
 
 
-def test_what_is_not_up_yet_may_begin_with_any(engine: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_new_stack_may_start_with_any_generation(engine: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     engine.config = {"signing": 2, "trusted": [2]}
     monkeypatch.setattr(engine, "resources", list)
     key_generations.validate_rotation_step(engine)

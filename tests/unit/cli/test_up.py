@@ -1,4 +1,4 @@
-"""What `make up` adds to `pulumi up`."""
+"""Tests of the steps that `kube-ha up` adds to `pulumi up`."""
 
 import subprocess
 from pathlib import Path
@@ -13,7 +13,7 @@ from kube_ha.cli.refused import RefusedError
 from tests.support.cli.engines import Up
 
 
-def test_the_kubeconfig_is_private_from_its_first_byte_and_replaced_whole(tmp_path: Path) -> None:
+def test_kubeconfig_is_replaced_by_a_file_with_mode_0600(tmp_path: Path) -> None:
     path = tmp_path / "kubeconfig-local"
     path.write_text("old")
     path.chmod(0o644)
@@ -22,14 +22,14 @@ def test_the_kubeconfig_is_private_from_its_first_byte_and_replaced_whole(tmp_pa
     assert list(tmp_path.iterdir()) == [path]
 
 
-def test_what_to_try_next_names_the_stack_unless_it_is_the_default() -> None:
+def test_next_steps_name_the_stack_unless_it_is_the_default() -> None:
     path = Path("/k")
     assert "make kill MACHINE=master-1 STACK=local-critical" in up.next_steps("local-critical", path, local=True)
     assert "STACK=" not in up.next_steps("local", path, local=True)
     assert "make kill" not in up.next_steps("prod-aws", path, local=False)
 
 
-def test_without_a_network_plugin_it_says_why_nodes_are_not_ready() -> None:
+def test_next_steps_explain_not_ready_nodes_without_a_network_plugin() -> None:
     assert "docs/networking.md" in up.next_steps("local", Path("/k"), local=True, own_plugin=True)
     assert "NotReady" not in up.next_steps("local", Path("/k"), local=True)
 
@@ -50,15 +50,15 @@ BEFORE = (
 
 @pytest.fixture
 def said(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What `up` does, in order; nothing of it is done."""
-    told: list[str] = []
+    """Replace the preparation steps of `up` with stubs, and return the list that records their order."""
+    calls: list[str] = []
     for name in BEFORE:
-        monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: told.append(name))
-    return told
+        monkeypatch.setattr(f"kube_ha.cli.up.{name}", lambda engine, name=name: calls.append(name))
+    return calls
 
 
 class Refusing(Up):
-    """An engine whose `up` is where the test ends."""
+    """Fake engine whose `up` raises an error, which ends the test."""
 
     def select(self) -> None:
         self.told.append("select")
@@ -67,12 +67,12 @@ class Refusing(Up):
         raise EngineError(arguments[0])
 
 
-def test_up_makes_nothing_before_everything_was_asked(said: list[str]) -> None:
+def test_up_runs_all_checks_before_it_creates_anything(said: list[str]) -> None:
     engine = Refusing()
     engine.told = said
     with pytest.raises(EngineError, match="up"):
         up.up(engine)
-    # A stack that is selected is made, under whatever passphrase there is.
+    # Selecting a stack creates it with the current passphrase, so the passphrase check comes first.
     assert said == [*BEFORE[:3], "select", *BEFORE[3:]]
 
 
@@ -80,16 +80,14 @@ def test_up_makes_nothing_before_everything_was_asked(said: list[str]) -> None:
     "refusing",
     ["refuse_known_passphrase", "check.refuse", "local_machines.refuse_lost", "authorities.check", "judge"],
 )
-def test_what_one_of_the_checks_refuses_does_not_go_up(
-    refusing: str, said: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_check_stops_up(refusing: str, said: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(f"kube_ha.cli.up.{refusing}", Mock(side_effect=RefusedError(refusing)))
     with pytest.raises(RefusedError, match=refusing):
         up.up(Refusing())
 
 
 class Judged:
-    """An engine whose preview ends like this."""
+    """Fake engine whose preview exits with the given status."""
 
     stack = "prod-aws"
 
@@ -101,7 +99,7 @@ class Judged:
         return subprocess.CompletedProcess(arguments, self.status, "members-are-odd: 4 members", "")
 
 
-def test_a_stack_that_breaks_a_policy_does_not_go_up_and_the_policy_is_shown(
+def test_policy_violation_stops_up_and_is_printed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     up.check_policies(Judged(0))
@@ -110,7 +108,7 @@ def test_a_stack_that_breaks_a_policy_does_not_go_up_and_the_policy_is_shown(
     assert "members-are-odd: 4 members" in capsys.readouterr().err
 
 
-def test_a_known_passphrase_is_refused_by_the_stacks_own_file_and_the_engines_own_environment(tmp_path: Path) -> None:
+def test_known_passphrase_is_refused_unless_pulumi_cloud_is_the_backend(tmp_path: Path) -> None:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.s.yaml").write_text("config:\n  kube-ha:cloud: aws\n")
     env = {"PULUMI_CONFIG_PASSPHRASE": "local", "PULUMI_BACKEND_URL": "s3://state"}

@@ -1,4 +1,4 @@
-"""`make upgrade`: which versions there are, when it refuses, and how it goes on and back with machine after machine."""
+"""Tests of `kube-ha upgrade`: version selection, refusals, resuming and rollback."""
 
 import time
 from contextlib import contextmanager
@@ -23,7 +23,7 @@ def run(stack: Any, to: str = "") -> int:
 
 
 @pytest.mark.parametrize("cloud", ["aws", "local"])
-def test_up_and_back_every_machine_and_no_kubelet_newer_than_an_api_server(cloud: str) -> None:
+def test_upgrade_and_rollback_keep_kubelets_no_newer_than_api_servers(cloud: str) -> None:
     stack = Stack(OLDER, cloud=cloud)
     for target in (NEWEST, OLDER):
         assert run(stack, target) == 0
@@ -32,22 +32,22 @@ def test_up_and_back_every_machine_and_no_kubelet_newer_than_an_api_server(cloud
             assert all(max(kubelet) <= min(servers) for servers, kubelet in stack.seen)
 
 
-def test_without_a_version_it_says_what_runs_and_what_there_is(capsys: pytest.CaptureFixture[str]) -> None:
+def test_without_a_target_current_and_available_versions_are_printed(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(Stack(OLDER)) == 0
-    said = capsys.readouterr().err
-    assert f"stack s runs Kubernetes {OLDER} (control plane nodes: 3, workers: 1). It can go to" in said
-    assert f"make upgrade STACK=s TO={NEWEST}" in said
-    assert f"TO={OLDER}" not in said
+    stderr = capsys.readouterr().err
+    assert f"stack s runs Kubernetes {OLDER} (control plane nodes: 3, workers: 1). It can go to" in stderr
+    assert f"make upgrade STACK=s TO={NEWEST}" in stderr
+    assert f"TO={OLDER}" not in stderr
 
 
-def test_a_machine_that_does_not_come_back_holds_it_and_both_ways_are_named(capsys: pytest.CaptureFixture[str]) -> None:
+def test_stuck_machine_stops_the_upgrade_with_resume_and_rollback_hints(capsys: pytest.CaptureFixture[str]) -> None:
     stack = Stack(OLDER)
     stack.stuck = "master-2"
-    with pytest.raises(EngineError) as held:
+    with pytest.raises(EngineError) as raised:
         run(stack, NEWEST)
-    assert f"left: master-2 ({OLDER})" in str(held.value)
-    assert f"TO={NEWEST}; to go back: make upgrade STACK=s TO={OLDER}" in str(held.value)
-    # Whoever looks later is told the same, and a third version has to wait.
+    assert f"left: master-2 ({OLDER})" in str(raised.value)
+    assert f"TO={NEWEST}; to go back: make upgrade STACK=s TO={OLDER}" in str(raised.value)
+    # A later run without a target reports the same progress.
     capsys.readouterr()
     run(stack)
     assert f"an upgrade to {NEWEST} is under way. through: master-1 ({NEWEST})" in capsys.readouterr().err
@@ -56,7 +56,7 @@ def test_a_machine_that_does_not_come_back_holds_it_and_both_ways_are_named(caps
     assert stack.seen[-1] == ({f"v{OLDER}"}, {f"v{OLDER}"})
 
 
-def test_an_interrupted_one_goes_on_without_new_checks(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_upgrade_resumes_without_new_checks(monkeypatch: pytest.MonkeyPatch) -> None:
     stack = Stack(OLDER)
     stack.read("config", "set", "kube-ha:kubernetesVersion", NEWEST)
     stack.up()
@@ -66,8 +66,8 @@ def test_an_interrupted_one_goes_on_without_new_checks(monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize(("start", "target"), [(OLDER, NEWEST), (NEWEST, OLDER)])
-def test_an_interrupted_one_lets_those_that_go_first_finish(start: str, target: str) -> None:
-    """In a cloud the groups of control plane nodes and of workers do not wait for each other."""
+def test_resumed_upgrade_completes_the_first_step_before_the_second(start: str, target: str) -> None:
+    """In a cloud, the control plane groups and the worker groups do not wait for each other."""
     stack = Stack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     stack.up()
@@ -81,9 +81,7 @@ def test_an_interrupted_one_lets_those_that_go_first_finish(start: str, target: 
 
 
 @pytest.mark.parametrize(("start", "target", "late"), [(OLDER, NEWEST, "master-3"), (NEWEST, OLDER, WORKER)])
-def test_a_second_make_up_is_refused_until_the_first_ones_machines_are_through(
-    start: str, target: str, late: str
-) -> None:
+def test_second_up_is_refused_until_the_first_step_is_done(start: str, target: str, late: str) -> None:
     stack: Any = Stack(start)
     stack.read("config", "set", "kube-ha:kubernetesVersion", target)
     upgrade_state.require_first_step_done(stack)
@@ -92,21 +90,21 @@ def test_a_second_make_up_is_refused_until_the_first_ones_machines_are_through(
         upgrade_state.require_first_step_done(stack)
     stack.config["kubernetesVersion"] = start
     stack.nodes = {name: node(name, start) for name in stack.nodes}
-    upgrade_state.require_first_step_done(stack)  # the way back is open
+    upgrade_state.require_first_step_done(stack)  # a rollback is allowed
     stack.config["kubernetesVersion"] = target
     for _ in stack.nodes:
         stack.get("nodes")
     upgrade_state.require_first_step_done(stack)
 
 
-def test_a_control_plane_node_whose_node_is_gone_is_not_through(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A cloud's controller manager deletes the Node of a machine that has ended."""
+def test_missing_control_plane_node_does_not_count_as_upgraded(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The cloud controller manager deletes the Node of a terminated machine."""
     stack = Stack(OLDER)
-    answer = stack.get
+    real_get = stack.get
 
-    def without_the_last(what: str) -> dict[str, Any]:
-        found = answer(what)["items"]
-        return {"items": [one for one in found if one != node("master-3", NEWEST)]}
+    def without_the_last(kind: str) -> dict[str, Any]:
+        items = real_get(kind)["items"]
+        return {"items": [item for item in items if item != node("master-3", NEWEST)]}
 
     monkeypatch.setattr(stack, "get", without_the_last)
     with pytest.raises(EngineError, match=r"left: control plane nodes \(1 missing\)"):
@@ -114,7 +112,7 @@ def test_a_control_plane_node_whose_node_is_gone_is_not_through(monkeypatch: pyt
     assert stack.before["workersVersion"] == OLDER
 
 
-def test_the_way_in_may_be_closed_when_the_wait_begins(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wait_retries_when_api_access_fails_at_first(monkeypatch: pytest.MonkeyPatch) -> None:
     refusals = ["stack s has no running machine", "Session Manager has a connection to none of i-1"]
 
     @contextmanager
@@ -124,22 +122,24 @@ def test_the_way_in_may_be_closed_when_the_wait_begins(monkeypatch: pytest.Monke
         yield engine
 
     monkeypatch.setattr(upgrade_rollout, "admin_kubectl", administrator)
-    # As `up` ends when its look at the Nodes falls into a replacement.
+    # `up` returns 1 when it lists the Nodes during a replacement.
     monkeypatch.setattr(upgrade_rollout, "up", lambda engine: engine.up() + 1)
     assert run(Stack(OLDER), NEWEST) == 0
 
 
-def test_workers_that_come_and_never_serve_are_no_progress(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Their group ends each after ten minutes, and tries another."""
+def test_new_workers_that_never_become_ready_are_not_progress(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The group replaces each unready worker after ten minutes."""
     stack = Stack(OLDER)
     stack.stuck = WORKER
-    answer = stack.get
+    real_get = stack.get
 
-    def with_another(what: str) -> dict[str, Any]:
+    def with_another(kind: str) -> dict[str, Any]:
         assert time.monotonic() < 3 * upgrade_rollout.STALL_SECONDS, "it waits for ever"
         another = node(WORKER, NEWEST, ready=False)
         another["metadata"]["name"] = f"i-{time.monotonic() // 600:.0f}"
-        return {"items": [*answer(what)["items"], *([another] if stack.before.get("workersVersion") == NEWEST else [])]}
+        return {
+            "items": [*real_get(kind)["items"], *([another] if stack.before.get("workersVersion") == NEWEST else [])]
+        }
 
     monkeypatch.setattr(stack, "get", with_another)
     with pytest.raises(EngineError, match="to go back"):
@@ -147,7 +147,7 @@ def test_workers_that_come_and_never_serve_are_no_progress(monkeypatch: pytest.M
 
 
 @pytest.mark.parametrize("failure", [EngineError, RefusedError])
-def test_the_way_back_from_one_that_never_began_restores_the_file(
+def test_rollback_of_an_unstarted_upgrade_restores_the_stack_file(
     failure: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack = Stack(OLDER)
@@ -158,28 +158,28 @@ def test_the_way_back_from_one_that_never_began_restores_the_file(
     assert stack.config["kubernetesVersion"] == OLDER, "else the next `make up` upgrades, without checks"
 
 
-def test_workers_in_no_group_are_named_at_the_end(
+def test_ungrouped_workers_are_listed_at_the_end(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stack, own = Stack(OLDER), node("own", OLDER)
-    own["metadata"]["labels"] = {}
-    answer = stack.get
-    monkeypatch.setattr(stack, "get", lambda what: {"items": [*answer(what)["items"], own]})
+    stack, ungrouped = Stack(OLDER), node("own", OLDER)
+    ungrouped["metadata"]["labels"] = {}
+    real_get = stack.get
+    monkeypatch.setattr(stack, "get", lambda kind: {"items": [*real_get(kind)["items"], ungrouped]})
     assert run(stack, NEWEST) == 0
     assert f"yours to replace (make worker): own ({OLDER})" in capsys.readouterr().err
 
 
-def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its API answers nobody; the state tells what there was."""
+def test_rollback_works_when_the_only_control_plane_node_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The API is unreachable, so the previous version comes from the state."""
     stack = Stack(OLDER, cloud="local")
     stack.config["kubernetesVersion"] = stack.declaration = NEWEST
-    answer = stack.get
+    real_get = stack.get
     refuse = Mock(side_effect=RefusedError("connection refused"))
     monkeypatch.setattr(stack, "get", refuse)
     up = stack.up
 
     def serve() -> int:
-        monkeypatch.setattr(stack, "get", answer)
+        monkeypatch.setattr(stack, "get", real_get)
         return up()
 
     monkeypatch.setattr(stack, "up", serve)
@@ -191,54 +191,54 @@ def test_an_only_control_plane_node_that_does_not_start_goes_back(monkeypatch: p
         run(stack, NEWEST)
 
 
-def test_a_problem_leaves_the_stack_as_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_check_leaves_the_stack_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
     stack: Any = Stack(OLDER)
-    found = [problem("PodDisruptionBudget shop/web lets no pod go")]
-    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: upgrade.report_findings(stack, found, OLDER, NEWEST))
+    items = [problem("PodDisruptionBudget shop/web lets no pod go")]
+    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: upgrade.report_findings(stack, items, OLDER, NEWEST))
     with pytest.raises(RefusedError, match=f"^stack s stays with {OLDER}"):
         run(stack, NEWEST)
     assert "kubernetesVersion" not in stack.config
 
 
 @pytest.mark.parametrize("to", ["1.5.0", "latest", "1.37.2; reboot"])
-def test_what_is_no_version_of_the_table_is_refused_with_those_that_are(to: str) -> None:
+def test_unknown_version_is_refused_with_the_supported_versions(to: str) -> None:
     with pytest.raises(RefusedError) as refused:
         run(Stack(OLDER), to)
     assert str(refused.value).startswith(f"TO={to}: ")
     assert NEWEST in str(refused.value)
 
 
-def test_a_version_that_runs_already_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
+def test_upgrade_to_the_current_version_changes_nothing(capsys: pytest.CaptureFixture[str]) -> None:
     stack = Stack(OLDER)
     assert run(stack, OLDER) == 0
     assert f"runs Kubernetes {OLDER} already" in capsys.readouterr().err
     assert "kubernetesVersion" not in stack.config
 
 
-def test_a_managed_control_plane_goes_to_the_next_minor_version_alone(
+def test_managed_control_plane_upgrades_only_to_the_next_minor_version(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     stack: Any = Managed()
-    found = [problem("webhook guard refuses requests")]
+    items = [problem("webhook guard refuses requests")]
     monkeypatch.setattr(upgrade, "up", lambda engine: engine.up())
-    monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: found)
+    monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: items)
     assert run(stack) == 0
     assert "runs Kubernetes 1.35; the next one: make upgrade STACK=s TO=1.36" in capsys.readouterr().err
-    for to, why in {
+    for to, expected in {
         "1.37": "take 1.36 first",
         "1.34": "A managed control plane does not go back: stay with 1.35",
         "1.36.4": "TO=1.36.4: ",
         "1.36": "stack s stays with 1.35",
     }.items():
-        with pytest.raises(RefusedError, match=why):
+        with pytest.raises(RefusedError, match=expected):
             run(stack, to)
     assert "kubernetesVersion" not in stack.config
-    found.clear()
+    items.clear()
     assert run(stack, "1.36") == 0
     assert stack.declaration == "1.36"
 
 
-def test_the_program_does_not_repeat_the_checks_of_make_upgrade() -> None:
+def test_program_does_not_repeat_the_upgrade_checks() -> None:
     stack = Stack(OLDER)
     run(stack, NEWEST)
     assert stack.env == {versions.CHECKS: "no"}

@@ -1,4 +1,4 @@
-"""A plain `pulumi up` with another version of Kubernetes checks and saves as `make upgrade` does."""
+"""Tests that plain `pulumi up` with a new Kubernetes version runs the checks and snapshot of `kube-ha upgrade`."""
 
 from typing import Any
 from unittest.mock import Mock
@@ -16,16 +16,16 @@ pytestmark = pytest.mark.usefixtures("no_machines")
 
 @pytest.fixture
 def done(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """What the program of a plain `pulumi up` does about an upgrade."""
-    found: list[str] = []
+    """Return the list that records the checks, snapshots and warnings of the upgrade guard."""
+    events: list[str] = []
     monkeypatch.setattr(upgrade_guard, "ensure_kubectl", lambda: None)
-    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: found.append("checks"))
-    monkeypatch.setattr(upgrade, "take_verified_snapshot", lambda _: found.append("snapshot"))
-    monkeypatch.setattr("pulumi.warn", found.append)
-    return found
+    monkeypatch.setattr(upgrade, "check_self_managed", lambda *_: events.append("checks"))
+    monkeypatch.setattr(upgrade, "take_verified_snapshot", lambda _: events.append("snapshot"))
+    monkeypatch.setattr("pulumi.warn", events.append)
+    return events
 
 
-def test_a_plain_up_checks_and_saves_once_and_keeps_the_order_of_its_two_steps(done: list[str]) -> None:
+def test_plain_up_checks_takes_one_snapshot_and_orders_both_steps(done: list[str]) -> None:
     stack: Any = Stack(OLDER)
     stack.config["kubernetesVersion"] = NEWEST
     upgrade_guard.prepare(stack, NEWEST, preview=True)
@@ -39,7 +39,7 @@ def test_a_plain_up_checks_and_saves_once_and_keeps_the_order_of_its_two_steps(d
     assert done == ["checks", "checks", "snapshot"]
 
 
-def test_a_plain_up_without_a_way_to_the_api_warns_and_still_saves(
+def test_plain_up_without_api_access_warns_and_takes_a_snapshot(
     done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack: Any = Stack(OLDER)
@@ -48,7 +48,7 @@ def test_a_plain_up_without_a_way_to_the_api_warns_and_still_saves(
     assert done == [f"nothing was checked for Kubernetes {NEWEST}: no way in", "snapshot"]
 
 
-def test_a_plain_up_of_a_managed_cluster_is_checked_unless_it_only_names_the_version_that_runs(
+def test_managed_cluster_is_checked_only_when_the_version_changes(
     done: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     stack: Any = Managed()
@@ -59,9 +59,9 @@ def test_a_plain_up_of_a_managed_cluster_is_checked_unless_it_only_names_the_ver
     assert done == []
 
 
-def test_a_plain_up_reads_a_stack_that_is_named_like_a_command(monkeypatch: pytest.MonkeyPatch) -> None:
-    own = upgrade_guard.RunningStack.__new__(upgrade_guard.RunningStack)
-    own.stack = "export"
+def test_stack_named_like_a_pulumi_command_is_read_correctly(monkeypatch: pytest.MonkeyPatch) -> None:
+    running = upgrade_guard.RunningStack.__new__(upgrade_guard.RunningStack)
+    running.stack = "export"
     monkeypatch.setattr("kube_ha.settings.saved_settings.current_stack", lambda: "acme/kube-ha/export")
     monkeypatch.setattr("kube_ha.cli.engine.Engine.read", lambda _, *arguments, typed: " ".join(arguments))
-    assert own.read("stack", "export", "--stack", "export") == "stack export --stack acme/kube-ha/export"
+    assert running.read("stack", "export", "--stack", "export") == "stack export --stack acme/kube-ha/export"

@@ -1,4 +1,4 @@
-"""Before an upgrade: what would stop it on its way is a problem with its remedy, and nothing else is one."""
+"""Tests of the pre-upgrade checks."""
 
 import json
 from typing import Any
@@ -17,7 +17,7 @@ from tests.support.agent.memory_cloud import MemoryCloud
 
 
 class Servers:
-    """API servers behind one address, of which each answers in turn."""
+    """Fake API servers behind one address that respond in turn."""
 
     def __init__(self, *pages: str) -> None:
         self.pages, self.asked = pages, 0
@@ -27,44 +27,46 @@ class Servers:
         return self.pages[self.asked % len(self.pages)]
 
 
-def page(began: int, removed: str = "") -> str:
+def page(start_time: int, removed: str = "") -> str:
     labels = f'group="shop.test",removed_release="{removed}",resource="carts",subresource="",version="v1beta1"'
     used = f"apiserver_requested_deprecated_apis{{{labels}}} 1\n" if removed else ""
-    return f"{used}process_start_time_seconds {began}\n"
+    return f"{used}process_start_time_seconds {start_time}\n"
 
 
 @pytest.mark.parametrize(("removed", "found"), [("1.37", 1), ("1.36", 1), ("1.38", 0), ("", 0)])
-def test_an_api_that_a_client_has_asked_any_server_for_and_that_goes_is_named(removed: str, found: int) -> None:
+def test_removed_api_requested_on_any_server_is_reported(removed: str, found: int) -> None:
     servers: Any = Servers(page(1), page(2), page(3, removed))
-    said = [str(one) for one in upgrade_checks.check_removed_apis(servers, "1.37.2", 3)]
-    assert len(said) == found
-    assert all(f"a client uses shop.test/v1beta1/carts, which Kubernetes {removed} removes" in one for one in said)
+    texts = [str(finding) for finding in upgrade_checks.check_removed_apis(servers, "1.37.2", 3)]
+    assert len(texts) == found
+    assert all(
+        f"a client uses shop.test/v1beta1/carts, which Kubernetes {removed} removes" in finding for finding in texts
+    )
 
 
-def test_servers_that_never_answer_are_said_and_stop_nothing() -> None:
-    (said,) = upgrade_checks.check_removed_apis(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
-    assert (said.kind, said.text) == (Kind.NOTE, "removed APIs: 1 of 3 API servers answered")
+def test_servers_that_never_respond_are_only_a_note() -> None:
+    (texts,) = upgrade_checks.check_removed_apis(Servers(page(1)), "1.37.2", 3)  # type: ignore[arg-type]
+    assert (texts.kind, texts.text) == (Kind.NOTE, "removed APIs: 1 of 3 API servers answered")
 
 
-def test_whatever_changes_the_cluster_already_comes_first() -> None:
+def test_running_rotation_and_cluster_lock_are_reported() -> None:
     cloud = MemoryCloud(Instance("i-1", "masters", "master-1", "z", "127.0.0.1", "t", "t"), {}, {})
-    known = ClusterStorage("u", cloud)  # type: ignore[arg-type]
-    assert list(upgrade_checks.check_running_operations(known, {})) == []
+    storage = ClusterStorage("u", cloud)  # type: ignore[arg-type]
+    assert list(upgrade_checks.check_running_operations(storage, {})) == []
     lock = ClusterLock(cloud, Keys("u").lock, "master-2")
     lock.acquire("replacement", 600)
-    said = [
-        one.text
-        for one in upgrade_checks.check_running_operations(
-            known, {CERTIFICATE_AUTHORITIES.name: {"signing": 1, "trusted": [1, 2]}}
+    texts = [
+        finding.text
+        for finding in upgrade_checks.check_running_operations(
+            storage, {CERTIFICATE_AUTHORITIES.name: {"signing": 1, "trusted": [1, 2]}}
         )
     ]
-    assert "end this rotation first, with make rotate-authorities" in said[0]
-    assert said[1] == "master-2 holds the cluster's lock (replacement): try again when it is done"
+    assert "end this rotation first, with make rotate-authorities" in texts[0]
+    assert texts[1] == "master-2 holds the cluster's lock (replacement): try again when it is done"
     lock.release()
-    assert list(upgrade_checks.check_running_operations(known, {})) == []
+    assert list(upgrade_checks.check_running_operations(storage, {})) == []
 
 
-def test_control_plane_nodes_are_asked_how_they_are() -> None:
+def test_missing_unready_and_unreachable_control_plane_nodes_are_reported() -> None:
     answers = {"master-1": {"ready": True}, "master-2": {"ready": False, "phase": "etcd", "message": "no quorum"}}
 
     class Asked:
@@ -76,13 +78,13 @@ def test_control_plane_nodes_are_asked_how_they_are() -> None:
             return json.dumps(answers[name])
 
     found = upgrade_checks.check_agents(Asked(), ("master-1", "master-2", "master-3"), 4)  # type: ignore[arg-type]
-    assert [one.text for one in found] == [
+    assert [finding.text for finding in found] == [
         "3 of 4 control plane nodes are there: wait for the others",
         "master-2 is not ready (etcd: no quorum): docs/on-call.md",
         "master-3 does not say how it is (kubectl: no route to host): docs/on-call.md",
     ]
 
 
-def test_on_the_way_back_workers_that_their_user_replaces_go_first() -> None:
+def test_ungrouped_worker_newer_than_the_rollback_target_is_reported() -> None:
     (found,) = upgrade_checks.check_ungrouped_workers({"old": "1.36.4", "new": "1.37.2"}, "1.36.4")
     assert found.text.startswith("worker new has 1.37.2, and no kubelet may be newer than an API server")

@@ -1,4 +1,4 @@
-"""`make worker`: on AWS a cloud-init without a secret, and how the machine gets at one; elsewhere with a token."""
+"""Tests of `kube-ha worker`. On AWS the cloud-init has no secret; on local stacks it has the join token."""
 
 import json
 import re
@@ -20,7 +20,7 @@ from tests.support.cli.joining import ANSWERS, KUBECONFIG, TOKEN
 
 
 class Engine:
-    """One whose stack is up."""
+    """Fake engine for a deployed AWS stack."""
 
     stack = cluster = "prod-aws"
 
@@ -32,7 +32,7 @@ class Engine:
         return {"kubeconfig": json.dumps(KUBECONFIG)}
 
     def resources(self) -> list[dict[str, Any]]:
-        made = [
+        worker_resources = [
             resource("aws:secretsmanager/secret:Secret", "prod-aws-worker-token", name="kube-ha/0123/worker-token"),
             resource("aws:iam/instanceProfile:InstanceProfile", "prod-aws-worker", name="prod-aws-worker-1a2b3c4"),
         ]
@@ -54,12 +54,15 @@ class Engine:
             ),
             resource("aws:iam/instanceProfile:InstanceProfile", "prod-aws-master", name="prod-aws-master-1a2b3c4"),
         ]
-        return [{**one, "inputs": self.declaration} for one in (*others, *(made if self.with_workers else ()))]
+        return [
+            {**entry, "inputs": self.declaration}
+            for entry in (*others, *(worker_resources if self.with_workers else ()))
+        ]
 
 
 @pytest.fixture(autouse=True)
 def api(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # its API answers this machine
+    monkeypatch.setattr("kube_ha.cli.api_access.is_local", lambda _: True)  # the API needs no tunnel
     monkeypatch.setattr(Kubectl, "get", lambda kubectl, kind, *more: ANSWERS[kind])
     monkeypatch.setattr(worker, "run", lambda name, *arguments: pytest.fail(f"{name} was asked for a token"))
 
@@ -69,33 +72,33 @@ def printed(engine: Any) -> str:
 
 
 class Local(Engine):
-    """One of a stack on this machine."""
+    """Fake engine for a deployed local stack."""
 
     def resources(self) -> list[dict[str, Any]]:
         declared = {"cloud": "local", "networkPlugin": "reference"}
         return [{**resource("kube-ha:local:ControlPlane", "local"), "inputs": declared}]
 
 
-def test_the_machine_is_told_where_the_token_is_and_the_user_which_profile_may_read_it() -> None:
+def test_user_data_names_the_token_secret_and_the_instance_profile() -> None:
     text = printed(Engine())
     assert text.splitlines()[:2] == ["#cloud-config", "# instance profile: prod-aws-worker-1a2b3c4"]
     files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
     assert "SECRET=kube-ha/0123/worker-token\n" in files["/usr/local/sbin/kube-ha-complete-join"]
 
 
-def test_the_command_above_starts_it_as_ec2_takes_it() -> None:
+def test_printed_run_instances_command_is_valid() -> None:
     words = shlex.split(printed(Engine()).splitlines()[2].removeprefix("# "))
     assert words[:3] == ["aws", "ec2", "run-instances"]
-    given = dict(zip(words[3::2], words[4::2], strict=True))
-    assert given["--subnet-id"] == "subnet-a"
-    assert given["--security-group-ids"] == "prod-aws-workers-id"
-    assert given["--iam-instance-profile"] == "Name=prod-aws-worker-1a2b3c4"
+    options = dict(zip(words[3::2], words[4::2], strict=True))
+    assert options["--subnet-id"] == "subnet-a"
+    assert options["--security-group-ids"] == "prod-aws-workers-id"
+    assert options["--iam-instance-profile"] == "Name=prod-aws-worker-1a2b3c4"
     model = botocore.session.get_session().get_service_model("ec2").operation_model("RunInstances").input_shape
     accepted = {xform_name(name, "-") for name in model.members} | {"region"}
-    assert {name.removeprefix("--") for name in given} <= accepted
+    assert {name.removeprefix("--") for name in options} <= accepted
 
 
-def test_it_fetches_the_masters_binaries_and_not_what_is_theirs_alone() -> None:
+def test_worker_downloads_only_the_binaries_that_it_needs() -> None:
     files = {file["path"]: file["content"] for file in yaml.safe_load(printed(Engine()))["write_files"]}
     script = files["/usr/local/sbin/kube-ha-obtain"]
     assert "BUCKET=prod-aws-5e6f\n" in script
@@ -106,27 +109,27 @@ def test_it_fetches_the_masters_binaries_and_not_what_is_theirs_alone() -> None:
     ]
 
 
-def test_no_worker_is_made_of_two_versions(monkeypatch: pytest.MonkeyPatch) -> None:
-    """While an upgrade is under way the bucket has both."""
+def test_worker_is_refused_while_the_bucket_has_two_versions(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The bucket has both versions during an upgrade."""
     engine = Engine()
     newer = resource("aws:s3/bucketObjectv2:BucketObjectv2", "prod-aws-newer", key="artifacts/1a/kubelet")
-    found = [*engine.resources(), newer]
-    monkeypatch.setattr(engine, "resources", lambda: found)
+    resources = [*engine.resources(), newer]
+    monkeypatch.setattr(engine, "resources", lambda: resources)
     with pytest.raises(RefusedError, match="has not reached the workers"):
         printed(engine)
 
 
-def test_a_network_plugin_of_the_users_is_left_room_on_workers_too() -> None:
+def test_cni_template_is_omitted_with_a_custom_network_plugin() -> None:
     assert "conf_template" in printed(Engine())
     assert "conf_template" not in printed(Engine("none"))
 
 
-def test_a_stack_that_an_older_program_made_says_what_to_do() -> None:
+def test_stack_from_an_older_release_must_be_updated_first() -> None:
     with pytest.raises(RefusedError, match="bring it up with this version of the program first"):
         printed(Engine(with_workers=False))
 
 
-def test_on_this_machine_the_token_is_in_it_and_nothing_is_fetched(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_local_worker_embeds_the_token_and_downloads_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(worker, "run", lambda name, verb, *arguments: f"{TOKEN}\n" if verb == "token" else "")
     text = printed(Local())
     files = {file["path"]: file["content"] for file in yaml.safe_load(text)["write_files"]}
@@ -134,15 +137,15 @@ def test_on_this_machine_the_token_is_in_it_and_nothing_is_fetched(monkeypatch: 
     assert not {"/usr/local/sbin/kube-ha-obtain", "/usr/local/sbin/kube-ha-complete-join"} & files.keys()
 
 
-def test_workers_of_a_managed_control_plane_are_its_nodes() -> None:
+def test_managed_stack_is_refused() -> None:
     managed = Engine()
     managed.declaration["controlPlane"] = "managed"
     with pytest.raises(RefusedError, match="stack prod-aws is managed: its workers are its nodes"):
         printed(managed)
 
 
-def test_a_stack_that_is_not_up_has_no_workers() -> None:
-    nothing = Engine()
-    nothing.resources = list  # type: ignore[method-assign]
+def test_undeployed_stack_is_refused() -> None:
+    undeployed = Engine()
+    undeployed.resources = list  # type: ignore[method-assign]
     with pytest.raises(EngineError, match="stack prod-aws is not up: make up STACK=prod-aws"):
-        printed(nothing)
+        printed(undeployed)

@@ -1,4 +1,4 @@
-"""What is said of an account before anything is made in it."""
+"""Tests of the preflight checks of an AWS account."""
 
 from collections.abc import Iterator
 from types import SimpleNamespace
@@ -29,7 +29,7 @@ def denied(operation: str) -> ClientError:
 
 
 class Quotas:
-    """Service Quotas, which moto does not have for EC2: an account in which somebody asked for more vCPUs once."""
+    """Fake Service Quotas client with a custom vCPU quota. moto has no quotas for EC2."""
 
     exceptions = SimpleNamespace(NoSuchResourceException=type("NoSuchResourceException", (ClientError,), {}))
 
@@ -49,19 +49,19 @@ class Quotas:
 
 @pytest.fixture
 def account(aws: Aws) -> Iterator[Any]:
-    """An account with these quotas; what a test makes in it goes with the test."""
+    """Yield a factory for an account with the given vCPU quota, and terminate all instances after the test."""
 
     def with_quotas(machines: int = 64, *, readable: bool = True) -> Aws:
         pretend(aws, "service-quotas", Quotas(machines, readable=readable))
         return aws
 
     yield with_quotas
-    found = aws.client("ec2").describe_instances()["Reservations"]
-    if machines := [one["InstanceId"] for reservation in found for one in reservation["Instances"]]:
+    reservations = aws.client("ec2").describe_instances()["Reservations"]
+    if machines := [instance["InstanceId"] for reservation in reservations for instance in reservation["Instances"]]:
         aws.client("ec2").terminate_instances(InstanceIds=machines)
 
 
-def test_a_new_account_has_too_few_processors_for_the_flagship(account: Any) -> None:
+def test_default_vcpu_quota_is_too_low_for_prod_aws(account: Any) -> None:
     (line,) = said(quotas.findings(account(5), "prod-aws", NEEDS), Kind.PROBLEM)
     assert line == (
         "vCPUs of running on-demand machines: the stack takes 11, others have 0, and the quota is 5; ask for 11 or more"
@@ -69,17 +69,17 @@ def test_a_new_account_has_too_few_processors_for_the_flagship(account: Any) -> 
     )
 
 
-def test_the_stacks_own_machines_are_not_counted_twice(account: Any) -> None:
+def test_instances_of_the_stack_are_not_counted_twice(account: Any) -> None:
     aws = account(11)
     launch(aws, 3, {"kube-ha:cluster": "prod-aws"}, "m7a.large")
     assert not said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     launch(aws, 1, {"team": "shop"}, "m5.large")
-    launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # another quota's
+    launch(aws, 1, {"team": "shop"}, "p3.2xlarge")  # counts against a different quota
     (line,) = said(quotas.findings(aws, "prod-aws", NEEDS), Kind.PROBLEM)
     assert "the stack takes 11, others have 2, and the quota is 11; ask for 13 or more" in line
 
 
-def test_addresses_networks_and_gateways_are_counted_too(account: Any) -> None:
+def test_elastic_ip_vpc_and_nat_gateway_quotas_are_checked(account: Any) -> None:
     aws = account()
     ec2 = aws.client("ec2")
     made = [ec2.allocate_address(Domain="vpc")["AllocationId"] for _ in range(4)]
@@ -103,57 +103,57 @@ def test_addresses_networks_and_gateways_are_counted_too(account: Any) -> None:
     ]
 
 
-def test_a_right_that_is_missing_is_a_note(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    found = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
-    assert not said(found, Kind.PROBLEM)
-    (line,) = said(found, Kind.NOTE)
+def test_missing_permission_is_only_a_note(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    findings = list(quotas.findings(account(readable=False), "prod-aws", NEEDS))
+    assert not said(findings, Kind.PROBLEM)
+    (line,) = said(findings, Kind.NOTE)
     assert "a new account may have 5; this one's quota cannot be read (GetServiceQuota: AccessDenied)" in line
     monkeypatch.setattr(quotas.Account, "other_resources", Mock(side_effect=denied("DescribeInstances")))
-    found = list(quotas.findings(account(), "prod-aws", NEEDS))
-    assert {one.kind for one in found} == {Kind.NOTE}
-    assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in found[0].text
+    findings = list(quotas.findings(account(), "prod-aws", NEEDS))
+    assert {finding.kind for finding in findings} == {Kind.NOTE}
+    assert "vCPUs of running on-demand machines: not counted (DescribeInstances: AccessDenied)" in findings[0].text
 
 
-def test_everything_is_said_at_once(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_findings_are_reported_in_one_run(account: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     account(5)
     monkeypatch.setattr(plugin, "find", lambda: None)
     settings = settings_of("prod-aws", machines={"memberType": "m0.tiny"})
-    found = list(check.findings("prod-aws", settings, {}))
-    lines = said(found, Kind.PROBLEM)
+    findings = list(check.findings("prod-aws", settings, {}))
+    lines = said(findings, Kind.PROBLEM)
     assert lines[0].startswith("eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; set kube-ha:machines.memberType to")
     assert lines[1].startswith("vCPUs of running on-demand machines")
-    (way,) = said(found, Kind.NOTE)
-    assert way.startswith("the API will have private addresses only: reach it by `make connect STACK=prod-aws`")
-    facts = said(found, Kind.FACT)
+    (access_note,) = said(findings, Kind.NOTE)
+    assert access_note.startswith("the API will have private addresses only: reach it by `make connect STACK=prod-aws`")
+    facts = said(findings, Kind.FACT)
     assert facts[0].startswith(f"account 123456789012 in {REGION}, as arn:aws:")
     assert any(line.startswith("a month costs about US$ ") for line in facts)
     assert "        ?  m0.tiny: 5, without a price" in facts
 
 
-def test_workers_are_checked_and_counted_too(account: Any) -> None:
+def test_worker_groups_are_checked_and_counted_against_quotas(account: Any) -> None:
     account(11)
     batch = {"name": "batch", "types": ["m0.tiny", "m5.xlarge"], "min": 2, "max": 10, "spot": True}
     settings = settings_of("prod-aws", workers=[{"name": "general"}, batch, {"name": "odd", "types": ["m0.tiny"]}])
-    found = list(check.findings("prod-aws", settings, {}))
-    odd, on_demand, spot = said(found, Kind.PROBLEM)
+    findings = list(check.findings("prod-aws", settings, {}))
+    odd, on_demand, spot = said(findings, Kind.PROBLEM)
     assert odd.startswith(
         "eu-west-1a, eu-west-1b, eu-west-1c has no m0.tiny; add a type that it has to kube-ha:workers[2]"
     )
     assert on_demand.startswith("vCPUs of running on-demand machines: the stack takes 17, others have 0")
     assert spot.startswith("vCPUs of running spot machines: the stack takes 8, others have 0, and the quota is 5")
-    assert any("m5.xlarge: 2 at most, since they are spot machines" in line for line in said(found, Kind.FACT))
+    assert any("m5.xlarge: 2 at most, since they are spot machines" in line for line in said(findings, Kind.FACT))
 
 
-def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
-    found = list(check.findings("prod-aws", PROD, {}))
-    (line,) = said(found, Kind.PROBLEM)
+    findings = list(check.findings("prod-aws", PROD, {}))
+    (line,) = said(findings, Kind.PROBLEM)
     assert line.startswith("no credentials for AWS: log in (`aws sso login`")
-    assert any(one.text.startswith("a month costs about US$ ") for one in found)
+    assert any(finding.text.startswith("a month costs about US$ ") for finding in findings)
 
 
-def test_whether_a_public_endpoint_answers_this_desk_is_the_users_to_find_out() -> None:
+def test_public_endpoint_finding_lists_the_allowed_cidrs() -> None:
     settings = settings_of("small-aws", loadBalancer={"public": True, "cidrs": ["203.0.113.0/24"]})
     assert "will answer 203.0.113.0/24" in check.describe_api_access("small-aws", settings).text
 
@@ -167,25 +167,25 @@ def test_whether_a_public_endpoint_answers_this_desk_is_the_users_to_find_out() 
     ],
     ids=["nothing", "lists alone", "all"],
 )
-def test_an_account_without_public_buckets_is_named_where_pods_are_to_have_roles(
+def test_blocked_public_buckets_are_a_problem_with_pod_identity(
     blocked: dict[str, bool] | None, says: str | None
 ) -> None:
-    # The emulator has no name for each account, by which S3 is asked for this.
+    # The emulator does not serve the per-account host name that this S3 API uses.
     def get_public_access_block(**_: str) -> dict[str, Any]:
         if blocked is None:
             raise ClientError({"Error": {"Code": check.NO_BLOCK}}, "GetPublicAccessBlock")
         return {"PublicAccessBlockConfiguration": blocked}
 
     aws: Any = SimpleNamespace(client=lambda _: SimpleNamespace(get_public_access_block=get_public_access_block))
-    found = list(
+    findings = list(
         check.check_public_access_block(aws, "123456789012", settings_of("small-aws", addOns={"podIdentity": True}))
     )
-    assert [one.kind for one in found] == ([Kind.PROBLEM] if says else [])
-    assert all(says in one.text for one in found if says)
+    assert [finding.kind for finding in findings] == ([Kind.PROBLEM] if says else [])
+    assert all(says in finding.text for finding in findings if says)
     assert not list(check.check_public_access_block(aws, "123456789012", settings_of("small-aws")))
 
 
-def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:
+def test_certificate_must_exist_and_be_issued(aws: Aws) -> None:
     def problems(arn: str) -> list[str]:
         return said(
             check.check_certificate(aws, settings_of("small-aws", loadBalancer={"certificate": arn})), Kind.PROBLEM
@@ -201,10 +201,10 @@ def test_a_certificate_has_to_be_there_and_issued(aws: Aws) -> None:
 
 
 @pytest.mark.parametrize(("root", "problems"), [("/dev/xvda", 0), ("/dev/sda1", 1)])
-def test_an_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, root: str, problems: int) -> None:
+def test_image_whose_root_disk_would_stay_unencrypted_is_a_problem(aws: Aws, root: str, problems: int) -> None:
     ec2, named = aws.client("ec2"), "ami-0123456789abcdef0"
     pretend(aws, "ec2", ec2)
     with Stubber(ec2) as stub:
         stub.add_response("describe_images", {"Images": [{"RootDeviceName": root}]}, {"ImageIds": [named]})
-        found = check.check_image(aws, settings_of("dev-aws", machines={"image": named}))
-        assert len(said(found, Kind.PROBLEM)) == problems
+        findings = check.check_image(aws, settings_of("dev-aws", machines={"image": named}))
+        assert len(said(findings, Kind.PROBLEM)) == problems

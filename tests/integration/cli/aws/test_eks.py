@@ -1,4 +1,4 @@
-"""What is said of an EKS stack before anything is made: versions, zones, room for updates, and the token's command."""
+"""Tests of the EKS preflight checks: versions, zones, quota for rolling updates, and the token command."""
 
 import shutil
 from collections.abc import Iterable
@@ -32,7 +32,7 @@ def offered(version: str, status: str = "STANDARD_SUPPORT", *, default: bool = F
 
 @pytest.fixture
 def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
-    """One with these versions, which moto's EKS does not say, in an account with room for 12 vCPUs."""
+    """Return a region with fake EKS versions, which moto lacks, and a quota of 12 vCPUs."""
     versions = [offered("1.32", eks.EXTENDED), offered("1.35", default=True), offered("1.36")]
     pretend(aws, "eks", SimpleNamespace(describe_cluster_versions=lambda: {"clusterVersions": versions}))
     monkeypatch.setattr(quotas, "limit_of", lambda *_: (12, ""))
@@ -49,7 +49,7 @@ def region(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
         ("prod-eks", "1.37", Kind.PROBLEM, "no Kubernetes 1.37 in eu-west-1; set kube-ha:kubernetesVersion to"),
     ],
 )
-def test_a_version_is_one_that_the_region_has(
+def test_kubernetes_version_is_checked_against_the_region(
     region: Aws, stack: str, version: str | None, kind: Kind, says: str
 ) -> None:
     settings = settings_of(stack, **({"kubernetesVersion": version} if version else {}))
@@ -58,37 +58,35 @@ def test_a_version_is_one_that_the_region_has(
     assert says in found.text
 
 
-def test_all_of_it_is_said_with_the_rest(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_eks_findings_are_part_of_the_account_check(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(eks, "WITHOUT_EKS", {"euw1-az1", "euw1-az2", "euw1-az3"} - {zone_id(region, "eu-west-1a")})
     found = list(check.findings("prod-eks", settings_of("prod-eks", kubernetesVersion="1.32"), {}))
     problems = said(found, Kind.PROBLEM)
     assert problems[0].startswith("kubectl gets its token for EKS from the `aws` command, which is not installed: http")
     assert problems[1].startswith("EKS uses no eu-west-1b, eu-west-1c of this account; set kube-ha:zones to some of")
     assert len(problems) == 2
-    (updates,) = (one.text for one in found if one.kind is Kind.NOTE and "updated" in one.text)
+    (updates,) = (finding.text for finding in found if finding.kind is Kind.NOTE and "updated" in finding.text)
     assert updates.startswith("while nodes are updated, up to 6 more run for some minutes; vCPUs of running on-demand")
     assert "the stack takes 18, others have 0, and the quota is 12" in updates
-    assert any(one.text == "   365.00  EKS, extended support" for one in found)
+    assert any(finding.text == "   365.00  EKS, extended support" for finding in found)
 
 
 def zone_id(aws: Aws, name: str) -> str:
     zones = aws.client("ec2").describe_availability_zones()["AvailabilityZones"]
-    return next(one["ZoneId"] for one in zones if one["ZoneName"] == name)
+    return next(zone["ZoneId"] for zone in zones if zone["ZoneName"] == name)
 
 
-def test_nothing_is_said_where_an_update_has_room(region: Aws) -> None:
+def test_no_warning_when_the_quota_allows_a_rolling_update(region: Aws) -> None:
     settings = settings_of("dev-eks")
     assert needs.requirements(settings).machines == {"t3a.large": 2}
     assert not [
-        one
-        for one in eks.check_surge_quota(region, "dev-eks", needs.requirements(settings))
-        if one.kind is not Kind.FACT
+        finding
+        for finding in eks.check_surge_quota(region, "dev-eks", needs.requirements(settings))
+        if finding.kind is not Kind.FACT
     ]
 
 
-def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(
-    region: Aws, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_worker_groups_are_checked_with_their_own_types_and_zones(region: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shutil, "which", lambda name: name)
     monkeypatch.setattr(
         check, "zones_by_instance_type", lambda _, names: {name: OFFERS.get(name, ZONES) for name in names}

@@ -1,4 +1,4 @@
-"""In a network that is there already, the addresses of etcd's members have to be free."""
+"""Tests of the check that the fixed addresses of etcd members are free in an existing network."""
 
 from typing import Any
 
@@ -25,32 +25,32 @@ def occupy(aws: Aws, subnet: dict[str, Any], address: str, cluster: str) -> str:
     return str(answer["NetworkInterface"]["NetworkInterfaceId"])
 
 
-def test_an_address_in_use_is_named_with_its_interface(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_address_in_use_is_reported_with_its_network_interface(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(quotas, "findings", lambda *_: ())
     monkeypatch.setattr(check, "check_instance_types", lambda *_: ())
     interface = occupy(aws, subnet := new_subnet(aws), ADDRESS, "another")
-    assert [one.text for one in check.findings(STACK, within(subnet), {}) if one.kind is Kind.PROBLEM] == [
+    assert [finding.text for finding in check.findings(STACK, within(subnet), {}) if finding.kind is Kind.PROBLEM] == [
         f"{ADDRESS}, the fixed address of master-1, is in use by {interface}; free it, or name another subnet in"
         f" kube-ha:network.existing.privateSubnets.{ZONE}"
     ]
 
 
-def test_its_own_machines_neighbours_and_other_networks_are_not_in_the_way(aws: Aws) -> None:
+def test_own_machines_other_addresses_and_other_vpcs_do_not_conflict(aws: Aws) -> None:
     occupy(aws, subnet := new_subnet(aws), ADDRESS, STACK)
     occupy(aws, subnet, "172.20.0.17", "another")
     occupy(aws, new_subnet(aws), ADDRESS, "another")
     assert list(existing_network.findings(aws, STACK, within(subnet))) == []
 
 
-def test_an_address_within_a_delegated_prefix_is_in_use() -> None:
+def test_address_within_a_delegated_prefix_is_in_use() -> None:
     interface = {"PrivateIpAddresses": [], "Ipv4Prefixes": [{"Ipv4Prefix": "172.20.0.16/28"}]}
     assert existing_network.has_address(interface, "172.20.0.17")
     assert not existing_network.has_address(interface, "172.20.0.32")
 
 
-def test_a_subnet_that_is_too_small_or_missing_is_a_problem(aws: Aws) -> None:
+def test_too_small_or_missing_subnet_is_a_problem(aws: Aws) -> None:
     small = new_subnet(aws, "172.20.0.0/28")
-    for subnet, words in ((small, "has no room"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
-        (found,) = existing_network.findings(aws, STACK, within(subnet))
-        assert found.kind is Kind.PROBLEM
-        assert words in found.text
+    for subnet, expected in ((small, "has no room"), ({**small, "SubnetId": "subnet-0123"}, "does not exist")):
+        (finding,) = existing_network.findings(aws, STACK, within(subnet))
+        assert finding.kind is Kind.PROBLEM
+        assert expected in finding.text

@@ -1,4 +1,4 @@
-"""A way through AWS Session Manager to an API that only its own network reaches, on loopback all of it."""
+"""Tests of the Session Manager tunnel to a private API server. All connections use the loopback interface."""
 
 import base64
 import json
@@ -56,7 +56,7 @@ while True:
 
 @pytest.fixture
 def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
-    """The port of a server with the API's certificate, and the administrator's kubeconfig."""
+    """Yield the port of a fake API server and the admin kubeconfig."""
     issuer = parse_ca(authority_secret("kubernetes"), "kubernetes")
     leaf = issue(issuer, Request(common_name="kube-apiserver", names=(HOST,), server=True))
     (tmp_path / "api.pem").write_bytes(leaf.certificate + leaf.key)
@@ -68,7 +68,7 @@ def api(tmp_path: Path) -> Iterator[tuple[int, str]]:
 
 
 class Ssm:
-    """Systems Manager, of which moto has no sessions."""
+    """Fake Systems Manager client. moto does not implement sessions."""
 
     meta = SimpleNamespace(endpoint_url="http://127.0.0.1:9")
 
@@ -78,8 +78,8 @@ class Ssm:
 
     def get_paginator(self, operation: str) -> Any:
         assert operation == "describe_instance_information"
-        known = [{"InstanceId": machine, "PingStatus": "Online"} for machine in self.online]
-        return SimpleNamespace(paginate=lambda Filters: [{"InstanceInformationList": known}])  # noqa: N803
+        instances = [{"InstanceId": machine, "PingStatus": "Online"} for machine in self.online]
+        return SimpleNamespace(paginate=lambda Filters: [{"InstanceInformationList": instances}])  # noqa: N803
 
     def start_session(self, **asked: Any) -> dict[str, str]:
         assert asked["DocumentName"] == "AWS-StartPortForwardingSessionToRemoteHost"
@@ -91,7 +91,7 @@ class Ssm:
 
 @pytest.fixture
 def ssm(aws: Aws) -> Iterator[Ssm]:
-    """Two masters that are online, and a member."""
+    """Yield a fake Systems Manager with one etcd member and two control plane nodes online."""
     pretend(aws, "ssm", fake := Ssm())
     for role in ("member", "master", "master"):
         fake.online += launch(aws, 1, {"kube-ha:cluster": "prod-aws", "kube-ha:role": role})
@@ -104,9 +104,9 @@ def ssm(aws: Aws) -> Iterator[Ssm]:
 def sessions(
     aws: Aws, ssm: Ssm, api: tuple[int, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Callable[..., SessionManager]:
-    """A way to the API; `broken` is a machine that carries no session."""
+    """Return a factory for a SessionManager with a fake plugin. Sessions to the machine `broken` fail."""
     monkeypatch.setattr(api_access, "CHECK_INTERVAL_SECONDS", 0.2)
-    monkeypatch.setattr(api_access, "OPENING_SECONDS", 120.0)  # on a host that is busy with other things
+    monkeypatch.setattr(api_access, "OPENING_SECONDS", 120.0)  # the test host may be busy
 
     def with_plugin(broken: str = "") -> SessionManager:
         program = tmp_path / plugin.NAME
@@ -122,42 +122,42 @@ def started(tmp_path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (tmp_path / "log").read_text().splitlines()]
 
 
-def test_the_api_answers_at_a_port_of_this_machine_and_its_certificate_is_checked(
+def test_tunnel_serves_the_api_on_a_local_port_and_verifies_tls(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
-    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws")) as way:
-        cluster = yaml.safe_load(way.kubeconfig)["clusters"][0]["cluster"]
-        assert (cluster["server"], cluster["tls-server-name"]) == (f"https://127.0.0.1:{way.port}", HOST)
-        assert kubeconfig.is_api_reachable(way.kubeconfig)
-        assert not kubeconfig.is_api_reachable(way.kubeconfig.replace(HOST, "another.example.com"))
-    assert not kubeconfig.is_api_reachable(way.kubeconfig)
+    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws")) as tunnel:
+        cluster = yaml.safe_load(tunnel.kubeconfig)["clusters"][0]["cluster"]
+        assert (cluster["server"], cluster["tls-server-name"]) == (f"https://127.0.0.1:{tunnel.port}", HOST)
+        assert kubeconfig.is_api_reachable(tunnel.kubeconfig)
+        assert not kubeconfig.is_api_reachable(tunnel.kubeconfig.replace(HOST, "another.example.com"))
+    assert not kubeconfig.is_api_reachable(tunnel.kubeconfig)
     (session,) = started(tmp_path)
     assert session["asked"]["Target"] == ssm.online[1], "masters first"
     assert session["asked"]["Parameters"] == {
         "host": [HOST],
         "portNumber": ["6443"],
-        "localPortNumber": [str(way.port)],
+        "localPortNumber": [str(tunnel.port)],
     }
     assert ssm.ended == [f"of-{ssm.online[1]}"]
 
 
-def test_another_machine_carries_it_when_one_goes_away(
+def test_tunnel_moves_to_another_machine_when_its_session_ends(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
-    news: list[str] = []
-    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws"), news.append) as way:
+    messages: list[str] = []
+    with api_access.Tunnel(api[1], sessions(), api_access.preferred_port("prod-aws"), messages.append) as tunnel:
         os.kill(started(tmp_path)[0]["pid"], signal.SIGKILL)
-        wait_until(lambda: len(news) >= 3, 120, 0.1)
-        assert kubeconfig.is_api_reachable(way.kubeconfig)
+        wait_until(lambda: len(messages) >= 3, 120, 0.1)
+        assert kubeconfig.is_api_reachable(tunnel.kubeconfig)
     first, second = ssm.online[1:]
-    assert news == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
+    assert messages == [f"open through {first}", f"{first} is gone; trying another way", f"open through {second}"]
 
 
-def test_a_first_machine_that_carries_none_is_passed_over(
+def test_machine_whose_session_fails_is_skipped(
     sessions: Callable[..., SessionManager], ssm: Ssm, api: tuple[int, str], tmp_path: Path
 ) -> None:
     with api_access.Tunnel(api[1], sessions(ssm.online[1]), api_access.preferred_port("prod-aws")):
-        assert [one["asked"]["Target"] for one in started(tmp_path)] == ssm.online[1:]
+        assert [session["asked"]["Target"] for session in started(tmp_path)] == ssm.online[1:]
     ssm.online = ssm.online[1:2]
     with (
         pytest.raises(RefusedError, match="Cannot perform start session: TargetNotConnected"),
@@ -166,7 +166,7 @@ def test_a_first_machine_that_carries_none_is_passed_over(
         pass
 
 
-def test_nodes_of_eks_lead_to_its_private_endpoint(aws: Aws, ssm: Ssm, tmp_path: Path) -> None:
+def test_eks_nodes_forward_to_the_private_endpoint(aws: Aws, ssm: Ssm, tmp_path: Path) -> None:
     nodes = launch(aws, 2, {"kube-ha:cluster": "dev-eks"})
     ssm.online.append(nodes[1])
     text = written.render("dev-eks", "https://0A1B.gr7.eu-west-1.eks.amazonaws.com", "Q0E=", {})
@@ -180,7 +180,7 @@ def test_nodes_of_eks_lead_to_its_private_endpoint(aws: Aws, ssm: Ssm, tmp_path:
     assert (cluster["server"], cluster["tls-server-name"]) == ("https://127.0.0.1:16443", manager.target[0])
 
 
-def test_machines_that_session_manager_does_not_know_are_named(
+def test_error_lists_machines_not_connected_to_session_manager(
     sessions: Callable[..., SessionManager], ssm: Ssm
 ) -> None:
     manager, ssm.online = sessions(), []
@@ -189,7 +189,7 @@ def test_machines_that_session_manager_does_not_know_are_named(
 
 
 @pytest.mark.parametrize(("version", "refused"), [("1.2.497.0", True), ("1.2.536.0", False), ("", True)])
-def test_a_plugin_that_shows_tokens_to_others_is_too_old(
+def test_old_plugin_that_exposes_session_tokens_is_refused(
     version: str, refused: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
@@ -204,6 +204,6 @@ def test_a_plugin_that_shows_tokens_to_others_is_too_old(
         assert plugin.require() == tmp_path / plugin.NAME
 
 
-def test_the_plugin_is_got_as_each_system_does() -> None:
+def test_plugin_install_command_depends_on_the_platform() -> None:
     assert plugin.install_command("Darwin", "arm64") == "brew install --cask session-manager-plugin"
     assert "ubuntu_arm64/session-manager-plugin.deb" in plugin.install_command("Linux", "aarch64")

@@ -1,4 +1,4 @@
-"""An account on AWS's free plan launches only a few types of machines."""
+"""Tests of the check for the AWS free plan, which allows only a few instance types."""
 
 from types import SimpleNamespace
 from typing import Any
@@ -18,13 +18,13 @@ FREE = {"accountPlanType": "FREE", "accountPlanStatus": "ACTIVE"}
 
 
 def problems(aws: Aws, plan: dict[str, str] | Exception, **changes: Any) -> list[str]:
-    """Of `dev-aws` in an account whose plan is answered so; the emulator has no plans."""
+    """Return the problems of `dev-aws` when the plan API returns or raises `plan`. The emulator lacks this API."""
     pretend(aws, "freetier", SimpleNamespace(get_account_plan_state=Mock(side_effect=[plan])))
     with patch.object(quotas, "findings", lambda *_: ()):
         return said(check.findings("dev-aws", settings_of("dev-aws", **changes), {}), Kind.PROBLEM)
 
 
-def test_a_type_that_the_plan_lacks_is_named_with_both_remedies(aws: Aws) -> None:
+def test_type_outside_the_free_plan_is_reported_with_both_fixes(aws: Aws) -> None:
     (line,) = problems(aws, FREE)
     assert line.startswith("the account is on AWS's free plan, which launches no t3a.medium; ")
     assert "`aws freetier upgrade-account-plan --account-plan-type PAID`" in line
@@ -32,7 +32,7 @@ def test_a_type_that_the_plan_lacks_is_named_with_both_remedies(aws: Aws) -> Non
     assert "t3.micro" not in line, "too small for any node"
 
 
-def test_a_type_of_the_plan_is_accepted(aws: Aws) -> None:
+def test_type_in_the_free_plan_is_accepted(aws: Aws) -> None:
     assert not problems(aws, FREE, machines={"masterType": "m7i-flex.large"})
 
 
@@ -46,5 +46,5 @@ def test_a_type_of_the_plan_is_accepted(aws: Aws) -> None:
     ],
     ids=["paid", "none", "denied", "unreachable"],
 )
-def test_other_accounts_are_not_held_up(aws: Aws, plan: dict[str, str] | Exception) -> None:
+def test_paid_or_unknown_plan_is_not_a_problem(aws: Aws, plan: dict[str, str] | Exception) -> None:
     assert not problems(aws, plan)

@@ -1,4 +1,4 @@
-"""What a cluster leaves in its account does not stand in the way of the next one of its name."""
+"""Tests that resources left by a destroyed cluster do not block a new cluster with the same name."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -19,7 +19,7 @@ GROUP = f"/aws/eks/{STACK}/cluster"
 
 @pytest.fixture
 def logs(aws: Aws) -> Iterator[Any]:
-    """CloudWatch Logs, where EKS wrote once more after the stack had removed the group."""
+    """Yield a CloudWatch Logs client with a log group that EKS recreated after the stack deleted it."""
     client = aws.client("logs")
     client.create_log_group(logGroupName=GROUP)
     yield client
@@ -28,10 +28,10 @@ def logs(aws: Aws) -> Iterator[Any]:
 
 
 def groups(logs: Any) -> list[str]:
-    return [one["logGroupName"] for one in logs.describe_log_groups(logGroupNamePrefix=GROUP)["logGroups"]]
+    return [group["logGroupName"] for group in logs.describe_log_groups(logGroupNamePrefix=GROUP)["logGroups"]]
 
 
-def test_the_next_cluster_finds_no_logs_of_the_last_one(aws: Aws, logs: Any) -> None:
+def test_log_group_of_a_destroyed_cluster_is_deleted(aws: Aws, logs: Any) -> None:
     with pytest.raises(ClientError, match="ResourceAlreadyExists"):
         logs.create_log_group(logGroupName=GROUP)
     assert not list(leftovers.sweep(aws, STACK, []))
@@ -42,12 +42,12 @@ def test_the_next_cluster_finds_no_logs_of_the_last_one(aws: Aws, logs: Any) -> 
 @pytest.mark.parametrize(
     "kept", [resource(EKS, STACK, name=STACK), resource(leftovers.LOGS, STACK, name=GROUP)], ids=["cluster", "logs"]
 )
-def test_logs_that_are_the_stacks_own_stay(aws: Aws, logs: Any, kept: dict[str, Any]) -> None:
+def test_log_group_is_kept_while_the_stack_has_it_or_the_cluster(aws: Aws, logs: Any, kept: dict[str, Any]) -> None:
     assert not list(leftovers.sweep(aws, STACK, [kept]))
     assert groups(logs) == [GROUP]
 
 
-def test_logs_of_a_cluster_that_another_made_stay(aws: Aws, logs: Any) -> None:
+def test_log_group_of_a_cluster_outside_the_stack_is_kept(aws: Aws, logs: Any) -> None:
     eks = aws.client("eks")
     role = "arn:aws:iam::123456789012:role/eks"
     eks.create_cluster(name=STACK, roleArn=role, resourcesVpcConfig={"subnetIds": ["subnet-1", "subnet-2"]})
@@ -58,26 +58,26 @@ def test_logs_of_a_cluster_that_another_made_stay(aws: Aws, logs: Any) -> None:
         eks.delete_cluster(name=STACK)
 
 
-def test_volumes_of_pods_are_named_with_what_removes_them(aws: Aws) -> None:
+def test_pod_volumes_are_listed_with_delete_commands(aws: Aws) -> None:
     ec2 = aws.client("ec2")
     tags = {
         f"kubernetes.io/cluster/{STACK}": "owned",
         "kubernetes.io/created-for/pvc/namespace": "shop",
         "kubernetes.io/created-for/pvc/name": "data-0",
     }
-    made = ec2.create_volume(AvailabilityZone="eu-west-1a", Size=1, **tagged("volume", tags))["VolumeId"]
+    volume_id = ec2.create_volume(AvailabilityZone="eu-west-1a", Size=1, **tagged("volume", tags))["VolumeId"]
     try:
         (line,) = leftovers.sweep(aws, STACK, [])
         assert list(leftovers.pod_volumes(aws, STACK)) == [line]
     finally:
-        ec2.delete_volume(VolumeId=made)
+        ec2.delete_volume(VolumeId=volume_id)
     assert line == (
-        f"volume {made} of claim shop/data-0: `aws ec2 delete-volume --region eu-west-1 --volume-id {made}`"
+        f"volume {volume_id} of claim shop/data-0: `aws ec2 delete-volume --region eu-west-1 --volume-id {volume_id}`"
     )
 
 
 @pytest.mark.parametrize("tag", [(f"kubernetes.io/cluster/{STACK}", "owned"), ("elbv2.k8s.aws/cluster", STACK)])
-def test_a_network_with_load_balancers_of_services_is_not_begun_with(aws: Aws, tag: tuple[str, str]) -> None:
+def test_destroy_is_refused_while_service_load_balancers_exist(aws: Aws, tag: tuple[str, str]) -> None:
     arn = new_balancer(aws, "shop", dict([tag]))
     with pytest.raises(RefusedError, match=r"stand in its network \(arn:\S+shop\S+\); delete the Services"):
         leftovers.check_balancers(aws, STACK)

@@ -1,4 +1,4 @@
-"""A load balancer of a team's own is told the addresses that control plane nodes have on AWS."""
+"""Tests of the control plane node addresses that are given to an external load balancer on AWS."""
 
 from kube_ha.cli.aws import nodes
 from kube_ha.cli.aws.session import Aws
@@ -6,19 +6,19 @@ from tests.support.aws.stacks import documents
 from tests.support.program.stacks import settings_of
 
 
-def test_they_are_those_that_the_stack_gives_its_machines() -> None:
+def test_reserved_addresses_match_the_etcd_member_addresses() -> None:
     machine = next(iter(documents("small-aws").values()))
-    members = {one["name"]: one["address"] for one in machine["etcd"]["members"]}
+    members = {member["name"]: member["address"] for member in machine["etcd"]["members"]}
     assert nodes.reserved_addresses(settings_of("small-aws"), {}) == members
 
 
-def test_in_a_network_that_is_there_already_aws_is_asked(aws: Aws) -> None:
+def test_addresses_in_an_existing_network_come_from_its_subnets(aws: Aws) -> None:
     ec2 = aws.client("ec2")
     vpc = ec2.create_vpc(CidrBlock="172.20.0.0/20")["Vpc"]["VpcId"]
     subnets = {}
     for number, zone in enumerate(("eu-west-1a", "eu-west-1b", "eu-west-1c")):
-        made = ec2.create_subnet(VpcId=vpc, CidrBlock=f"172.20.{number}.0/24", AvailabilityZone=zone)
-        subnets[zone] = made["Subnet"]["SubnetId"]
+        response = ec2.create_subnet(VpcId=vpc, CidrBlock=f"172.20.{number}.0/24", AvailabilityZone=zone)
+        subnets[zone] = response["Subnet"]["SubnetId"]
     existing = settings_of("small-aws", network={"existing": {"vpc": vpc, "privateSubnets": subnets}})
-    found = nodes.reserved_addresses(existing, {})
-    assert found == {f"master-{number}": f"172.20.{number - 1}.16" for number in (1, 2, 3)}
+    addresses = nodes.reserved_addresses(existing, {})
+    assert addresses == {f"master-{number}": f"172.20.{number - 1}.16" for number in (1, 2, 3)}

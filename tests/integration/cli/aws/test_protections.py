@@ -1,4 +1,4 @@
-"""What stands in the way of a `make down` on AWS goes, and what stays is named."""
+"""Tests that `kube-ha down` disables deletion protection on AWS and lists the retained resources."""
 
 import pytest
 
@@ -9,27 +9,27 @@ from tests.support.cli.aws.fixtures import new_balancer, new_subnet, tagged
 from tests.support.cli.engines import resource
 
 
-def test_a_load_balancer_can_be_deleted_afterwards_and_one_that_is_gone_is_fine(aws: Aws) -> None:
+def test_load_balancer_protection_is_disabled_and_a_missing_one_is_ignored(aws: Aws) -> None:
     elb, arn = aws.client("elbv2"), new_balancer(aws, "guarded", {"team": "platform"})
-    on = [{"Key": "deletion_protection.enabled", "Value": "true"}]
-    elb.modify_load_balancer_attributes(LoadBalancerArn=arn, Attributes=on)
+    enabled = [{"Key": "deletion_protection.enabled", "Value": "true"}]
+    elb.modify_load_balancer_attributes(LoadBalancerArn=arn, Attributes=enabled)
     stack = [resource("aws:ec2/vpc:Vpc", "prod-aws"), resource("aws:lb/loadBalancer:LoadBalancer", "prod-aws", arn=arn)]
     protections.disable(aws, stack)
-    found = elb.describe_load_balancer_attributes(LoadBalancerArn=arn)["Attributes"]
-    assert {"Key": "deletion_protection.enabled", "Value": "false"} in found
+    attributes = elb.describe_load_balancer_attributes(LoadBalancerArn=arn)["Attributes"]
+    assert {"Key": "deletion_protection.enabled", "Value": "false"} in attributes
     elb.delete_load_balancer(LoadBalancerArn=arn)
     protections.disable(aws, stack)
 
 
-def test_no_machine_of_a_stack_that_goes_is_held_and_a_hook_that_is_gone_is_fine(aws: Aws) -> None:
+def test_lifecycle_hook_is_deleted_and_a_missing_one_is_ignored(aws: Aws) -> None:
     scaling, subnet = aws.client("autoscaling"), new_subnet(aws)["SubnetId"]
     scaling.create_launch_configuration(LaunchConfigurationName="l", ImageId="ami-1", InstanceType="t3.small")
     group = {"AutoScalingGroupName": "master-1"}
     scaling.create_auto_scaling_group(
         **group, MinSize=0, MaxSize=0, LaunchConfigurationName="l", VPCZoneIdentifier=subnet
     )
-    ending = "autoscaling:EC2_INSTANCE_TERMINATING"
-    scaling.put_lifecycle_hook(**group, LifecycleHookName="leave", LifecycleTransition=ending)
+    transition = "autoscaling:EC2_INSTANCE_TERMINATING"
+    scaling.put_lifecycle_hook(**group, LifecycleHookName="leave", LifecycleTransition=transition)
     stack = [
         resource(
             "aws:autoscaling/lifecycleHook:LifecycleHook", "prod-aws", name="leave", autoscalingGroupName="master-1"
@@ -40,7 +40,7 @@ def test_no_machine_of_a_stack_that_goes_is_held_and_a_hook_that_is_gone_is_fine
         assert scaling.describe_lifecycle_hooks(**group)["LifecycleHooks"] == []
 
 
-def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
+def test_retained_resources_are_listed_with_delete_commands() -> None:
     stack = [
         resource("aws:s3/bucket:Bucket", "prod-aws", kept=True, bucket="prod-aws-1a2b", region="eu-west-1"),
         resource("aws:kms/key:Key", "prod-aws", kept=True, keyId="k-1"),
@@ -53,7 +53,7 @@ def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
 
 
 @pytest.mark.parametrize("plane", ["self-managed", "managed"])
-def test_load_balancers_of_services_go_first(aws: Aws, plane: str) -> None:
+def test_service_load_balancers_must_be_deleted_first(aws: Aws, plane: str) -> None:
     ec2, elb = aws.client("ec2"), aws.client("elbv2")
     vpc, tags = new_subnet(aws)["VpcId"], {"kubernetes.io/cluster/prod-aws": "owned"}
     group = ec2.create_security_group(GroupName=plane, Description="d", VpcId=vpc, **tagged("security-group", tags))
@@ -63,7 +63,7 @@ def test_load_balancers_of_services_go_first(aws: Aws, plane: str) -> None:
         protections.disable(aws, stack)
     elb.delete_load_balancer(LoadBalancerArn=arn)
     protections.disable(aws, stack)
-    left = [one["GroupId"] for one in ec2.describe_security_groups()["SecurityGroups"]]
-    assert (group["GroupId"] in left) is (plane == "managed"), "EKS has one of its own"
+    remaining = [security_group["GroupId"] for security_group in ec2.describe_security_groups()["SecurityGroups"]]
+    assert (group["GroupId"] in remaining) is (plane == "managed"), "EKS has one of its own"
     if plane == "managed":
         ec2.delete_security_group(GroupId=group["GroupId"])

@@ -1,4 +1,4 @@
-"""As whom the command line comes to AWS."""
+"""Tests of how the CLI authenticates to AWS."""
 
 import json
 from pathlib import Path
@@ -13,13 +13,13 @@ from tests.support.cli.aws.fixtures import Ask
 ROLE = "arn:aws:iam::123456789012:role/deployer"
 
 
-def test_the_roles_of_the_stack_are_taken_on(ask: Ask) -> None:
+def test_roles_in_the_stack_file_are_assumed(ask: Ask) -> None:
     assert ask().identity().account == "123456789012"
     role = {"roleArn": ROLE, "sessionName": "anna", "tags": {"team": "platform"}}
     assert ask(assumeRoles=json.dumps([role])).identity().arn == "arn:aws:sts::123456789012:assumed-role/deployer/anna"
 
 
-def test_the_profile_of_the_stack_is_taken(ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_profile_in_the_stack_file_is_used(ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     config = tmp_path / "config"
     config.write_text("[profile platform]\naws_access_key_id = AKIAPLATFORM\naws_secret_access_key = x\n")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(config))
@@ -28,7 +28,7 @@ def test_the_profile_of_the_stack_is_taken(ask: Ask, tmp_path: Path, monkeypatch
         ask(profile="plattform")
 
 
-def test_an_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
+def test_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
     assert ask(allowedAccountIds='["123456789012"]').identity()
     with pytest.raises(RefusedError, match="are of account 123456789012, which the stack's file does not allow"):
         ask(allowedAccountIds='["210987654321"]').identity()
@@ -44,6 +44,6 @@ def test_an_account_that_the_stack_does_not_allow_is_refused(ask: Ask) -> None:
         ("Throttling", "AWS: An error occurred"),
     ],
 )
-def test_refused_credentials_are_said_with_the_remedy(code: str, said: str) -> None:
+def test_credential_errors_include_the_fix(code: str, said: str) -> None:
     with pytest.raises(RefusedError, match=said), session.explain_errors("p"):
         raise ClientError({"Error": {"Code": code, "Message": ""}}, "GetCallerIdentity")

@@ -1,4 +1,4 @@
-"""The way in to a private AKS API: kubectl that Azure runs."""
+"""Tests of access to a private AKS API server through `az aks command invoke`."""
 
 import json
 from collections.abc import Callable
@@ -19,11 +19,11 @@ from tests.support.program.stacks import ROOT
 
 WHERE = f"--subscription {SUBSCRIPTION} --resource-group dev-aks1a2b --name dev-aks3c4d"
 PRIVATE = "https://dev-aks.privatelink.invalid:443"
-"""No name of this kind resolves anywhere."""
+"""Endpoint under `.invalid`, which never resolves."""
 
 
 class Running(Up):
-    """An AKS stack that is up."""
+    """Fake engine for a deployed AKS stack."""
 
     repository = ROOT
 
@@ -33,7 +33,7 @@ class Running(Up):
             "managedClusters/dev-aks3c4d"
         )
         self.made = {"endpoint": PRIVATE}
-        """The outputs in its state."""
+        """Stack outputs in the Pulumi state."""
         super().__init__(
             {**resource(AKS, "dev-aks"), "id": identity}, {**resource(STACK, "dev-aks"), "outputs": self.made}
         )
@@ -56,21 +56,21 @@ def engine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
 
 
 def answer(code: int, logs: str) -> str:
-    """The shell's line by which `az` says how a command ended."""
+    """Return a shell line that prints the result of `az aks command invoke`."""
     return f"echo '{json.dumps({'exitCode': code, 'logs': logs, 'provisioningState': 'Succeeded'})}'"
 
 
 @pytest.mark.parametrize("command", [up.up, connect.connect])
-def test_up_and_connect_run_kubectl_through_azure_and_say_what_to_type(
+def test_up_and_connect_run_kubectl_through_azure_and_print_the_command(
     command: Callable[[Engine], int], engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    told = az(answer(0, "aks-system-0   Ready"))
+    az_calls = az(answer(0, "aks-system-0   Ready"))
     assert command(engine) == 0
-    assert told() == [f"aks command invoke {WHERE} --command kubectl get nodes --output json"]
-    shown = capsys.readouterr().err
-    assert "aks-system-0   Ready" in shown
-    assert f"az aks command invoke {WHERE} --command 'kubectl get pods --all-namespaces'" in shown
-    assert "export KUBECONFIG" not in shown
+    assert az_calls() == [f"aks command invoke {WHERE} --command kubectl get nodes --output json"]
+    stderr = capsys.readouterr().err
+    assert "aks-system-0   Ready" in stderr
+    assert f"az aks command invoke {WHERE} --command 'kubectl get pods --all-namespaces'" in stderr
+    assert "export KUBECONFIG" not in stderr
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,7 @@ def test_up_and_connect_run_kubectl_through_azure_and_say_what_to_type(
         (answer(1, "Forbidden"), "kubectl get nodes: Forbidden"),
     ],
 )
-def test_a_stack_that_is_up_ends_green_also_where_azure_runs_nothing(
+def test_failed_invoke_is_a_warning_for_up_and_an_error_for_connect(
     invoked: str | None, said: str, engine: Engine, az: Az, capsys: pytest.CaptureFixture[str]
 ) -> None:
     if invoked:
@@ -92,38 +92,40 @@ def test_a_stack_that_is_up_ends_green_also_where_azure_runs_nothing(
         connect.connect(engine)
 
 
-def test_the_checks_of_an_upgrade_run_through_azure(
+def test_upgrade_checks_run_through_azure(
     engine: Engine, az: Az, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     removed = 'apiserver_requested_deprecated_apis{group="a",removed_release="1.36",resource="c",version="b"} 1'
     logs = {"version": json.dumps({"gitVersion": "v1.35.2"}), "metrics": removed, "list": 'Warning: old\n{"items": []}'}
     for name, text in logs.items():
         (tmp_path / name).write_text(json.dumps({"exitCode": 0, "logs": text}))
-    which = 'case "$*" in */version*) f=version;; */metrics*grep*) f=metrics;; *) f=list;; esac'
-    told = az(f"{which}; cat {tmp_path}/$f")
+    select_file = 'case "$*" in */version*) f=version;; */metrics*grep*) f=metrics;; *) f=list;; esac'
+    az_calls = az(f"{select_file}; cat {tmp_path}/$f")
     monkeypatch.setattr(upgrade, "set_version", lambda *_: pytest.fail("went on"))
     with pytest.raises(RefusedError, match=r"stack dev-aks stays with 1\.35"):
         upgrade.upgrade_managed(engine, "1.36")
-    assert any("kubectl get poddisruptionbudgets --all-namespaces --output=json" in one for one in told())
+    assert any("kubectl get poddisruptionbudgets --all-namespaces --output=json" in call for call in az_calls())
     (tmp_path / "list").write_text(json.dumps({"exitCode": 0, "logs": '{"items": [{"meta'}))
     with pytest.raises(RefusedError, match="Azure cut its answer short"):
         upgrade.upgrade_managed(engine, "1.36")
 
 
-def test_pods_of_a_new_cluster_are_kept_from_their_nodes_identities(engine: Any, az: Az, tmp_path: Path) -> None:
-    """By the policy that the manual gives to owners of other clusters."""
-    keep = f"for word; do case $word in /*.json) cp $word {tmp_path}/sent;; esac; done"
-    told = az(f"{keep}; {answer(0, '')}")
+def test_new_cluster_blocks_pod_access_to_node_identities(engine: Any, az: Az, tmp_path: Path) -> None:
+    """The policy must match the one that docs/managed.md gives for existing clusters."""
+    copy_manifest = f"for word; do case $word in /*.json) cp $word {tmp_path}/sent;; esac; done"
+    az_calls = az(f"{copy_manifest}; {answer(0, '')}")
     engine.made.clear()
     assert up.up(engine) == 0
-    assert "--command kubectl apply --filename=typed.json" in told()[0]
+    assert "--command kubectl apply --filename=typed.json" in az_calls()[0]
     sent = json.loads((tmp_path / "sent").read_text())
     assert sent["spec"]["egressDeny"] == [{"toCIDR": ["169.254.169.254/32"]}]
     assert sent["spec"]["enableDefaultDeny"] == {"egress": False, "ingress": False}, "else pods reach nothing"
     assert sent == yaml.safe_load((ROOT / "docs/managed.md").read_text().split("```yaml")[1].split("```")[0])
 
 
-def test_a_new_cluster_without_that_policy_is_said(engine: Any, az: Az, capsys: pytest.CaptureFixture[str]) -> None:
+def test_failure_to_apply_the_network_policy_is_reported(
+    engine: Any, az: Az, capsys: pytest.CaptureFixture[str]
+) -> None:
     az(answer(1, "Forbidden"))
     engine.made.clear()
     assert up.up(engine) == 0

@@ -1,4 +1,4 @@
-"""What stands in the way of a `make down` on Azure goes, and what stays is named."""
+"""Tests that `kube-ha down` removes locks on Azure and lists the retained resources."""
 
 from typing import Any
 
@@ -30,7 +30,7 @@ def lock(where: str, level: str = "CanNotDelete") -> dict[str, Any]:
     return {"id": f"{HERE}{where}{LOCKS}/keep", "properties": {"level": level}}
 
 
-def test_locks_on_the_stacks_own_groups_are_lifted_and_backups_of_what_goes_end(
+def test_locks_of_the_stack_are_removed_and_backups_are_suspended(
     subscription: Subscription, azure: Azure, capsys: pytest.CaptureFixture[str]
 ) -> None:
     subscription.answers[LOCKS] = {
@@ -52,9 +52,7 @@ def test_locks_on_the_stacks_own_groups_are_lifted_and_backups_of_what_goes_end(
     assert "lifted lock" in capsys.readouterr().err
 
 
-def test_a_lock_that_others_have_to_lift_is_named_before_anything_is_deleted(
-    subscription: Subscription, azure: Azure
-) -> None:
+def test_lock_that_cannot_be_removed_stops_the_destroy(subscription: Subscription, azure: Azure) -> None:
     subscription.answers |= {LOCKS: {"value": [lock("/resourceGroups/prod")]}, f"/resourceGroups/prod{LOCKS}/keep": 403}
     with pytest.raises(
         RefusedError, match=r"AuthorizationFailed\): have somebody who may run `az lock delete --ids /sub"
@@ -62,7 +60,7 @@ def test_a_lock_that_others_have_to_lift_is_named_before_anything_is_deleted(
         protections.disable(azure, STACK)
 
 
-def test_a_second_run_goes_on_where_the_first_one_stopped(
+def test_missing_backup_instance_is_only_a_warning(
     subscription: Subscription, azure: Azure, capsys: pytest.CaptureFixture[str]
 ) -> None:
     subscription.answers |= {
@@ -73,7 +71,7 @@ def test_a_second_run_goes_on_where_the_first_one_stopped(
     assert "backups go on, and will fail: cluster (NotFound)" in capsys.readouterr().err
 
 
-def test_what_outlives_the_stack_is_named_with_what_removes_it_in_order() -> None:
+def test_retained_resources_are_listed_with_delete_commands_in_order() -> None:
     backups, group = protections.describe_retained("westeurope", STACK)
     assert "--resource-group prod-kept --vault-name safe --backup-instance-name cluster`" in backups
     assert group == "resource group prod-kept and all that is in it: `az group delete --name prod-kept`"

@@ -1,4 +1,4 @@
-"""As whom the command line comes to Azure: as the program's own provider does."""
+"""Tests that the CLI authenticates to Azure in the same way as the Pulumi provider."""
 
 import pytest
 from azure.identity import (
@@ -26,24 +26,26 @@ APPLICATION = {"ARM_TENANT_ID": SUBSCRIPTION, "ARM_CLIENT_ID": SUBSCRIPTION}
         ({"useMsi": "true"}, {}, ManagedIdentityCredential),
     ],
 )
-def test_credentials_are_those_of_the_provider(file: dict[str, str], environ: dict[str, str], kind: type) -> None:
+def test_credential_type_follows_the_provider_settings(
+    file: dict[str, str], environ: dict[str, str], kind: type
+) -> None:
     assert isinstance(credentials.find(credentials.setting_lookup(file, environ)), kind)
 
 
-def test_the_stacks_file_comes_before_the_environment() -> None:
-    said = credentials.setting_lookup(
+def test_stack_file_takes_precedence_over_the_environment() -> None:
+    lookup = credentials.setting_lookup(
         {"subscriptionId": "file"}, {"ARM_SUBSCRIPTION_ID": "environment", "ARM_USE_MSI": "true"}
     )
-    assert (said("subscriptionId"), said("useMsi"), said("clientId")) == ("file", "true", "")
+    assert (lookup("subscriptionId"), lookup("useMsi"), lookup("clientId")) == ("file", "true", "")
 
 
-def test_an_application_that_lacks_something_is_told_what() -> None:
+def test_incomplete_service_principal_error_names_the_missing_setting() -> None:
     with pytest.raises(RefusedError, match=r"need ARM_TENANT_ID, or azure-native:tenantId"):
         credentials.find(credentials.setting_lookup({"clientSecret": "s"}, {}))
     with pytest.raises(RefusedError, match=r"ARM_OIDC_TOKEN, or a job that may have `id-token: write`"):
         credentials.find(credentials.setting_lookup({"useOidc": "true"}, APPLICATION))
 
 
-def test_the_subscription_is_the_one_that_the_file_names_or_az_has_chosen(azure: Azure) -> None:
+def test_subscription_comes_from_the_stack_file_or_the_azure_cli(azure: Azure) -> None:
     assert azure.subscription == SUBSCRIPTION
     assert Azure(REGION, {"subscriptionId": "other"}).subscription == "other"

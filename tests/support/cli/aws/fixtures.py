@@ -1,4 +1,4 @@
-"""An emulated AWS on this machine, and a session there."""
+"""Fixtures and helpers for a local AWS emulator."""
 
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -15,45 +15,45 @@ REGION = "eu-west-1"
 
 @pytest.fixture
 def ask(emulated: str, monkeypatch: pytest.MonkeyPatch) -> Ask:
-    """Makes a session with what a stack's file says below `aws:`."""
+    """Return a factory for sessions. Its keyword arguments are the `aws:` settings of a stack file."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", emulated)
-    return lambda **said: Aws(REGION, said)
+    return lambda **config: Aws(REGION, config)
 
 
 @pytest.fixture
 def aws(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> Aws:
-    """A session, which `make check` takes too."""
-    made = ask()
-    monkeypatch.setattr(check, "Aws", lambda *_: made)
-    return made
+    """Return a session that `kube-ha check` also uses."""
+    session = ask()
+    monkeypatch.setattr(check, "Aws", lambda *_: session)
+    return session
 
 
 def pretend(aws: Aws, service: str, fake: Any) -> None:
-    """Have a service answered by another than the emulator."""
+    """Replace the emulator's client for one service with a fake."""
     real = aws.client
-    aws.client = lambda asked: fake if asked == service else real(asked)  # type: ignore[method-assign]
+    aws.client = lambda name: fake if name == service else real(name)  # type: ignore[method-assign]
 
 
 def tagged(kind: str, tags: Mapping[str, str]) -> dict[str, Any]:
-    """The parameter by which EC2 tags what it makes."""
+    """Return the EC2 request parameter that tags a new resource."""
     return {"TagSpecifications": tag_specification(kind, tags)}
 
 
 def launch(aws: Aws, count: int, tags: Mapping[str, str], kind: str = "m1.small") -> list[str]:
-    """Instances."""
-    asked = {"ImageId": "ami-12c6146b", "InstanceType": kind, "MinCount": count, "MaxCount": count}
-    made = aws.client("ec2").run_instances(**asked, **tagged("instance", tags))
-    return [one["InstanceId"] for one in made["Instances"]]
+    """Launch instances and return their IDs."""
+    request = {"ImageId": "ami-12c6146b", "InstanceType": kind, "MinCount": count, "MaxCount": count}
+    response = aws.client("ec2").run_instances(**request, **tagged("instance", tags))
+    return [instance["InstanceId"] for instance in response["Instances"]]
 
 
 def new_subnet(aws: Aws, cidr: str = "172.20.0.0/24") -> dict[str, Any]:
-    """In the first zone, of a network of its own."""
+    """Create a VPC with one subnet in the first zone, and return the subnet."""
     ec2 = aws.client("ec2")
     vpc = ec2.create_vpc(CidrBlock="172.20.0.0/16")["Vpc"]["VpcId"]
     return dict(ec2.create_subnet(VpcId=vpc, CidrBlock=cidr, AvailabilityZone=f"{REGION}a")["Subnet"])
 
 
 def new_balancer(aws: Aws, name: str, tags: Mapping[str, str]) -> str:
-    """Its ARN."""
-    asked = {"Name": name, "Type": "network", "Subnets": [new_subnet(aws)["SubnetId"]], "Tags": tag_list(tags)}
-    return str(aws.client("elbv2").create_load_balancer(**asked)["LoadBalancers"][0]["LoadBalancerArn"])
+    """Create a network load balancer and return its ARN."""
+    request = {"Name": name, "Type": "network", "Subnets": [new_subnet(aws)["SubnetId"]], "Tags": tag_list(tags)}
+    return str(aws.client("elbv2").create_load_balancer(**request)["LoadBalancers"][0]["LoadBalancerArn"])

@@ -1,4 +1,4 @@
-"""A subscription of Azure that a server on this machine pretends, and an `az` that is logged in there."""
+"""Fixtures for a fake Azure subscription on a local HTTP server, and a fake `az` that is logged in to it."""
 
 import json
 import os
@@ -20,7 +20,7 @@ SUBSCRIPTION = "00000000-0000-4000-8000-000000000002"
 REGION = "westeurope"
 
 Az = Callable[..., Callable[[], list[str]]]
-"""Puts a pretended `az` first on the PATH; what it returns says what that was told."""
+"""Function that puts a fake `az` first on PATH. It returns a function that lists the calls to `az`."""
 
 AZ = """\
 #!/bin/sh
@@ -36,37 +36,39 @@ esac
 
 @dataclass
 class Subscription:
-    """What is there, and what was asked for."""
+    """Responses and recorded requests of the fake subscription."""
 
     answers: dict[str, Any] = field(default_factory=dict)
-    """Path below the subscription → what a GET says; a number is a refusal."""
+    """Response body for each path below the subscription. An integer is an HTTP error status."""
     changed: list[tuple[str, str]] = field(default_factory=list)
-    """Method and path of everything but a GET."""
+    """Method and path of each request other than GET."""
 
     def answer(self, method: str, path: str) -> tuple[int, Any]:
-        below = path.removeprefix(f"/subscriptions/{SUBSCRIPTION}")
+        relative_path = path.removeprefix(f"/subscriptions/{SUBSCRIPTION}")
         if method != "GET":
-            self.changed.append((method, below))
-        found = self.answers.get(below, 404 if method == "GET" else {})
-        if isinstance(found, int):
-            return found, {"error": {"code": {403: "AuthorizationFailed"}.get(found, "NotFound"), "message": "no"}}
-        return 200, found
+            self.changed.append((method, relative_path))
+        response = self.answers.get(relative_path, 404 if method == "GET" else {})
+        if isinstance(response, int):
+            return response, {
+                "error": {"code": {403: "AuthorizationFailed"}.get(response, "NotFound"), "message": "no"}
+            }
+        return 200, response
 
 
 @pytest.fixture
 def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
-    there = Subscription()
+    fake = Subscription()
 
     class Handler(BaseHTTPRequestHandler):
         def handle_any(self) -> None:
-            status, body = there.answer(self.command, urlsplit(self.path).path)
+            status, body = fake.answer(self.command, urlsplit(self.path).path)
             assert self.headers["Authorization"].startswith("Bearer ")
-            written = json.dumps(body).encode()
+            payload = json.dumps(body).encode()
             self.send_response(status)
             self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(written)))
+            self.send_header("Content-Length", str(len(payload)))
             self.end_headers()
-            self.wfile.write(written)
+            self.wfile.write(payload)
 
         do_GET = do_POST = do_DELETE = handle_any  # noqa: N815 - names of the protocol
 
@@ -75,13 +77,13 @@ def subscription(monkeypatch: pytest.MonkeyPatch) -> Iterator[Subscription]:
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     monkeypatch.setattr(session, "ENDPOINT", f"http://127.0.0.1:{server.server_port}")
-    yield there
+    yield fake
     server.shutdown()
 
 
 @pytest.fixture
 def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Az:
-    """`invoked` is the shell's line for `az aks command invoke`."""
+    """Return a function that installs a fake `az`. `invoked` is the shell code for `az aks command invoke`."""
 
     def make(invoked: str = "true") -> Callable[[], list[str]]:
         claims = urlsafe_b64encode(json.dumps({"upn": "anna@example.com"}).encode()).decode().rstrip("=")
@@ -99,7 +101,7 @@ def az(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Az:
 
 @pytest.fixture(autouse=True)
 def nobody(monkeypatch: pytest.MonkeyPatch) -> None:
-    """No credentials of somebody who runs the tests."""
+    """Hide the Azure credentials and the `az` of the user who runs the tests."""
     for name in os.environ:
         if name.startswith(("ARM_", "AZURE_", "ACTIONS_ID_TOKEN")):
             monkeypatch.delenv(name)

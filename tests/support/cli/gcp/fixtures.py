@@ -1,6 +1,4 @@
-"""A project of Google Cloud in this process: no request leaves it, and each is one that Google's discovery documents
-know.
-"""
+"""An in-process fake of a Google Cloud project. It validates each request against Google's discovery documents."""
 
 import json
 import re
@@ -22,7 +20,7 @@ REGION = "europe-west1"
 
 
 def methods(node: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Everything that a document can be asked, by name."""
+    """Yield the name and definition of each method in a discovery document."""
     for name, method in node.get("methods", {}).items():
         yield f"{path}{name}", method
     for name, resource in node.get("resources", {}).items():
@@ -30,7 +28,7 @@ def methods(node: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Mapp
 
 
 def described(service: str, verb: str, path: str) -> tuple[Method, Mapping[str, Any]]:
-    """The method of Google's that a request is."""
+    """Return the API method that matches a request."""
     name = f"{service}.v1"
     root = f"/{document(name)['servicePath']}"
     for title, method in methods(document(name)):
@@ -41,23 +39,25 @@ def described(service: str, verb: str, path: str) -> tuple[Method, Mapping[str, 
 
 
 def unknown(service: str, reference: str, answer: Any, at: str = "") -> Iterator[str]:
-    """What is in an answer of ours that Google has no word for."""
+    """Yield the fields of a fake response that are not in Google's schema."""
     schema = document(f"{service}.v1")["schemas"][reference]
     for name, value in answer.items():
-        known = schema.get("properties", {}).get(name) or schema.get("additionalProperties")
-        if known is None:
+        definition = schema.get("properties", {}).get(name) or schema.get("additionalProperties")
+        if definition is None:
             yield f"{at}{name}"
             continue
         items = value if isinstance(value, list) else [value]
-        inner = known.get("items", known).get("$ref") or known.get("additionalProperties", {}).get("$ref")
+        inner = definition.get("items", definition).get("$ref") or definition.get("additionalProperties", {}).get(
+            "$ref"
+        )
         for item in items if inner else ():
-            nested = item.values() if "additionalProperties" in known else [item]
-            for one in nested:
-                yield from unknown(service, inner, one, f"{at}{name}.")
+            nested = item.values() if "additionalProperties" in definition else [item]
+            for child in nested:
+                yield from unknown(service, inner, child, f"{at}{name}.")
 
 
 class Project(BaseAdapter):
-    """Answers by method and place; what nobody taught it is not there."""
+    """HTTP adapter that returns the configured response for a method and path, or 404."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -67,21 +67,21 @@ class Project(BaseAdapter):
     def send(self, request: PreparedRequest, *_: Any, **__: Any) -> Response:  # type: ignore[override]
         url = urlsplit(str(request.url))
         service = str(url.hostname).removesuffix(".googleapis.com")
-        place = f"{request.method} {service}{url.path}"
+        request_key = f"{request.method} {service}{url.path}"
         body = json.loads(request.body) if request.body else None
-        self.asked.append((place, body))
+        self.asked.append((request_key, body))
         status, answer = 404, refused("not found")
-        if place in self.answers:
-            found = self.answers[place]
-            status, answer = found if isinstance(found, tuple) else (200, found)
+        if request_key in self.answers:
+            configured = self.answers[request_key]
+            status, answer = configured if isinstance(configured, tuple) else (200, configured)
         if service != "openidconnect":
-            method, known = described(service, str(request.method), url.path)
+            method, definition = described(service, str(request.method), url.path)
             assert parse_qs(url.query).keys() <= {
-                *known.get("parameters", {}),
+                *definition.get("parameters", {}),
                 *document(method.document)["parameters"],
             }
-            assert not [wrong for wrong in check_body(method, body or {}) if "missing" not in wrong[1]]
-            assert status != 200 or not list(unknown(service, known["response"]["$ref"], answer))
+            assert not [error for error in check_body(method, body or {}) if "missing" not in error[1]]
+            assert status != 200 or not list(unknown(service, definition["response"]["$ref"], answer))
         response = Response()
         response.status_code, response._content = status, json.dumps(answer).encode()
         response.headers["Content-Type"] = "application/json; charset=UTF-8"
@@ -93,13 +93,13 @@ class Project(BaseAdapter):
 
 
 def refused(message: str, reason: str = "") -> dict[str, Any]:
-    """As Google says no."""
+    """Return an error body in Google's format."""
     details = [{"@type": "type.googleapis.com/google.rpc.ErrorInfo", "reason": reason}] if reason else []
     return {"error": {"message": message, "details": details}}
 
 
 class Nobody(AnonymousCredentials):  # type: ignore[misc]
-    """Whose login is good for ever."""
+    """Credentials that never expire."""
 
     def refresh(self, request: Any) -> None:
         pass
@@ -107,18 +107,18 @@ class Nobody(AnonymousCredentials):  # type: ignore[misc]
 
 @pytest.fixture
 def project(monkeypatch: pytest.MonkeyPatch) -> Project:
-    """Empty; whatever asks Google Cloud in a test asks this one."""
-    made = Project()
+    """Return an empty fake project that receives all Google Cloud requests of the test."""
+    fake = Project()
     real = session.AuthorizedSession
 
     def authorized(_: Any) -> Any:
-        asking = real(Nobody())
-        asking.mount("https://", made)
-        return asking
+        http_session = real(Nobody())
+        http_session.mount("https://", fake)
+        return http_session
 
     monkeypatch.setattr(session, "AuthorizedSession", authorized)
     monkeypatch.setattr(session, "credentials", lambda *_: None)
-    return made
+    return fake
 
 
 @pytest.fixture

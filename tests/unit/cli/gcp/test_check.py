@@ -1,4 +1,4 @@
-"""What is said of a project on Google Cloud before anything is made in it."""
+"""Tests of the preflight checks of a Google Cloud project."""
 
 from typing import Any
 from unittest.mock import Mock
@@ -24,13 +24,13 @@ ALL = [permission for needed in ROLES.values() for permission in needed]
 
 
 def quotas(**limits: int) -> list[dict[str, Any]]:
-    """Metric → limit, of which two are used."""
+    """Return quotas with the given limits and a usage of 2 each."""
     return [{"metric": metric, "limit": float(limit), "usage": 2.0} for metric, limit in limits.items()]
 
 
 @pytest.fixture
 def ready(project: Project) -> Project:
-    """A project that lacks nothing."""
+    """Return a project that passes all checks."""
     offered = [{"name": "n2d-standard-4", "guestCpus": 4}, {"name": "e2-standard-2", "guestCpus": 2}]
     channels = [
         {"channel": "STABLE", "defaultVersion": "1.35.2-gke.1", "validVersions": ["1.35.2-gke.1", "1.34.9-gke.2"]}
@@ -55,7 +55,7 @@ def found(**changes: Any) -> list[Finding]:
     return list(check.findings("prod-gke", settings_of("prod-gke", **changes), {"project": NAME}))
 
 
-def test_a_project_that_lacks_nothing_is_told_what_it_will_cost(ready: Project) -> None:
+def test_ready_project_has_no_problems_and_gets_a_cost_estimate(ready: Project) -> None:
     findings = found()
     assert not said(findings, Kind.PROBLEM)
     facts = said(findings, Kind.FACT)
@@ -90,33 +90,33 @@ def test_a_project_that_lacks_nothing_is_told_what_it_will_cost(ready: Project) 
         ),
     ],
 )  # fmt: skip
-def test_a_problem_is_one_line_with_its_remedy(ready: Project, where: str, answer: Any, says: str) -> None:
+def test_each_problem_is_reported_with_its_fix(ready: Project, where: str, answer: Any, says: str) -> None:
     ready.answers[where] = answer
     lines = said(found(), Kind.PROBLEM)
     assert any(says in line for line in lines), lines
 
 
-def test_an_upgrade_that_has_no_room_for_one_node_more_is_a_note(ready: Project) -> None:
+def test_quota_too_low_only_for_an_upgrade_is_a_note(ready: Project) -> None:
     ready.answers[f"GET {COMPUTE}/regions/{REGION}"] = {"quotas": quotas(CPUS=24, N2D_CPUS=24, SSD_TOTAL_GB=250)}
     findings = found()
     assert not said(findings, Kind.PROBLEM)
-    (line,) = (one for one in said(findings, Kind.NOTE) if "SSD" in one)
+    (line,) = (text for text in said(findings, Kind.NOTE) if "SSD" in text)
     assert line.startswith("`up` works, but an upgrade of the nodes takes 50 more for some minutes.")
     assert "the stack takes 240, others have 2, and the quota is 250; ask for 292 or more" in line
 
 
-def test_what_the_stack_has_already_is_not_counted_twice(ready: Project) -> None:
+def test_resources_of_the_stack_are_not_counted_twice(ready: Project) -> None:
     pool = {"config": {"machineType": "n2d-standard-4", "diskSizeGb": 50}, "initialNodeCount": 1, "locations": ZONES}
-    ours = {"resourceLabels": {"kube-ha-cluster": "prod-gke"}, "nodePools": [pool]}
+    cluster = {"resourceLabels": {"kube-ha-cluster": "prod-gke"}, "nodePools": [pool]}
     usage = [{"metric": "N2D_CPUS", "limit": 16.0, "usage": 12.0}, {"metric": "CPUS", "limit": 24.0, "usage": 0.0}]
-    ready.answers |= {CLUSTERS: {"clusters": [ours]}, f"GET {COMPUTE}/regions/{REGION}": {"quotas": usage}}
+    ready.answers |= {CLUSTERS: {"clusters": [cluster]}, f"GET {COMPUTE}/regions/{REGION}": {"quotas": usage}}
     assert not said(found(), Kind.PROBLEM)
-    ours["resourceLabels"] = {"kube-ha-cluster": "small-gke"}
+    cluster["resourceLabels"] = {"kube-ha-cluster": "small-gke"}
     (line,) = said(found(), Kind.PROBLEM)
     assert "the stack takes 12, others have 12, and the quota is 16" in line
 
 
-def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(ready: Project) -> None:
+def test_worker_groups_are_checked_with_their_own_types_and_zones(ready: Project) -> None:
     offered = ready.answers[TYPES]["items"][f"zones/{ZONES[1]}"]["machineTypes"]
     ready.answers[TYPES]["items"][f"zones/{ZONES[1]}"] = {
         "machineTypes": [*offered, {"name": "n2-standard-8", "guestCpus": 8}]
@@ -125,13 +125,13 @@ def test_groups_of_workers_are_looked_at_by_their_own_types_and_zones(ready: Pro
     findings = found(**workers(ZONES[1], "n2-standard-8"))
     assert not said(findings, Kind.PROBLEM)
     assert any(
-        "while all groups of workers are at their largest: GB of SSD" in one for one in said(findings, Kind.NOTE)
+        "while all groups of workers are at their largest: GB of SSD" in text for text in said(findings, Kind.NOTE)
     )
     (line,) = said(found(**workers(ZONES[2], "n2-standard-8")), Kind.PROBLEM)
     assert line.startswith(f"{ZONES[2]} has no n2-standard-8; set kube-ha:workers[1].types to a type")
 
 
-def test_a_version_is_one_that_the_region_offers(ready: Project) -> None:
+def test_kubernetes_version_must_be_available_in_the_region(ready: Project) -> None:
     assert not said(found(kubernetesVersion="1.34"), Kind.PROBLEM)
     (line,) = said(found(kubernetesVersion="1.37"), Kind.PROBLEM)
     assert "GKE has no Kubernetes 1.37 in its channel STABLE in europe-west1; set kube-ha:kubernetesVersion to" in line
@@ -140,31 +140,31 @@ def test_a_version_is_one_that_the_region_offers(ready: Project) -> None:
     assert not said(found(kubernetesVersion="1.33"), Kind.PROBLEM), "a cluster that is there keeps its own"
 
 
-def test_what_may_not_be_read_is_a_note(ready: Project) -> None:
+def test_unreadable_quotas_are_only_a_note(ready: Project) -> None:
     ready.answers[f"GET {COMPUTE}"] = (403, refused("Compute Engine API has not been used", "SERVICE_DISABLED"))
     findings = found()
     assert not said(findings, Kind.PROBLEM)
-    (line,) = (one for one in said(findings, Kind.NOTE) if "quotas" in one)
+    (line,) = (text for text in said(findings, Kind.NOTE) if "quotas" in text)
     assert (
         line
         == "types of machines and quotas: not checked (GET compute projects/shop-1234: this API is not switched on)"
     )
 
 
-def test_a_project_that_cannot_be_seen_is_named_with_how_to_name_another(ready: Project) -> None:
+def test_inaccessible_project_is_a_problem(ready: Project) -> None:
     ready.answers[f"GET cloudresourcemanager{HOME}"] = (403, refused("The caller does not have permission"))
     (line,) = said(found(), Kind.PROBLEM)
     assert line.startswith(f"project {NAME} is not there, or user:ann@example.com may not see it")
 
 
-def test_without_credentials_the_remedy_and_the_costs_are_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_credentials_report_the_fix_and_the_cost_estimate(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check, "Google", Mock(side_effect=RefusedError("no credentials for Google Cloud: log in")))
     findings = found()
     assert said(findings, Kind.PROBLEM) == ["no credentials for Google Cloud: log in"]
-    assert any(one.text.startswith("a month costs about US$ ") for one in findings)
+    assert any(text.text.startswith("a month costs about US$ ") for text in findings)
 
 
-def test_a_missing_plugin_of_kubectl_is_told_with_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_auth_plugin_is_reported_with_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(check.shutil, "which", lambda _: None)
     assert (
         "`gcloud components install gke-gcloud-auth-plugin`" in check.describe_api_access(settings_of("prod-gke")).text
@@ -182,7 +182,7 @@ EXISTING = {"existing": {"vpc": f"{HOST}/global/networks/shared", "privateSubnet
 
 @pytest.fixture
 def shared(ready: Project) -> Project:
-    """A project that may use a network of another one."""
+    """Return a project that may use the Shared VPC network of another project."""
     link = f"https://www.googleapis.com/compute/v1/{HOST}/global/networks/shared"
     ranges = [
         {"rangeName": "pods", "ipCidrRange": "172.21.0.0/16"},
@@ -197,17 +197,19 @@ def shared(ready: Project) -> Project:
         f"POST {REGIONAL}/subnetworks/gke/testIamPermissions": {"permissions": ["compute.subnetworks.use"]},
         f"GET {REGIONAL}/routers": {"items": [{"network": link, "nats": [gateway]}]},
         USABLE: {
-            "subnetworks": [{"subnetwork": NODES, "secondaryIpRanges": [{**one, "status": "UNUSED"} for one in ranges]}]
+            "subnetworks": [
+                {"subnetwork": NODES, "secondaryIpRanges": [{**ip_range, "status": "UNUSED"} for ip_range in ranges]}
+            ]
         },
     }
     ready.answers[f"GET cloudresourcemanager{HOME}"]["projectNumber"] = "42"
     return ready
 
 
-def test_an_existing_network_that_fits_is_no_problem_and_costs_no_way_out(shared: Project) -> None:
-    # No quota for another network, and no right to make one.
+def test_suitable_existing_network_has_no_problems_and_no_nat_cost(shared: Project) -> None:
+    # The project has no quota and no permission to create another network.
     shared.answers[f"GET {COMPUTE}"] = {"quotas": quotas(NETWORKS=2, CPUS_ALL_REGIONS=64)}
-    shared.answers[RIGHTS] = {"permissions": [one for one in ALL if not one.startswith("compute.")]}
+    shared.answers[RIGHTS] = {"permissions": [text for text in ALL if not text.startswith("compute.")]}
     findings = found(network=EXISTING)
     assert not said(findings, Kind.PROBLEM)
     assert not any("Cloud NAT" in line for line in said(findings, Kind.NOTE) + said(findings, Kind.FACT))
@@ -235,14 +237,12 @@ def test_an_existing_network_that_fits_is_no_problem_and_costs_no_way_out(shared
         ),
     ],
 )
-def test_an_existing_network_that_cannot_be_used_is_a_problem(
-    shared: Project, where: str, answer: Any, says: str
-) -> None:
+def test_unusable_existing_network_is_a_problem(shared: Project, where: str, answer: Any, says: str) -> None:
     shared.answers[where] = answer
     (problem,) = said(found(network=EXISTING), Kind.PROBLEM)
     assert says in problem
 
 
-def test_a_network_without_a_way_out_gets_a_note(shared: Project) -> None:
+def test_network_without_cloud_nat_gets_a_note(shared: Project) -> None:
     shared.answers[f"GET {REGIONAL}/routers"] = {}
     assert any(f"no Cloud NAT serves {NODES}" in line for line in said(found(network=EXISTING), Kind.NOTE))

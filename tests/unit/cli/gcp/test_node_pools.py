@@ -1,4 +1,4 @@
-"""`make upgrade` on GKE: node pools after the control plane."""
+"""Tests that `kube-ha upgrade` upgrades GKE node pools after the control plane."""
 
 from contextlib import nullcontext
 from typing import Any, Final
@@ -18,9 +18,9 @@ OPERATION: Final = f"GET {HOME}/{REGION}/operations/o"
 
 @pytest.fixture
 def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """One whose control plane gets 1.36 from `up`; one of its pools has that already."""
-    made = Managed()
-    made.config |= {"cloud": "gcp", "region": REGION}
+    """Return a stack whose control plane `up` upgrades to 1.36. One of its pools already runs 1.36."""
+    managed = Managed()
+    managed.config |= {"cloud": "gcp", "region": REGION}
     pools = {"nodes": "1.35.3-gke.1", "new": "1.36.0-gke.2", "system": "1.35.3-gke.1"}
     cluster = {
         "name": "s-1",
@@ -39,16 +39,18 @@ def stack(project: Project, monkeypatch: pytest.MonkeyPatch) -> Any:
         OPERATION: {"name": "o", "status": "DONE"},
     }
     monkeypatch.setattr(
-        configuration, "read_namespace", lambda _, space: {"project": NAME} if space == "gcp" else made.config
+        configuration,
+        "read_namespace",
+        lambda _, namespace: {"project": NAME} if namespace == "gcp" else managed.config,
     )
     monkeypatch.setattr(upgrade, "admin_kubectl", nullcontext)
     monkeypatch.setattr(upgrade, "up", up)
     monkeypatch.setattr("kube_ha.cli.upgrade_checks.check_cluster", lambda *_, **__: [])
     monkeypatch.setattr("time.sleep", lambda _: None)
-    return made
+    return managed
 
 
-def test_pools_that_are_behind_follow_one_at_a_time(stack: Any, project: Project) -> None:
+def test_outdated_node_pools_are_upgraded_one_at_a_time(stack: Any, project: Project) -> None:
     assert upgrade.upgrade(stack, "1.36") == 0
     assert project.asked[1:] == [
         (UPDATE, {"update": {"desiredNodePoolId": "nodes", "desiredNodeVersion": "-"}}),
@@ -62,8 +64,8 @@ def test_pools_that_are_behind_follow_one_at_a_time(stack: Any, project: Project
     "answer",
     [{UPDATE: (400, refused("no room"))}, {OPERATION: {"status": "DONE", "error": {"message": "no room"}}}],
 )
-def test_a_pool_that_fails_holds_the_others(answer: dict[str, Any], stack: Any, project: Project) -> None:
+def test_failed_node_pool_stops_the_upgrade(answer: dict[str, Any], stack: Any, project: Project) -> None:
     project.answers |= answer
     with pytest.raises(RefusedError, match=r"no room.*To go on: make upgrade STACK=s TO=1\.36"):
         upgrade.upgrade(stack, "1.36")
-    assert [place for place, _ in project.asked].count(UPDATE) == 1
+    assert [request for request, _ in project.asked].count(UPDATE) == 1

@@ -1,4 +1,4 @@
-"""What stands in the way of a `make down` on Google Cloud goes, and what stays is named."""
+"""Tests that `kube-ha down` removes blockers on Google Cloud and lists the retained resources."""
 
 import json
 from types import SimpleNamespace
@@ -27,7 +27,7 @@ def of(kind: str, **more: Any) -> dict[str, Any]:
     return resource(f"gcp:{kind}", "prod-gke", **more)
 
 
-def test_backups_go_before_the_plan_that_made_them(
+def test_backups_are_deleted_before_their_plan(
     project: Project, google: Google, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(protections, "POLL_SECONDS", 0)
@@ -35,39 +35,39 @@ def test_backups_go_before_the_plan_that_made_them(
     project.answers = {BACKUPS: {"backups": [{"name": name}]}, f"DELETE gkebackup/v1/{name}": {"name": "operation"}}
 
     class Ending(dict[str, Any]):
-        """Backups that are gone once their deletion was asked for."""
+        """Responses in which the backup list is empty after a DELETE request."""
 
         def __getitem__(self, place: str) -> Any:
-            deleted = any(asked.startswith("DELETE") for asked, _ in project.asked)
+            deleted = any(request.startswith("DELETE") for request, _ in project.asked)
             return {} if place == BACKUPS and deleted else super().__getitem__(place)
 
     project.answers = Ending(project.answers)
     protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
     deleted = f"DELETE gkebackup/v1/{name}"
-    assert [asked for asked, _ in project.asked] == [BACKUPS, BACKUPS, deleted, BACKUPS]
+    assert [request for request, _ in project.asked] == [BACKUPS, BACKUPS, deleted, BACKUPS]
 
 
-def test_plans_that_outlive_the_stack_keep_their_backups(project: Project, google: Google) -> None:
+def test_retained_backup_plans_keep_their_backups(project: Project, google: Google) -> None:
     protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", kept=True, id=PLAN)])
     assert project.asked == []
 
 
-def test_a_second_down_finds_a_plan_gone_and_removes_what_its_cluster_left(project: Project, google: Google) -> None:
+def test_second_down_ignores_a_deleted_plan_and_removes_firewall_rules(project: Project, google: Google) -> None:
     network, other = (f"https://www.googleapis.com/compute/v1/projects/{NAME}/global/networks/{n}" for n in "ab")
     rules = [("k8s-fw-1", network), ("k8s-fw-2", other), ("office", network)]
     project.answers = {
         f"GET {FIREWALLS}": {"items": [{"name": name, "network": where} for name, where in rules]},
         f"DELETE {FIREWALLS}/k8s-fw-1": {"name": "operation"},
     }
-    left = [of("gkebackup/backupPlan:BackupPlan", id=PLAN), of("compute/network:Network", selfLink=network)]
-    protections.disable(google, left)
-    assert [asked for asked, _ in project.asked if "DELETE" in asked] == [f"DELETE {FIREWALLS}/k8s-fw-1"]
+    remaining = [of("gkebackup/backupPlan:BackupPlan", id=PLAN), of("compute/network:Network", selfLink=network)]
+    protections.disable(google, remaining)
+    assert [request for request, _ in project.asked if "DELETE" in request] == [f"DELETE {FIREWALLS}/k8s-fw-1"]
     project.asked.clear()
-    protections.disable(google, [*left, of("container/cluster:Cluster")])
-    assert [asked for asked, _ in project.asked] == [BACKUPS], "a cluster that is there removes its own"
+    protections.disable(google, [*remaining, of("container/cluster:Cluster")])
+    assert [request for request, _ in project.asked] == [BACKUPS], "a cluster that is there removes its own"
 
 
-def test_a_backup_that_may_not_go_is_a_refusal(project: Project, google: Google) -> None:
+def test_locked_backup_stops_the_destroy(project: Project, google: Google) -> None:
     name = f"{PLAN}/backups/monday"
     project.answers = {
         BACKUPS: {"backups": [{"name": name}]},
@@ -77,9 +77,9 @@ def test_a_backup_that_may_not_go_is_a_refusal(project: Project, google: Google)
         protections.disable(google, [of("gkebackup/backupPlan:BackupPlan", id=PLAN)])
 
 
-def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
+def test_retained_resources_are_listed_with_delete_commands() -> None:
     key = f"projects/{NAME}/locations/europe-west1/keyRings/r/cryptoKeys/k"
-    plan, lasting, ring = protections.describe_retained(
+    plan, retained_key, ring = protections.describe_retained(
         "europe-west1",
         [
             of("gkebackup/backupPlan:BackupPlan", kept=True, name="far", location="europe-west4", project=NAME),
@@ -89,46 +89,44 @@ def test_what_outlives_the_stack_is_named_with_what_removes_it() -> None:
         ],
     )
     assert f"backup-plans delete far --location=europe-west4 --project={NAME}`" in plan
-    assert f"`gcloud kms keys versions destroy <version> --key={key}`" in lasting
+    assert f"`gcloud kms keys versions destroy <version> --key={key}`" in retained_key
     assert ring.startswith("key ring r: Google deletes none")
 
 
-def test_plans_of_a_cluster_that_is_gone_make_no_more_backups_and_its_disks_are_named(
-    project: Project, google: Google
-) -> None:
-    ended = f"{PLAN[:-1]}x"
-    plans = [{"name": PLAN, "labels": OURS}, {"name": f"{PLAN}2", "labels": {}}, {"name": ended, "labels": OURS}]
+def test_sweep_deactivates_backup_plans_and_lists_disks(project: Project, google: Google) -> None:
+    deactivated = f"{PLAN[:-1]}x"
+    plans = [{"name": PLAN, "labels": OURS}, {"name": f"{PLAN}2", "labels": {}}, {"name": deactivated, "labels": OURS}]
     project.answers = {
         CLUSTERS: {},
-        PLANS: {"backupPlans": [{**plan, "deactivated": plan["name"] == ended} for plan in plans]},
+        PLANS: {"backupPlans": [{**plan, "deactivated": plan["name"] == deactivated} for plan in plans]},
         f"PATCH gkebackup/v1/{PLAN}": {"name": "operation"},
         DISKS: {"items": {"zones/europe-west1-b": {"disks": [{"name": "pvc-1"}]}, "zones/europe-west1-c": {}}},
     }
     (disk,) = leftovers.sweep(google, "prod-gke", [])
     assert disk == f"disk pvc-1: `gcloud compute disks delete pvc-1 --zone=europe-west1-b --project={NAME}`"
-    assert [body for asked, body in project.asked if asked.startswith("PATCH")] == [{"deactivated": True}]
+    assert [body for request, body in project.asked if request.startswith("PATCH")] == [{"deactivated": True}]
 
 
-def test_a_living_cluster_keeps_its_plans(project: Project, google: Google) -> None:
+def test_sweep_keeps_the_backup_plans_of_an_existing_cluster(project: Project, google: Google) -> None:
     assert list(leftovers.sweep(google, "prod-gke", [of("container/cluster:Cluster")])) == []
     project.answers = {CLUSTERS: {"clusters": [{"resourceLabels": OURS}]}}
     assert list(leftovers.sweep(google, "prod-gke", [])) == []
-    assert [asked for asked, _ in project.asked] == [CLUSTERS]
+    assert [request for request, _ in project.asked] == [CLUSTERS]
 
 
-def test_the_provider_finds_no_protection_in_the_state() -> None:
+def test_deletion_protection_is_disabled_in_the_pulumi_state() -> None:
     cluster = {"type": GKE, "inputs": {}, "outputs": {"deletionProtection": True, "name": "c"}}
     resources = [of("compute/network:Network"), cluster]
-    told: list[Any] = []
+    calls: list[Any] = []
 
     def read(*arguments: str, typed: str | None = None) -> str:
-        told.append((arguments[1], typed))
+        calls.append((arguments[1], typed))
         return json.dumps({"version": 3, "deployment": {"resources": resources}})
 
     engine = SimpleNamespace(stack="prod-gke", read=read)
     provider_guards.disable(engine, resources)
-    assert [what for what, _ in told] == ["export", "import"]
-    written = json.loads(told[1][1])["deployment"]["resources"][1]
+    assert [command for command, _ in calls] == ["export", "import"]
+    written = json.loads(calls[1][1])["deployment"]["resources"][1]
     assert written["outputs"] == {"deletionProtection": False, "name": "c"}
-    provider_guards.disable(engine, json.loads(told[1][1])["deployment"]["resources"])
-    assert len(told) == 2, "nothing to write"
+    provider_guards.disable(engine, json.loads(calls[1][1])["deployment"]["resources"])
+    assert len(calls) == 2, "nothing to write"

@@ -1,4 +1,4 @@
-"""As whom the command line asks Google Cloud: as the program's own provider does."""
+"""Tests that the CLI authenticates to Google Cloud in the same way as the Pulumi provider."""
 
 import json
 from pathlib import Path
@@ -23,7 +23,7 @@ def nobody(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.filterwarnings("ignore:The load_credentials_from_dict:DeprecationWarning")
-def test_a_key_file_is_taken_by_its_path_or_its_text(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_key_file_is_accepted_as_a_path_or_as_json(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "key.json"
     file.write_text(json.dumps(USER))
     for text in (str(file), file.read_text()):
@@ -32,12 +32,12 @@ def test_a_key_file_is_taken_by_its_path_or_its_text(tmp_path: Path, monkeypatch
     assert session.credentials({}, NAME).client_id == "1"
 
 
-def test_a_token_goes_before_a_key_and_a_role_is_taken_on_with_either(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_access_token_wins_over_a_key_and_allows_impersonation(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("GOOGLE_OAUTH_ACCESS_TOKEN", "ya29")
     assert session.credentials({"credentials": json.dumps(USER)}, NAME).client_id is None
     deployer = "deploy@shop.iam.gserviceaccount.com"
-    taken = session.credentials({"impersonateServiceAccount": deployer, "userProjectOverride": "true"}, NAME)
-    assert (taken.service_account_email, taken.quota_project_id) == (deployer, NAME)
+    impersonated = session.credentials({"impersonateServiceAccount": deployer, "userProjectOverride": "true"}, NAME)
+    assert (impersonated.service_account_email, impersonated.quota_project_id) == (deployer, NAME)
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_a_token_goes_before_a_key_and_a_role_is_taken_on_with_either(monkeypatc
         ({"project": NAME, "credentials": "gone.json"}, None, "neither a key file's path nor its JSON"),
     ],
 )
-def test_who_is_nobody_is_told_what_to_do(
+def test_project_and_credential_errors_include_the_fix(
     said: dict[str, str], error: Exception | None, says: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(google.auth, "default", Mock(side_effect=error or AssertionError))
@@ -62,7 +62,7 @@ def test_who_is_nobody_is_told_what_to_do(
         Google(REGION, said)
 
 
-def test_a_token_that_is_over_is_a_refusal(project: Project, google: Google) -> None:
+def test_expired_token_error_includes_the_login_command(project: Project, google: Google) -> None:
     project.answers[f"GET cloudresourcemanager/v1/projects/{NAME}"] = (401, {"error": {"message": "expired"}})
     with pytest.raises(RefusedError, match="they have expired: `gcloud auth application-default login`"):
         google.request("cloudresourcemanager", google.project_path)

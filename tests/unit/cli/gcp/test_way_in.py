@@ -1,4 +1,4 @@
-"""How this desk gets at a private GKE cluster: by a name that Google's own front answers, with Google's plugin."""
+"""Tests of access to a private GKE cluster through its DNS endpoint and Google's auth plugin."""
 
 import ssl
 from types import SimpleNamespace
@@ -14,7 +14,7 @@ NAME = "gke-1a2b.europe-west1.gke.goog"
 TEXT = render("prod-gke", f"https://{NAME}", None)
 
 
-def test_the_dns_endpoint_is_checked_by_the_authorities_that_everybody_trusts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_dns_endpoint_is_verified_with_the_system_cas(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kubeconfig.socket, "create_connection", MagicMock())
     monkeypatch.setattr(ssl, "create_default_context", context := MagicMock())
     assert kubeconfig.is_api_reachable(TEXT)
@@ -22,7 +22,7 @@ def test_the_dns_endpoint_is_checked_by_the_authorities_that_everybody_trusts(mo
     context.return_value.wrap_socket.assert_called_once_with(ANY, server_hostname=NAME)
 
 
-def test_without_googles_plugin_the_way_to_get_it_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_auth_plugin_error_includes_the_install_command(monkeypatch: pytest.MonkeyPatch) -> None:
     engine = SimpleNamespace(stack="prod-gke")
     monkeypatch.setattr(kubeconfig, "admin_kubeconfig", lambda _: TEXT)
     monkeypatch.setattr(api_access, "is_local", lambda _: False)
