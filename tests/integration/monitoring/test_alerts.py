@@ -1,4 +1,4 @@
-"""Each alert speaks in the fault that it is for, and none in a quiet hour: by Prometheus' own judge of rules."""
+"""Tests with promtool that each alert fires for its fault, and that no alert fires on a healthy cluster."""
 
 import shutil
 import subprocess
@@ -19,9 +19,9 @@ from tests.support.program.stacks import settings_of
 
 TOPOLOGY = settings_of("local").topology
 FAULT = 20
-"""Minutes of quiet before each fault."""
+"""Minutes of healthy operation before each fault."""
 SAMPLES = 600
-"""One every half minute."""
+"""Number of samples in a series, at one sample every 30 seconds."""
 MASTERS = [master.name for master in TOPOLOGY.masters]
 ENDING = 'job="apiserver",verb="GET"'
 DEAD_API = 'kube_ha_concern{machine="master-1",subject="aggregated-apis"}'
@@ -29,12 +29,12 @@ QUICK = f'apiserver_request_sli_duration_seconds_bucket{{{ENDING},le="1"}}'
 
 
 def well(value: float = 1) -> str:
-    """A gauge that stays."""
+    """Return a promtool series with a constant value."""
     return f"{value}x{SAMPLES}"
 
 
 def from_then(before: float, then: float) -> str:
-    """One that changes when the fault begins."""
+    """Return a promtool series that changes value when the fault begins."""
     return f"{before}x{2 * FAULT - 1} {then}x{SAMPLES}"
 
 
@@ -81,14 +81,14 @@ FAULTS: Mapping[str, tuple[Mapping[str, str], float]] = {
 
 @pytest.fixture
 def promtool() -> str:
-    found = shutil.which("promtool")
-    if found is None:
+    path = shutil.which("promtool")
+    if path is None:
         pytest.skip("promtool is not installed: python -m kube_ha.toolchain tools promtool")
-    return found
+    return path
 
 
 def firing(name: str, minutes: float, *, wanted: bool) -> dict[str, object]:
-    """That an alert speaks at that moment, or that it does not."""
+    """Return a promtool test that the alert is firing, or is not firing, after `minutes`."""
     expression = f'count(ALERTS{{alertname=~"{name}",alertstate="firing"}}) > bool 0'
     samples = [{"labels": "{}", "value": 1}] if wanted else []
     return {"expr": expression, "eval_time": f"{int(minutes * 60)}s", "exp_samples": samples}
@@ -109,18 +109,18 @@ def judge(
     }
     document = {"rule_files": ["rules.yaml"], "evaluation_interval": "10s", "tests": [test]}
     (folder / "test.yaml").write_text(yaml.safe_dump(document))
-    done = subprocess.run(
+    result = subprocess.run(
         [promtool, "test", "rules", "test.yaml"], cwd=folder, capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_every_alert_has_its_fault() -> None:
+def test_every_alert_has_a_fault_case() -> None:
     assert {alert.name for alert in alerts.alerts(TOPOLOGY)} == FAULTS.keys()
 
 
 @pytest.mark.parametrize("name", FAULTS)
-def test_an_alert_speaks_in_its_fault_and_not_before(name: str, promtool: str, tmp_path: Path) -> None:
+def test_alert_fires_during_its_fault_and_not_before(name: str, promtool: str, tmp_path: Path) -> None:
     fault, minutes = FAULTS[name]
     expected = [firing(name, FAULT - 1, wanted=False), firing(name, FAULT + minutes, wanted=True)]
     judge(promtool, tmp_path, {**QUIET, **fault}, expected)
@@ -135,24 +135,29 @@ def test_an_alert_speaks_in_its_fault_and_not_before(name: str, promtool: str, t
     ],
     ids=["a machine whose Node was deleted", "an agent", "a load balancer"],
 )
-def test_nothing_stays_away_in_silence(fault: Mapping[str, str], promtool: str, tmp_path: Path) -> None:
+def test_missing_scrape_target_fires_redundancy_lost(fault: Mapping[str, str], promtool: str, tmp_path: Path) -> None:
     judge(promtool, tmp_path, {**QUIET, **fault}, [firing("RedundancyLost", FAULT + 11, wanted=True)])
 
 
 @pytest.mark.parametrize("subject", [cluster_health.APIS, *cluster_health.LIMITS])
-def test_a_cause_of_the_users_has_one_prompt_alert(subject: str, promtool: str, tmp_path: Path) -> None:
+def test_user_caused_problem_fires_only_the_fast_alert(subject: str, promtool: str, tmp_path: Path) -> None:
     fault = {f'kube_ha_concern{{machine="master-1",subject="{subject}"}}': from_then(0, 1)}
     prompt = firing("ClusterDegraded", FAULT + 2.5, wanted=True)
     judge(promtool, tmp_path, {**QUIET, **fault}, [prompt, firing("MachineHasAConcern", FAULT + 31, wanted=False)])
 
 
-def test_an_aggregated_api_may_restart_with_each_machine_of_a_roll(promtool: str, tmp_path: Path) -> None:
+def test_aggregated_api_restarts_during_a_rolling_update_page_nobody(promtool: str, tmp_path: Path) -> None:
     roll = {DEAD_API: f"0x{2 * FAULT} {'1 1 1 0 ' * len(MASTERS)}0x20"}
-    waking = "|".join(alert.name for alert in alerts.alerts(TOPOLOGY) if alert.severity != alerts.INFO)
-    judge(promtool, tmp_path, {**QUIET, **roll}, [firing(waking, FAULT + step / 6, wanted=False) for step in range(48)])
+    paging_alerts = "|".join(alert.name for alert in alerts.alerts(TOPOLOGY) if alert.severity != alerts.INFO)
+    judge(
+        promtool,
+        tmp_path,
+        {**QUIET, **roll},
+        [firing(paging_alerts, FAULT + step / 6, wanted=False) for step in range(48)],
+    )
 
 
-def test_nobody_is_woken_in_quiet_hours(promtool: str, tmp_path: Path) -> None:
+def test_no_alert_fires_on_a_healthy_cluster(promtool: str, tmp_path: Path) -> None:
     judge(promtool, tmp_path, QUIET, [firing(".*", minutes, wanted=False) for minutes in range(5, SAMPLES // 2, 30)])
 
 
@@ -174,7 +179,7 @@ def of_azure() -> Iterable[tuple[str, str]]:
         (of_azure, 'job="controlplane-apiserver"', "apiserver_request_sli_duration_seconds"),
     ],
 )
-def test_a_clouds_prometheus_speaks_of_bad_requests_as_a_teams_own(
+def test_burn_rate_alerts_fire_on_the_managed_prometheus_of_each_cloud(
     queries: Callable[[], Iterable[tuple[str, str]]], labels: str, latency: str, promtool: str, tmp_path: Path
 ) -> None:
     rules = [{"alert": name, "expr": query} for name, query in queries()]
@@ -193,25 +198,32 @@ AKS = {
     'apiserver_request_sli_duration_seconds_sum{job="controlplane-apiserver",verb="GET"}': f"0+30x{SAMPLES}",
     'apiserver_current_inflight_requests{job="controlplane-apiserver"}': well(),
 }
-"""Of its minimal ingestion profile, which has no buckets (Microsoft's "control-plane-metrics-default-list")."""
+"""Series in the AKS minimal ingestion profile, which has no histogram buckets (see Microsoft's
+"control-plane-metrics-default-list").
+"""
 
 
-def test_failures_on_aks_alert_by_what_it_keeps_by_default(promtool: str, tmp_path: Path) -> None:
+def test_aks_error_alert_fires_with_only_the_default_metrics(promtool: str, tmp_path: Path) -> None:
     rules = [{"alert": name, "expr": query} for name, query in of_azure()]
     failures = {'apiserver_request_total{job="controlplane-apiserver",code="503"}': f"0x{2 * FAULT} 0+3000x{SAMPLES}"}
     expected = [firing(".*", FAULT - 1, wanted=False), firing("BadRequests1h", FAULT + 4, wanted=True)]
     judge(promtool, tmp_path, AKS | failures, expected, {"groups": [{"name": "cloud", "rules": rules}]})
 
 
-def test_every_panel_for_aks_has_data_by_what_it_keeps_by_default(promtool: str, tmp_path: Path) -> None:
+def test_every_aks_panel_has_data_with_only_the_default_metrics(promtool: str, tmp_path: Path) -> None:
     queries = [
         query for panel in dashboards.managed_dashboard(objectives.AKS_JOB).panels for query in panel.queries.values()
     ]
-    one = [{"labels": "{}", "value": 1}]
-    judge(promtool, tmp_path, AKS, [{"expr": f"count({q})", "eval_time": "10m", "exp_samples": one} for q in queries])
+    single_sample = [{"labels": "{}", "value": 1}]
+    judge(
+        promtool,
+        tmp_path,
+        AKS,
+        [{"expr": f"count({q})", "eval_time": "10m", "exp_samples": single_sample} for q in queries],
+    )
 
 
-def test_nobody_is_woken_for_what_a_cloud_never_promised() -> None:
+def test_managed_objective_does_not_exceed_the_cloud_sla() -> None:
     found = {
         cloud: objectives.managed_objective(cloud, Scenario.CRITICAL) for cloud in (Cloud.AWS, Cloud.AZURE, Cloud.GCP)
     }
@@ -219,16 +231,16 @@ def test_nobody_is_woken_for_what_a_cloud_never_promised() -> None:
     assert objectives.managed_objective(Cloud.AZURE, Scenario.DEVELOPMENT) == 0.995
 
 
-def test_rules_are_accepted_as_they_are_written(promtool: str, tmp_path: Path) -> None:
+def test_rules_pass_promtool_lint(promtool: str, tmp_path: Path) -> None:
     for stack in ("local", "prod-aws", "prod-eks"):
         (tmp_path / "rules.yaml").write_text(yaml.safe_dump(alerts.rules(settings_of(stack).topology)))
         command = [promtool, "check", "rules", "--lint-fatal", str(tmp_path / "rules.yaml")]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert result.returncode == 0, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("alert", alerts.alerts(TOPOLOGY), ids=lambda alert: f"{alert.name}{alert.window}")
-def test_an_alert_names_its_place_on_the_on_call_page(alert: alerts.Alert) -> None:
+def test_alert_links_to_a_runbook_heading(alert: alerts.Alert) -> None:
     page = (Path(__file__).parents[3] / alerts.RUNBOOK_PAGE).read_text()
     headings = [line.lstrip("# ").lower().replace(" ", "-") for line in page.splitlines() if line.startswith("#")]
     assert alert.runbook_anchor in headings

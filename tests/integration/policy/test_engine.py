@@ -1,4 +1,4 @@
-"""The pack under the real engine: what the table says of programs written down holds for programs that run."""
+"""Tests of the policy pack under the real Pulumi engine."""
 
 import json
 import shutil
@@ -22,62 +22,62 @@ pytestmark = [
 ]
 
 REPRESENTATIVE = (
-    "masters-span-zones",  # reads a declaration
-    "machines-stand-where-declared",  # looks at a whole stack
+    "masters-span-zones",  # reads a control plane declaration
+    "machines-stand-where-declared",  # validates the whole stack
     "snapshot-buckets-outlive-the-stack",  # reads a resource option
 )
-"""One of each kind; all of them run on programs written down (test_broken_programs.py)."""
+"""One rule of each kind. test_broken_programs.py covers all rules without the engine."""
 
 
-def test_good_programs_pass_in_preview_and_in_up(tmp_path: Path, provider: tuple[Echo, str]) -> None:
+def test_compliant_programs_pass_preview_and_up(tmp_path: Path, provider: tuple[Echo, str]) -> None:
     engine = Engine(tmp_path, provider[1])
     program = {**GOOD["local"](), **GOOD["aks"](), **GOOD["workloads"]()}
-    for ran in (engine.preview(program, CI="true"), engine.up(program, CI="true")):
-        assert ran.status == 0, ran.output
-        assert ran.violations == [], ran.output
+    for result in (engine.preview(program, CI="true"), engine.up(program, CI="true")):
+        assert result.status == 0, result.output
+        assert result.violations == [], result.output
 
 
-def test_a_broken_program_does_not_go_up(engine: Engine) -> None:
+def test_noncompliant_program_fails_preview(engine: Engine) -> None:
     program = GOOD["local"]()
     for broken in TABLE:
         if broken.rule in REPRESENTATIVE and broken.passed == "local":
             program = broken.change(program)
-    ran = engine.preview(program)
-    assert (ran.rules(), ran.rules("advisory")) == (set(REPRESENTATIVE), set()), ran.output
-    assert ran.status != 0
+    result = engine.preview(program)
+    assert (result.rules(), result.rules("advisory")) == (set(REPRESENTATIVE), set()), result.output
+    assert result.status != 0
 
 
-def test_managed_clusters_that_are_none_of_ours_are_refused_with_the_right_list(engine: Engine) -> None:
+def test_third_party_managed_clusters_violate_the_expected_rules(engine: Engine) -> None:
     clusters = {key: resource for build in REFUSED_BY for key, resource in distinct(build()).items()}
-    ran = engine.preview(clusters)
+    result = engine.preview(clusters)
     for build, refused in REFUSED_BY.items():
         (kind,) = (resource.type for resource in build().values() if resource.name == "cluster")
-        assert ran.rules(kind=kind) == refused, ran.output
-        assert all(f"{rule}: " in ran.output for rule in ADVISED_BY[build]), ran.output
-    assert ran.status != 0
+        assert result.rules(kind=kind) == refused, result.output
+        assert all(f"{rule}: " in result.output for rule in ADVISED_BY[build]), result.output
+    assert result.status != 0
 
 
 def distinct(program: Program) -> Program:
-    """Two of the clouds call their resource Cluster: keys that are apart, for one program of all three."""
+    """Key each cluster by its type, because two clouds both name their resource Cluster."""
     return {resource.type if resource.name == "cluster" else key: resource for key, resource in program.items()}
 
 
-def test_development_is_advised_where_cost_is_the_point(engine: Engine) -> None:
+def test_cost_related_rules_are_advisory_in_development(engine: Engine) -> None:
     program = changed(GOOD["aws"](), "ControlPlane/plane", "scenario", "development")
-    frugal = changed(program, "LoadBalancer/plane", "enableCrossZoneLoadBalancing", False)
-    ran = engine.preview(frugal)
-    assert ran.status == 0, ran.output
-    assert "balancers-span-zones: enableCrossZoneLoadBalancing is not set" in ran.output
+    single_zone = changed(program, "LoadBalancer/plane", "enableCrossZoneLoadBalancing", False)
+    result = engine.preview(single_zone)
+    assert result.status == 0, result.output
+    assert "balancers-span-zones: enableCrossZoneLoadBalancing is not set" in result.output
 
 
-def test_what_cannot_be_decided_is_named_and_fails_in_ci(engine: Engine) -> None:
+def test_undecidable_rule_is_reported_and_fails_in_ci(engine: Engine) -> None:
     program = changed(GOOD["aws"](), "RolePolicy/masters", "policy", Ref("Bucket/plane"))
     ordered = {key: program[key] for key in sorted(program, key=lambda key: key == "RolePolicy/masters")}
-    told, failed = engine.preview(ordered), engine.preview(ordered, CI="true")
-    assert "no-policy-allows-everything: cannot be decided yet: policy" in told.output
-    assert (told.status, told.rules()) == (0, set()), told.output
-    assert failed.rules() == {"no-policy-allows-everything"}, failed.output
-    assert failed.status != 0
+    outside_ci, in_ci = engine.preview(ordered), engine.preview(ordered, CI="true")
+    assert "no-policy-allows-everything: cannot be decided yet: policy" in outside_ci.output
+    assert (outside_ci.status, outside_ci.rules()) == (0, set()), outside_ci.output
+    assert in_ci.rules() == {"no-policy-allows-everything"}, in_ci.output
+    assert in_ci.status != 0
 
 
 @pytest.mark.parametrize(
@@ -90,17 +90,17 @@ def test_what_cannot_be_decided_is_named_and_fails_in_ci(engine: Engine) -> None
         ({"members-are-odd": {"maximum": 9}}, "policy members-are-odd has no setting maximum; accepted: most"),
     ],
 )
-def test_a_wrong_configuration_is_refused_with_what_is_accepted(
+def test_invalid_policy_configuration_is_rejected_with_accepted_values(
     engine: Engine, configuration: dict[str, object], says: str
 ) -> None:
     path = engine.folder / "configuration.json"
     path.write_text(json.dumps(configuration))
-    ran = engine.preview(GOOD["local"](), "--policy-pack-config", str(path))
-    assert says in ran.output
-    assert ran.status != 0
+    result = engine.preview(GOOD["local"](), "--policy-pack-config", str(path))
+    assert says in result.output
+    assert result.status != 0
 
 
-def test_drift_is_told_and_judged_and_changes_nothing(
+def test_drift_check_reports_changes_and_violations_without_changing_state(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     with serving() as (echo, providers):
@@ -110,16 +110,16 @@ def test_drift_is_told_and_judged_and_changes_nothing(
             monkeypatch.setenv(name, value)
         echo.touched = {"cluster-id": {"location": "europe-west1-b"}, "api-errors-id": None}
         assert drift.main("test", tmp_path) == 1
-        said = capfd.readouterr().out
+        output = capfd.readouterr().out
         echo.touched = {}
         assert drift.main("test", tmp_path) == 0
-    assert 'Cluster cluster: location was "europe-west1", is "europe-west1-b"' in said
-    assert "AlertPolicy api-errors: is gone" in said
-    assert "[mandatory] [severity: critical]  clusters-span-zones" in said
+    assert 'Cluster cluster: location was "europe-west1", is "europe-west1-b"' in output
+    assert "AlertPolicy api-errors: is gone" in output
+    assert "[mandatory] [severity: critical]  clusters-span-zones" in output
     assert "no changes behind the program's back" in capfd.readouterr().out
 
 
-def test_drift_says_why_it_cannot_tell(
+def test_drift_check_explains_why_it_cannot_read_a_stack(
     engine: Engine, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     for name, value in engine.environment.items():

@@ -1,4 +1,4 @@
-"""Every control plane of the repository, self-managed or managed, in every cloud: the same shape from outside."""
+"""Tests that apply to the self-managed and managed control planes of every cloud."""
 
 import subprocess
 import sys
@@ -12,17 +12,17 @@ SDKS = {Cloud.LOCAL: None, Cloud.AWS: "pulumi_aws", Cloud.AZURE: "pulumi_azure_n
 
 PROGRAMS = {
     cloud: {
-        f"kube_ha.components.{cloud}.{found.control_plane.module}.control_plane"
-        for found in map(settings_of, NAMES)
-        if found.cloud == cloud
+        f"kube_ha.components.{cloud}.{settings.control_plane.module}.control_plane"
+        for settings in map(settings_of, NAMES)
+        if settings.cloud == cloud
     }
     for cloud in Cloud
 }
-"""Cloud → the modules of its control planes."""
+"""Control plane modules of each cloud."""
 
 
 @pytest.mark.parametrize("cloud", Cloud)
-def test_a_program_of_one_cloud_never_imports_anothers_sdk(cloud: Cloud) -> None:
+def test_program_does_not_import_the_sdk_of_another_cloud(cloud: Cloud) -> None:
     script = f"import sys, kube_ha.components.base, {', '.join(PROGRAMS[cloud])}; print(*sys.modules)"
     loaded = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, check=True, timeout=120

@@ -1,4 +1,4 @@
-"""A user's own program under the real engine. The long groups `components` and `toolchain` run all examples."""
+"""Tests of a user's program under the real engine. The long test groups `components` and `toolchain` run all examples."""
 
 import json
 import subprocess
@@ -7,17 +7,17 @@ import sys
 from tests.support.program.examples import ROOT, OwnProgram, by_type
 
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
-"""The engine's mark for a value that a preview does not know."""
+"""Pulumi's sentinel for a value that is unknown during a preview."""
 
 
-def test_a_first_preview_passes_the_policies_and_downloads_nothing(tmp_path):
+def test_first_preview_passes_the_policies_and_downloads_nothing(tmp_path):
     program, cache = OwnProgram(tmp_path, "python"), tmp_path / "cache"
     steps = program.preview(*program.policies, env={"XDG_CACHE_HOME": str(cache)})
 
     created = [step["newState"] for step in steps if step["newState"]["type"].startswith("aws:")]
-    assert {one["provider"].split("::")[-2] for one in created} == {"production"}
+    assert {resource["provider"].split("::")[-2] for resource in created} == {"production"}
     assert by_type(steps)["aws:lb/targetGroup:TargetGroup"]["inputs"]["vpcId"] == UNKNOWN
-    assert any(one["urn"].endswith("/kubelet") for one in created)
+    assert any(resource["urn"].endswith("/kubelet") for resource in created)
     assert sum(file.stat().st_size for file in cache.rglob("*")) < 2**21
 
 
@@ -38,7 +38,7 @@ cluster.bucket_name
     assert [int(line.split(":")[1]) for line in errors if ": error:" in line] == [5, 6, 7, 8, 9]
 
 
-def test_other_languages_get_every_component_with_types():
+def test_package_schema_has_every_component_with_types():
     program = """
 from pulumi.provider.experimental.component import ComponentProvider
 from kube_ha.components.package import components
@@ -47,9 +47,9 @@ print(ComponentProvider(components(), "kube-ha").schema)
     schema = json.loads(
         subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, check=True).stdout
     )
-    resources = {name.rpartition(":")[2]: one for name, one in schema["resources"].items()}
+    resources = {name.rpartition(":")[2]: resource for name, resource in schema["resources"].items()}
     assert resources.pop("ControlPlane")["requiredInputs"] == ["cloud", "scenario"]
-    assert [one["requiredInputs"] for one in resources.values()] == [["scenario"]] * 5
+    assert [resource["requiredInputs"] for resource in resources.values()] == [["scenario"]] * 5
     eks = resources["EksControlPlane"]
     assert {"kubeconfig", "workerRoleArn"} <= eks["properties"].keys()
     assert "plain" not in eks["inputProperties"]["vpcId"]

@@ -1,4 +1,4 @@
-"""A preview knows what the stack said when it was last up; one that failed half-way is not remembered."""
+"""Tests that a preview reads the settings saved by the last successful update."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -34,7 +34,7 @@ pulumi.export("members", {members})
 """
 
 
-def test_how_many_members_an_older_program_made_is_known(tmp_path: Path) -> None:
+def test_member_count_is_derived_from_the_outputs_of_an_older_version(tmp_path: Path) -> None:
     project = Project.begun(tmp_path)
     project.env["PYTHONPATH"] = str(REPOSITORY)
     project.program(OLDER.format(members=["master-1"]))
@@ -44,7 +44,7 @@ def test_how_many_members_an_older_program_made_is_known(tmp_path: Path) -> None
     assert "'masters': 0, 'etcd.members': 2}" in project.run("preview")
 
 
-def test_what_was_up_is_known_to_the_next_preview(tmp_path: Path) -> None:
+def test_preview_reads_the_settings_of_the_last_successful_update(tmp_path: Path) -> None:
     project = Project.begun(tmp_path)
     project.env["PYTHONPATH"] = str(REPOSITORY)
     project.program(PROGRAM.format(cidr="10.1.0.0/16", fails=False))
@@ -54,14 +54,14 @@ def test_what_was_up_is_known_to_the_next_preview(tmp_path: Path) -> None:
     assert "before: {'network.cidr': '10.1.0.0/16'}" in project.run("preview", status=1)
 
 
-def test_a_state_that_is_being_written_is_read_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_state_read_is_retried_while_the_checkpoint_is_being_written(monkeypatch: pytest.MonkeyPatch) -> None:
     answers = iter([Exception("failed to load checkpoint: EOF"), SimpleNamespace(value={"outputs": {"urn": {}}})])
 
     def invoke(*_: object) -> object:
-        found = next(answers)
-        if isinstance(found, Exception):
-            raise found
-        return found
+        answer = next(answers)
+        if isinstance(answer, Exception):
+            raise answer
+        return answer
 
     monkeypatch.setattr(saved_settings, "invoke", invoke)
     assert saved_settings.read_state("organization/kube-ha/local") == {"urn": {}}

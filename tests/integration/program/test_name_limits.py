@@ -10,25 +10,25 @@ from tests.support.program.name_limits import GIVEN, TAKEN
 from tests.support.program.stacks import settings_of
 
 AUTOMATIC = 8
-"""What Pulumi adds to a name of its own choice: `-1a2b3c4`, on Azure `1a2b3c4d`."""
+"""Length of Pulumi's auto-naming suffix: `-1a2b3c4`, or `1a2b3c4d` on Azure."""
 
 
 LONG = "stack-of-the-whole-house"
 
 
 @pytest.mark.parametrize("stack", IN_A_CLOUD)
-def test_the_longest_name_that_is_accepted_is_one_that_the_cloud_takes(stack: str) -> None:
+def test_longest_stack_name_fits_the_resource_name_limits(stack: str) -> None:
     assert len(LONG) == MAX_LENGTH
     check(LONG, settings_of(stack).cloud)
-    of_interest = 0
-    for made in register(LONG, settings_of(stack)):
-        if made.type in TAKEN:
-            longest, taken = TAKEN[made.type]
-            assert len(made.name) + AUTOMATIC <= longest, made
-            assert re.fullmatch(taken, made.name), made
-            of_interest += 1
-        if made.type in GIVEN:
-            key, longest, taken = GIVEN[made.type]
-            assert len(made.inputs[key]) <= longest, made
-            assert re.fullmatch(taken, made.inputs[key]), made
-    assert of_interest
+    checked = 0
+    for resource in register(LONG, settings_of(stack)):
+        if resource.type in TAKEN:
+            longest, pattern = TAKEN[resource.type]
+            assert len(resource.name) + AUTOMATIC <= longest, resource
+            assert re.fullmatch(pattern, resource.name), resource
+            checked += 1
+        if resource.type in GIVEN:
+            key, longest, pattern = GIVEN[resource.type]
+            assert len(resource.inputs[key]) <= longest, resource
+            assert re.fullmatch(pattern, resource.inputs[key]), resource
+    assert checked

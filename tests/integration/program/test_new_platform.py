@@ -1,4 +1,4 @@
-"""A new platform is its folder in `components/`, a file for the agent, and an entry in the registry."""
+"""Tests that a new platform needs only a folder in `components/`, a module for the agent and a registry entry."""
 
 import shutil
 import subprocess
@@ -12,10 +12,10 @@ ENTRY = {
     '    LOCAL = "local"': '    TOY = "toy"\n',
     "    (Cloud.LOCAL, Management": "    (Cloud.TOY, Management.SELF_MANAGED): toy.SELF_MANAGED,\n",
 }
-"""A line of the registry → the line that goes before it."""
+"""Maps a line of the registry to the line to insert before it."""
 
 
-def test_a_toy_platform_changes_no_shared_file_but_the_registry(tmp_path):
+def test_new_platform_changes_no_shared_file_except_the_registry(tmp_path):
     shutil.copytree(ROOT / "kube_ha", tmp_path / "kube_ha", ignore=shutil.ignore_patterns("go", "*.pyc.*"))
     (tmp_path / "tests").symlink_to(ROOT / "tests")
     shutil.copytree(TOY / "components/toy", tmp_path / "kube_ha/components/toy")
@@ -25,9 +25,9 @@ def test_a_toy_platform_changes_no_shared_file_but_the_registry(tmp_path):
         registry.write_text(registry.read_text().replace(line, added + line))
 
     check = shutil.copy(TOY / "check.py", tmp_path)
-    done = subprocess.run([sys.executable, check], cwd=tmp_path, capture_output=True, text=True, check=False)
+    result = subprocess.run([sys.executable, check], cwd=tmp_path, capture_output=True, text=True, check=False)
 
-    assert done.returncode == 0, done.stderr
-    steps = done.stdout.splitlines()[0].split()
+    assert result.returncode == 0, result.stderr
+    steps = result.stdout.splitlines()[0].split()
     assert {"volume", "etcd"} <= set(steps)
     assert "worker-token" not in steps

@@ -1,4 +1,4 @@
-"""The machines of a cloud's stack boot from its own user data, and nothing of them is left on this host."""
+"""Tests of the sandbox in which emulated machines boot."""
 
 import os
 import signal
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root"
 WITHIN = "mount -t tmpfs tmpfs /mnt; ip link add here type dummy; touch $TMPDIR/ready; sleep 1234.5"
 
 
-def test_whoever_ends_a_sandbox_ends_all_that_is_in_it(tmp_path: Path) -> None:
+def test_killing_a_sandbox_kills_all_its_processes(tmp_path: Path) -> None:
     code = f"from tests.emulation.runs.region import sandbox; sandbox.run('sh', '-c', {WITHIN!r})"
     outer = subprocess.Popen([sys.executable, "-c", code], cwd=REPOSITORY)
     deadline = time.monotonic() + 60
@@ -38,8 +38,8 @@ def test_whoever_ends_a_sandbox_ends_all_that_is_in_it(tmp_path: Path) -> None:
     assert not cgroups.names(f"{sandbox.PREFIX}{outer.pid}-")
 
 
-def test_the_cloud_of_a_sandbox_weighs_as_much_as_its_machines(tmp_path: Path) -> None:
-    told = tmp_path / "weights"
+def test_cloud_emulator_has_the_cpu_weight_of_all_machines_together(tmp_path: Path) -> None:
+    weights_file = tmp_path / "weights"
     code = f"""
 from pathlib import Path
 from kube_ha.local.provider import cgroups
@@ -49,13 +49,13 @@ sandbox.weigh_cloud(10)
 names = (sandbox.label() + "-cloud", sandbox.label() + "-machine")
 groups = [top / cgroups.PARENT / name for top in cgroups.hierarchies() for name in names]
 files = [group / name for group in groups for name in ("cpu.weight", "cpu.shares")]
-Path({str(told)!r}).write_text("".join(file.read_text() for file in files if file.exists()))
+Path({str(weights_file)!r}).write_text("".join(file.read_text() for file in files if file.exists()))
 """
     assert sandbox.run(sys.executable, "-c", code) == 0
-    cloud, machine = map(int, told.read_text().split())
+    cloud, machine = map(int, weights_file.read_text().split())
     assert cloud == 10 * machine
 
 
 def sleeping() -> bool:
-    """Whether the sandbox's last command runs."""
-    return any(arguments(int(one.name)) == ["sleep", "1234.5"] for one in Path("/proc").glob("[0-9]*"))
+    """Return whether the last command of the sandbox script is running."""
+    return any(arguments(int(entry.name)) == ["sleep", "1234.5"] for entry in Path("/proc").glob("[0-9]*"))

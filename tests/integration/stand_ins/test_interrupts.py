@@ -1,4 +1,4 @@
-"""An interrupt that comes while a plugin starts ends it in silence: the engine prints what it says."""
+"""Tests that a plugin exits silently when interrupted at startup, because the engine shows plugin output to the user."""
 
 import os
 import signal
@@ -25,9 +25,7 @@ time.sleep(60)
 
 @pytest.mark.parametrize("plugin", PLUGINS)
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_a_plugin_that_is_interrupted_while_it_starts_says_nothing(
-    tmp_path: Path, plugin: str, number: signal.Signals
-) -> None:
+def test_plugin_interrupted_at_startup_prints_nothing(tmp_path: Path, plugin: str, number: signal.Signals) -> None:
     started = tmp_path / "started"
     folder, *name = plugin.split()
     (tmp_path / "grpc.py").write_text(SLOW.format(started=str(started)))
@@ -38,7 +36,7 @@ def test_a_plugin_that_is_interrupted_while_it_starts_says_nothing(
         try:
             eventually(started.exists, "it imports what takes long")
             process.send_signal(number)
-            said, _ = process.communicate(timeout=20)
+            output, _ = process.communicate(timeout=20)
         finally:
             process.kill()
-    assert (said, process.returncode) == ("", 0)
+    assert (output, process.returncode) == ("", 0)

@@ -1,4 +1,4 @@
-"""The broken programs: one or more for each rule, each a good program with one thing changed."""
+"""Noncompliant programs, at least one for each rule. Each is a compliant program with one change."""
 
 import json
 from collections.abc import Callable
@@ -11,11 +11,11 @@ from tests.support.policy.programs import Absent, Program, changed, without
 
 @dataclass(frozen=True)
 class Broken:
-    """A program that exactly one rule refuses."""
+    """Program that violates exactly one rule."""
 
     rule: str
     passed: str
-    """Name of the good program."""
+    """Name of the compliant program that this program is based on."""
     what: str
     change: Callable[[Program], Program]
 
@@ -28,13 +28,13 @@ class Broken:
 
 
 def sets(rule: str, good: str, key: str, path: str, value: Any) -> Broken:
-    """One property has another value."""
-    what = f"{key} {path}" + (" is gone" if value is Absent else f" = {str(value)[:40]}")
-    return Broken(rule, good, what, lambda program: changed(program, key, path, value))
+    """Return a case in which one property has another value."""
+    description = f"{key} {path}" + (" is gone" if value is Absent else f" = {str(value)[:40]}")
+    return Broken(rule, good, description, lambda program: changed(program, key, path, value))
 
 
 def lacks(rule: str, good: str, key: str) -> Broken:
-    """One resource is not there."""
+    """Return a case in which one resource is missing."""
     return Broken(rule, good, f"no {key}", lambda program: without(program, key))
 
 

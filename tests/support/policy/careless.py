@@ -1,4 +1,4 @@
-"""Managed clusters as the shortest tutorials make them, and the rules that refuse them."""
+"""Minimal managed clusters, as in introductory tutorials, and the rules that they violate."""
 
 from tests.support.policy.programs import Declared, Program, Ref, program
 
@@ -9,7 +9,7 @@ SUBNETS = [
 
 
 def eks() -> Program:
-    """Two zones, public, no logs."""
+    """Return a public EKS cluster in two zones, without logs."""
     return program(
         *SUBNETS,
         Declared(
@@ -24,7 +24,7 @@ def eks() -> Program:
 
 
 def aks() -> Program:
-    """One pool, the defaults of everything else."""
+    """Return an AKS cluster with one node pool and default settings."""
     pool = {"name": "system", "mode": "System", "count": 1, "vmSize": "Standard_B2s"}
     return program(
         Declared(
@@ -36,7 +36,7 @@ def aks() -> Program:
 
 
 def gke() -> Program:
-    """In one zone."""
+    """Return a zonal GKE cluster."""
     return program(
         Declared(
             "gcp:container/cluster:Cluster",
@@ -67,4 +67,4 @@ REFUSED_BY = {
     | {"clusters-follow-a-release-channel", "clusters-report-metrics", "nodes-reach-the-api-in-private"},
 }
 ADVISED_BY = {eks: {"clusters-leave-a-sick-zone"}, aks: set[str](), gke: set[str]()}
-"""What is mandatory for a critical control plane alone."""
+"""Violated rules that are mandatory only in the critical scenario."""

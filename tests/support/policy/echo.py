@@ -1,4 +1,4 @@
-"""A provider for every cloud that does nothing: what it is asked to make is there, until a test changes it."""
+"""Mock provider for every cloud that returns its inputs as outputs."""
 
 from collections.abc import Iterator
 from concurrent import futures
@@ -15,12 +15,12 @@ PACKAGES = ("aws", "azure-native", "gcp", "kubernetes", "local")
 
 
 class Echo(MockProvider):
-    """Takes any type; `touched` is what somebody changed behind the program's back."""
+    """Provider that accepts any resource type. Set `touched` to simulate drift."""
 
     def __init__(self) -> None:
         super().__init__("0.0.0", {})
         self.touched: dict[str, dict[str, Any] | None] = {}
-        """Resource id → properties that differ now; None: it is gone."""
+        """Drifted properties by resource ID. None means that the resource was deleted."""
 
     def Attach(self, request: Any, context: grpc.ServicerContext) -> Any:
         return empty_pb2.Empty()
@@ -51,7 +51,7 @@ class Echo(MockProvider):
 
 @contextmanager
 def serving() -> Iterator[tuple[Echo, str]]:
-    """The provider, and the value of PULUMI_DEBUG_PROVIDERS that makes the engine use it."""
+    """Yield the provider and the value of PULUMI_DEBUG_PROVIDERS that makes the engine use it."""
     server, echo = grpc.server(futures.ThreadPoolExecutor(8)), Echo()
     provider_pb2_grpc.add_ResourceProviderServicer_to_server(echo, server)
     port = server.add_insecure_port("127.0.0.1:0")

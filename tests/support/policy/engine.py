@@ -1,4 +1,4 @@
-"""The real engine with the policy pack, on programs that were written down."""
+"""Runs the real Pulumi engine with the policy pack on programs that are described as data."""
 
 import json
 import os
@@ -20,7 +20,7 @@ VIOLATION = re.compile(r"\[(mandatory|advisory)\](?:\s+\[[^\]]+\])?\s+([a-z-]+)\
 
 @dataclass(frozen=True)
 class Violation:
-    """A line under the engine's `Policies:`."""
+    """One line of the `Policies:` section in the engine's output."""
 
     level: str
     rule: str
@@ -29,21 +29,21 @@ class Violation:
 
 @dataclass(frozen=True)
 class Ran:
-    """What a run of the engine said."""
+    """Result of a pulumi command."""
 
     status: int
     output: str
     violations: list[Violation]
 
     def rules(self, level: str = "mandatory", kind: str = "") -> set[str]:
-        """The rules that were broken: at this level, by resources of this type, which the engine shortens."""
+        """Return the rules that resources of type `kind` violated at `level`. The engine prints shortened types."""
         short = re.sub(r"/\w+:", ":", kind)
-        return {found.rule for found in self.violations if found.level == level and short in found.type}
+        return {violation.rule for violation in self.violations if violation.level == level and short in violation.type}
 
 
 @dataclass(frozen=True)
 class Engine:
-    """A backend and a project of its own."""
+    """Pulumi project with its own file backend."""
 
     folder: Path
     providers: str
@@ -56,7 +56,7 @@ class Engine:
 
     @property
     def environment(self) -> dict[str, str]:
-        """What pulumi runs with beside the test's own environment."""
+        """Return the extra environment variables for pulumi commands."""
         return {
             "PULUMI_BACKEND_URL": f"file://{self.folder}",
             "PULUMI_CONFIG_PASSPHRASE": "test",
@@ -67,8 +67,7 @@ class Engine:
         }
 
     def pulumi(self, *arguments: str, cwd: Path | None = None, **environment: str) -> Ran:
-        """Run a command of pulumi's."""
-        done = subprocess.run(
+        result = subprocess.run(
             ["pulumi", "--non-interactive", "--color", "never", *arguments],
             cwd=cwd or self.folder,
             env={
@@ -81,12 +80,12 @@ class Engine:
             check=False,
             timeout=TIMEOUT_SECONDS,
         )
-        output = done.stdout + done.stderr
-        return Ran(done.returncode, output, [Violation(*found) for found in VIOLATION.findall(output)])
+        output = result.stdout + result.stderr
+        return Ran(result.returncode, output, [Violation(*match) for match in VIOLATION.findall(output)])
 
     def write(self, program: Program) -> None:
-        """Make this the program."""
-        said = {
+        """Write the program to the file that replay.py reads."""
+        resources = {
             key: {
                 "type": resource.type,
                 "name": resource.name,
@@ -96,14 +95,14 @@ class Engine:
             }
             for key, resource in program.items()
         }
-        (self.folder / "program.json").write_text(json.dumps(said))
+        (self.folder / "program.json").write_text(json.dumps(resources))
 
     def preview(self, program: Program, *arguments: str, **environment: str) -> Ran:
-        """Preview a program with the pack."""
+        """Run `pulumi preview` with the policy pack."""
         return self.run("preview", program, *arguments, **environment)
 
     def up(self, program: Program, *arguments: str, **environment: str) -> Ran:
-        """Bring a program up with the pack."""
+        """Run `pulumi up` with the policy pack."""
         return self.run("up", program, "--yes", "--skip-preview", *arguments, **environment)
 
     def run(self, verb: str, program: Program, *arguments: str, **environment: Any) -> Ran:

@@ -1,4 +1,4 @@
-"""Good programs: every rule of the pack passes them. Each broken program changes one thing of one of these."""
+"""Programs that pass every rule of the policy pack. The noncompliant programs are derived from these."""
 
 import json
 from typing import Any
@@ -15,7 +15,7 @@ EKS_SUBNETS = [
 
 
 def eks() -> Program:
-    """EKS as somebody else would write it."""
+    """Return an EKS cluster that does not use kube-ha components."""
     return program(
         *EKS_SUBNETS,
         Declared(
@@ -40,7 +40,7 @@ def eks() -> Program:
 
 
 def aks() -> Program:
-    """AKS as somebody else would write it, in a version of the API."""
+    """Return an AKS cluster that does not use kube-ha components and has a versioned resource type."""
     return program(
         Declared(
             "azure-native:containerservice/v20250801:ManagedCluster",
@@ -67,7 +67,7 @@ def aks() -> Program:
 
 
 def gke() -> Program:
-    """GKE as somebody else would write it."""
+    """Return a GKE cluster that does not use kube-ha components."""
     components = ["SYSTEM_COMPONENTS", "APISERVER", "SCHEDULER", "CONTROLLER_MANAGER"]
     return program(
         Declared(
@@ -91,13 +91,13 @@ def gke() -> Program:
 
 
 def declared(cloud: str, scenario: str, **settings: str) -> dict[str, Any]:
-    """What a control plane of ours declares, and what its component gives."""
-    read = load({"kube-ha:cloud": cloud, "kube-ha:scenario": scenario, **settings})
-    return declaration(read, read.topology)
+    """Return the declaration of a kube-ha control plane with these settings."""
+    loaded = load({"kube-ha:cloud": cloud, "kube-ha:scenario": scenario, **settings})
+    return declaration(loaded, loaded.topology)
 
 
 def local() -> Program:
-    """The shape of this repository's local control plane in the critical scenario."""
+    """Return the main resources of the local control plane in the critical scenario."""
     plane = Declared("kube-ha:local:ControlPlane", "plane", declared("local", "critical"))
     zones = ("zone-a", "zone-b", "zone-c")
     group = "local:index:MachineGroup"
@@ -127,12 +127,12 @@ READ_SNAPSHOTS = {
 
 
 def aws() -> Program:
-    """Machines on AWS under a component of ours."""
+    """Return the main resources of a self-managed control plane on AWS."""
     plane = Declared(
         "kube-ha:aws:ControlPlane", "plane", declared("aws", "production", **{"kube-ha:region": "eu-west-1"})
     )
-    ours = plane.key
-    bucket = Declared("aws:s3/bucket:Bucket", "plane", {}, ours, protect=True)
+    parent = plane.key
+    bucket = Declared("aws:s3/bucket:Bucket", "plane", {}, parent, protect=True)
     flags = ("blockPublicAcls", "blockPublicPolicy", "ignorePublicAcls", "restrictPublicBuckets")
     return program(
         plane,
@@ -141,7 +141,7 @@ def aws() -> Program:
             "aws:autoscaling/group:Group",
             "masters",
             {"vpcZoneIdentifiers": [Ref(subnet.key) for subnet in EKS_SUBNETS], "healthCheckType": "EC2"},
-            ours,
+            parent,
         ),
         Declared(
             "aws:ec2/launchTemplate:LaunchTemplate",
@@ -151,20 +151,20 @@ def aws() -> Program:
                 "blockDeviceMappings": [{"deviceName": "/dev/xvda", "ebs": {"volumeSize": 30, "encrypted": "true"}}],
                 "networkInterfaces": [{"associatePublicIpAddress": "false"}],
             },
-            ours,
+            parent,
         ),
         Declared(
             "aws:ebs/volume:Volume",
             "master-1",
             {"type": "gp3", "iops": 3000, "size": 20, "encrypted": True},
-            ours,
+            parent,
             protect=True,
         ),
         Declared(
             "aws:lb/loadBalancer:LoadBalancer",
             "plane",
             {"loadBalancerType": "network", "enableCrossZoneLoadBalancing": True, "enableDeletionProtection": True},
-            ours,
+            parent,
         ),
         Declared(
             "aws:lb/targetGroup:TargetGroup",
@@ -173,42 +173,42 @@ def aws() -> Program:
                 "port": 6443,
                 "healthCheck": {"protocol": "HTTPS", "path": "/readyz", "interval": 5, "unhealthyThreshold": 2},
             },
-            ours,
+            parent,
         ),
         Declared(
             "aws:vpc/securityGroupIngressRule:SecurityGroupIngressRule",
             "clients",
             {"ipProtocol": "tcp", "fromPort": 6443, "toPort": 6443, "cidrIpv4": "10.77.0.0/16"},
-            ours,
+            parent,
         ),
         bucket,
         Declared(
             "aws:s3/bucketVersioning:BucketVersioning",
             "plane",
             {"bucket": Ref(bucket.key), "versioningConfiguration": {"status": "Enabled"}},
-            ours,
+            parent,
         ),
         Declared(
             "aws:s3/bucketPublicAccessBlock:BucketPublicAccessBlock",
             "plane",
             {"bucket": Ref(bucket.key), **dict.fromkeys(flags, True)},
-            ours,
+            parent,
         ),
         Declared(
             "aws:s3/bucketPolicy:BucketPolicy",
             "plane",
             {"bucket": Ref(bucket.key), "policy": json.dumps(TLS_ONLY)},
-            ours,
+            parent,
         ),
-        Declared("aws:kms/key:Key", "plane", {"enableKeyRotation": True}, ours, protect=True),
-        Declared("aws:secretsmanager/secret:Secret", "etcd-peer-ca", {"kmsKeyId": Ref("Key/plane")}, ours),
-        Declared("aws:iam/rolePolicy:RolePolicy", "masters", {"policy": json.dumps(READ_SNAPSHOTS)}, ours),
-        Declared("aws:cloudwatch/metricAlarm:MetricAlarm", "healthy-masters", {}, ours),
+        Declared("aws:kms/key:Key", "plane", {"enableKeyRotation": True}, parent, protect=True),
+        Declared("aws:secretsmanager/secret:Secret", "etcd-peer-ca", {"kmsKeyId": Ref("Key/plane")}, parent),
+        Declared("aws:iam/rolePolicy:RolePolicy", "masters", {"policy": json.dumps(READ_SNAPSHOTS)}, parent),
+        Declared("aws:cloudwatch/metricAlarm:MetricAlarm", "healthy-masters", {}, parent),
     )
 
 
 def beside() -> Program:
-    """What somebody wrote beside: disks, buckets and firewalls of Azure and GCP that say what they are for."""
+    """Return disks, buckets and firewalls outside a kube-ha component, whose names or ports show their purpose."""
     return program(
         Declared("gcp:compute/disk:Disk", "gcp-etcd-1", {"type": "pd-ssd", "size": 20}, protect=True),
         Declared(
@@ -290,7 +290,7 @@ def beside() -> Program:
 
 
 def workloads() -> Program:
-    """What is applied to the cluster."""
+    """Return Kubernetes resources."""
     labels = {"app": "coredns"}
     spread = [{"maxSkew": 1, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "DoNotSchedule"}]
     return program(

@@ -1,4 +1,4 @@
-"""The other forms in which the same can be written: older resources, inline policies, the other clouds' groups."""
+"""Compliant resources in alternative forms: older resource types, inline policies and GCP instance groups."""
 
 import json
 
@@ -8,13 +8,13 @@ READ = json.dumps({"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "
 
 
 def forms() -> Program:
-    """Every type that rules judge and that the other good programs do not have."""
+    """Return every resource type that the rules check and that the other compliant programs lack."""
     bucket = Declared("aws:s3/bucketV2:BucketV2", "backups", {"bucket": "my-backups"}, protect=True)
     flags = ("blockPublicAcls", "blockPublicPolicy", "ignorePublicAcls", "restrictPublicBuckets")
-    refused = {"Effect": "Deny", "Action": "s3:*", "Condition": {"Bool": {"aws:SecureTransport": False}}}
+    deny_http = {"Effect": "Deny", "Action": "s3:*", "Condition": {"Bool": {"aws:SecureTransport": False}}}
     return program(
         bucket,
-        # Linked by the bucket's name in plain text, as in a program that does not pass outputs on.
+        # These resources refer to the bucket by its literal name, not by an output.
         Declared(
             "aws:s3/bucketVersioningV2:BucketVersioningV2",
             "backups",
@@ -26,7 +26,9 @@ def forms() -> Program:
             {"bucket": "my-backups", **dict.fromkeys(flags, True)},
         ),
         Declared(
-            "aws:s3/bucketPolicy:BucketPolicy", "backups", {"bucket": "my-backups", "policy": {"Statement": [refused]}}
+            "aws:s3/bucketPolicy:BucketPolicy",
+            "backups",
+            {"bucket": "my-backups", "policy": {"Statement": [deny_http]}},
         ),
         Declared(
             "aws:ec2/instance:Instance",
@@ -87,7 +89,7 @@ def forms() -> Program:
 
 
 def machine_groups() -> list[Declared]:
-    """GCP's groups under a control plane component; a managed one, so that nothing is said of members."""
+    """Return GCP instance groups under a managed control plane, which declares no etcd members."""
     plane = Declared("kube-ha:gcp:ControlPlane", "plane", {"scenario": "production", "controlPlane": "managed"})
     return [
         plane,

@@ -1,4 +1,4 @@
-"""Programs written down as data: run by rules in milliseconds, or replayed through the engine (replay/)."""
+"""Pulumi programs described as data. Rules can check them directly, or replay.py can run them under the engine."""
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -13,25 +13,25 @@ from kube_ha.policy.rule import ResourceRule, Rule, StackRule
 
 @dataclass(frozen=True)
 class Ref:
-    """The id of another resource of the program: unknown in a preview, and a dependency."""
+    """Reference to the ID of another resource. The ID is unknown in a preview and creates a dependency."""
 
     name: str
 
 
 @dataclass(frozen=True)
 class Declared:
-    """A resource as a program asks for it."""
+    """Resource as a program declares it."""
 
     type: str
     name: str
     properties: Mapping[str, Any] = field(default_factory=dict)
     parent: str = ""
-    """Name of the component."""
+    """Key of the parent component."""
     protect: bool = False
 
     @property
     def key(self) -> str:
-        """Names a resource in its program; types may share a name."""
+        """Return the resource's unique key. Resources of different types may share a name."""
         return f"{self.type.rsplit(':', 1)[-1]}/{self.name}"
 
 
@@ -39,10 +39,10 @@ Program = Mapping[str, Declared]
 
 
 def program(*resources: Declared) -> Program:
-    """Key → resource."""
-    made = {resource.key: resource for resource in resources}
-    assert len(made) == len(resources), "two resources share type and name"
-    return made
+    """Return the resources by key."""
+    by_key = {resource.key: resource for resource in resources}
+    assert len(by_key) == len(resources), "two resources share type and name"
+    return by_key
 
 
 def references(value: Any) -> Iterable[str]:
@@ -57,7 +57,7 @@ def references(value: Any) -> Iterable[str]:
 
 
 def resolved(value: Any, answer: Callable[[Ref], Any]) -> Any:
-    """The value with something else in place of its references."""
+    """Return `value` with each Ref replaced by `answer(ref)`."""
     if isinstance(value, Ref):
         return answer(value)
     if isinstance(value, Mapping):
@@ -68,21 +68,21 @@ def resolved(value: Any, answer: Callable[[Ref], Any]) -> Any:
 
 
 def as_stack(declared: Program, *, preview: bool = True) -> Stack:
-    """What the policy pack would see of a program."""
+    """Return the program as the policy pack sees it."""
     urns: dict[str, str] = {}
     for key, resource in declared.items():
-        above = urns[resource.parent].split("::")[2] + "$" if resource.parent else ""
-        urns[key] = f"urn:pulumi:stack::kube-ha::{above}{resource.type}::{resource.name}"
+        parent_type = urns[resource.parent].split("::")[2] + "$" if resource.parent else ""
+        urns[key] = f"urn:pulumi:stack::kube-ha::{parent_type}{resource.type}::{resource.name}"
     return Stack([as_resource(resource, urns, preview) for resource in declared.values()])
 
 
 def as_resource(resource: Declared, urns: Mapping[str, str], preview: bool) -> Resource:
-    answered = resolved(resource.properties, lambda ref: UNKNOWN if preview else f"{ref.name}-id")
+    properties = resolved(resource.properties, lambda ref: UNKNOWN if preview else f"{ref.name}-id")
     return Resource(
         type=resource.type,
         name=resource.name,
         urn=urns[resource.key],
-        properties=Properties(answered if preview else {"id": f"{resource.key}-id", **answered}),
+        properties=Properties(properties if preview else {"id": f"{resource.key}-id", **properties}),
         protect=resource.protect,
         parent=urns.get(resource.parent, ""),
         dependencies={
@@ -97,11 +97,11 @@ STEP = re.compile(r"([^.\[\]]+)|\[(\d+)\]")
 
 
 class Absent:
-    """Written as a value, it takes the property away."""
+    """Sentinel that makes `changed()` delete the property."""
 
 
 def changed(declared: Program, key: str, path: str, value: Any) -> Program:
-    """The program with one property set to another value; `protect` is the resource option."""
+    """Return a copy of the program with one property changed. The path `protect` sets the resource option."""
     resource = declared[key]
     if path == "protect":
         return {**declared, key: replace(resource, protect=value)}
@@ -118,12 +118,11 @@ def changed(declared: Program, key: str, path: str, value: Any) -> Program:
 
 
 def without(declared: Program, key: str) -> Program:
-    """The program without a resource."""
     return {other: resource for other, resource in declared.items() if other != key}
 
 
 def check(rule: Rule, resource: Resource, stack: Stack) -> Iterator[str]:
-    """The findings of a rule of either kind, with its default settings."""
+    """Return the violations of a resource rule or stack rule with its default settings."""
     if isinstance(rule, StackRule):
         return rule.check(resource, stack, rule.defaults)
     assert isinstance(rule, ResourceRule)

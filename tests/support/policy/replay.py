@@ -1,4 +1,4 @@
-"""Registers the resources of a program that was written down (tests/policy/programs.py, as JSON in $REPLAYED)."""
+"""Pulumi program that registers the resources described in the JSON file $REPLAYED (see programs.py)."""
 
 import json
 import os
@@ -12,7 +12,7 @@ made: dict[str, Any] = {}
 
 
 class Component(pulumi.ComponentResource):
-    """As a control plane: inputs are what it declares, outputs what it gives."""
+    """Component that imitates a control plane, with its declaration as inputs."""
 
     def __init__(self, kind: str, name: str, declared: dict[str, Any], opts: pulumi.ResourceOptions) -> None:
         super().__init__(kind, name, declared, opts)
@@ -20,18 +20,18 @@ class Component(pulumi.ComponentResource):
 
 
 def resource(key: str) -> Any:
-    """The resource with this key, made when it is first asked for."""
+    """Return the resource with this key, and create it on first use."""
     if key not in made:
-        said = written[key]
-        parent = resource(said["parent"]) if said["parent"] else None
-        options = pulumi.ResourceOptions(parent=parent, protect=said["protect"])
-        make = Component if said["type"].startswith("kube-ha:") else pulumi.CustomResource
-        made[key] = make(said["type"], said["name"], resolved(said["properties"]), options)
+        spec = written[key]
+        parent = resource(spec["parent"]) if spec["parent"] else None
+        options = pulumi.ResourceOptions(parent=parent, protect=spec["protect"])
+        resource_class = Component if spec["type"].startswith("kube-ha:") else pulumi.CustomResource
+        made[key] = resource_class(spec["type"], spec["name"], resolved(spec["properties"]), options)
     return made[key]
 
 
 def resolved(value: Any) -> Any:
-    """The value with ids of resources for their references."""
+    """Return `value` with each reference replaced by the resource's ID."""
     if isinstance(value, dict):
         return resource(value["$id"]).id if "$id" in value else {key: resolved(item) for key, item in value.items()}
     return [resolved(item) for item in value] if isinstance(value, list) else value

@@ -1,4 +1,4 @@
-"""A machine image and artifacts of the right shape, where none were built."""
+"""Fake machine image and artifacts for tests that run without a build."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,12 +11,12 @@ from kube_ha.toolchain import artifacts
 
 @contextmanager
 def pretend(folder: Path) -> Iterator[None]:
-    """Within this, the toolchain says that it made an image and the agent's libraries, both empty."""
+    """Patch the toolchain to return an empty image and empty agent libraries."""
     image, libraries = folder / "image", folder / "agent-libraries.tar"
     for layer in ("root", "containerd"):
         (image / layer).mkdir(parents=True)
     libraries.touch()
-    made = artifacts.Artifacts(
+    fakes = artifacts.Artifacts(
         image=image,
         artifacts=(
             artifacts.Artifact(
@@ -30,5 +30,5 @@ def pretend(folder: Path) -> Iterator[None]:
             ),
         ),
     )
-    with mock.patch.object(artifacts, "load", return_value=made):
+    with mock.patch.object(artifacts, "load", return_value=fakes):
         yield

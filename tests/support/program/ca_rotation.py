@@ -1,4 +1,4 @@
-"""The settings at each step of a CA rotation, and mocks whose certificates can be told apart."""
+"""Settings for each step of a CA rotation, and mocks that return distinguishable certificates."""
 
 from typing import Any
 
@@ -9,7 +9,7 @@ BEGINNING = AuthoritySettings()
 
 
 def step(number: int) -> AuthoritySettings:
-    """The settings after so many steps."""
+    """Return the settings after `number` steps."""
     settings = BEGINNING
     for _ in range(number):
         settings = settings.next_step
@@ -17,9 +17,9 @@ def step(number: int) -> AuthoritySettings:
 
 
 class Named(Outputs):
-    """Certificates that say whose they are."""
+    """Mocks that return the resource's name as each PEM output."""
 
     def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
         identity, outputs = super().new_resource(args)
-        made = {key: f"{args.name}\n" for key in outputs if key.endswith("Pem")}
-        return identity, {**outputs, **made, **args.inputs}
+        pems = {key: f"{args.name}\n" for key in outputs if key.endswith("Pem")}
+        return identity, {**outputs, **pems, **args.inputs}

@@ -1,4 +1,4 @@
-"""Programs of a user's own, run by the real engine on emulated clouds."""
+"""Runs the example programs with the real engine on emulated clouds."""
 
 import json
 import shutil
@@ -19,13 +19,13 @@ from tests.emulation.runs import environment
 ROOT = Path(__file__).resolve().parents[3]
 NOT_OURS = shutil.ignore_patterns("*.pyc.*", "node_modules", "sdks")
 BROUGHT = {"yaml": "pulumi-language-yaml"}
-"""Example → the tool that runs it."""
+"""Language host of each example that needs no generated SDK."""
 BUILT = {"typescript": "pulumi-language-nodejs", "go": "pulumi-language-go"}
-"""The same of those for which `pulumi install` writes an SDK first."""
+"""Language host of each example whose SDK `pulumi install` generates."""
 
 
 def host(language: str, into: Path) -> Path:
-    """The folder of what runs an example. Official releases of Pulumi bring all of them."""
+    """Return the directory of the language host. Official Pulumi releases include all language hosts."""
     try:
         if language in BROUGHT:
             return binary(BROUGHT[language]).parent
@@ -36,15 +36,15 @@ def host(language: str, into: Path) -> Path:
         if (go := shutil.which("go")) is None:
             pytest.skip("no Go on PATH")
         into.mkdir()
-        way = GoModules(module="pulumi", packages={BUILT[language]: "./languages"}, tags="osusergo,grpcnotrace")
-        go_build.obtain(way, into, Path(go), host_platform())
+        method = GoModules(module="pulumi", packages={BUILT[language]: "./languages"}, tags="osusergo,grpcnotrace")
+        go_build.obtain(method, into, Path(go), host_platform())
     except (MissingToolError, InstallMethodError) as error:
         pytest.skip(str(error))
     return into
 
 
 class OwnProgram:
-    """A copy of an example in a user's folder, with kube_ha beside it as if installed, and a stack `prod`."""
+    """Copy of an example as a user would have it, with kube_ha importable and a stack named `prod`."""
 
     def __init__(self, top, example, cloud=None):
         self.top, self.folder = top, top / "examples" / example
@@ -55,12 +55,12 @@ class OwnProgram:
         for place in (top, self.folder):
             (place / ".venv").symlink_to(sys.prefix)
         environment.install_mock_providers(top / "home", top / "tests/emulation/providers")
-        ours = {FOLDER_VARIABLE: str(top / "ledger"), "PYTHONPATH": str(top), "CI": "true", **(cloud or {})}
-        self.env = environment.full_environment(top / "home", top / "state", ours)
+        variables = {FOLDER_VARIABLE: str(top / "ledger"), "PYTHONPATH": str(top), "CI": "true", **(cloud or {})}
+        self.env = environment.full_environment(top / "home", top / "state", variables)
         if example in (*BROUGHT, *BUILT):
             self.env["PATH"] = f"{host(example, top / 'host')}:{self.env['PATH']}"
         if example in BUILT:
-            # The package's own environment is there already: nothing may make it or change it.
+            # The package's virtual environment already exists. `pulumi install` must not create or change it.
             (top / "package/requirements.txt").unlink()
             self.pulumi("install", env={"PULUMI_PYTHON_CMD": "true"})
         self.pulumi("stack", "init", "prod")
@@ -69,9 +69,9 @@ class OwnProgram:
     def run(self, *command, ok=True, env=None):
         """Return a command's output. `ok` says whether it must succeed or fail."""
         env = {**self.env, **(env or {})}
-        done = subprocess.run(command, cwd=self.folder, env=env, capture_output=True, text=True, check=False)
-        assert (done.returncode == 0) is ok, done.stdout[-6000:] + done.stderr[-3000:]
-        return done.stdout if ok else done.stdout + done.stderr
+        result = subprocess.run(command, cwd=self.folder, env=env, capture_output=True, text=True, check=False)
+        assert (result.returncode == 0) is ok, result.stdout[-6000:] + result.stderr[-3000:]
+        return result.stdout if ok else result.stdout + result.stderr
 
     def pulumi(self, *arguments, **options):
         return self.run(str(binary("pulumi")), "--non-interactive", *arguments, **options)

@@ -1,4 +1,4 @@
-"""Builds a program without an engine, and remembers what it registered: also what mocks alone do not show."""
+"""Runs a program without the engine and records its resources, including options that Pulumi mocks do not expose."""
 
 import asyncio
 import json
@@ -22,7 +22,7 @@ KNOWN_ONLY_AFTER_CREATION = {
     "random:index/randomBytes:RandomBytes": {"base64": "a2V5"},
     "random:index/randomPassword:RandomPassword": {"result": "abcdef"},
     "tls:index/privateKey:PrivateKey": {"privateKeyPem": "PRIVATE", "publicKeyPem": public_key()},
-    # A real one: workers are told the hash of its key.
+    # This certificate must be real, because workers receive the hash of its public key.
     "tls:index/selfSignedCert:SelfSignedCert": {"certPem": json.loads(authority_secret("test"))["certificate"]},
     "tls:index/certRequest:CertRequest": {"certRequestPem": "REQUEST"},
     "tls:index/locallySignedCert:LocallySignedCert": {"certPem": "CERTIFICATE"},
@@ -33,7 +33,7 @@ KNOWN_ONLY_AFTER_CREATION = {
 
 @dataclass(frozen=True)
 class Registration:
-    """A resource as the program asked for it."""
+    """Resource as the program registered it."""
 
     type: str
     name: str
@@ -42,22 +42,22 @@ class Registration:
     custom: bool
     inputs: dict[str, Any]
     dependencies: tuple[str, ...] = ()
-    """URNs of what it waits for."""
+    """URNs of the resource's dependencies."""
     retain_on_delete: bool = False
     provider: str = ""
-    """Reference of the provider that makes it; empty for the package's default."""
+    """Provider reference. Empty for the default provider."""
     outputs: dict[str, Any] = field(default_factory=dict)
-    """What a component registers of itself."""
+    """Outputs that a component registered."""
     secret_outputs: set[str] = field(default_factory=set)
     ignore_changes: tuple[str, ...] = ()
     outlives: bool = False
-    """Whether it stays when the stack goes: a child that says nothing does as its parent."""
+    """Effective retainOnDelete option. A child that does not set the option inherits it from its parent."""
     request: Any = field(default=None, compare=False, repr=False)
-    """What the engine would get: all options, and inputs without what the cloud answers."""
+    """Raw registration request, with all options and without the mocked outputs."""
 
 
 class Outputs(Mocks):
-    """A cloud that answers with the inputs and what is known only after a creation."""
+    """Mocks that return the inputs plus the outputs that are known only after creation."""
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str, dict[str, Any]]:
         return f"{args.name}-id", {**args.inputs, **KNOWN_ONLY_AFTER_CREATION.get(args.typ, {})}
@@ -67,7 +67,7 @@ class Outputs(Mocks):
 
 
 class Recorder(MockMonitor):
-    """Keeps every registration."""
+    """Mock monitor that records every registration."""
 
     def __init__(self, mocks: Mocks) -> None:
         super().__init__(mocks)
@@ -84,7 +84,7 @@ class Recorder(MockMonitor):
         response = super().RegisterResource(request)  # type: ignore[no-untyped-call]
         state = self.resources[response.urn].state if response.urn in self.resources else {}
         parent = self.by_urn.get(request.parent)
-        said = request.retainOnDelete if request.HasField("retainOnDelete") else None
+        retain = request.retainOnDelete if request.HasField("retainOnDelete") else None
         registration = Registration(
             request.type,
             request.name,
@@ -96,7 +96,7 @@ class Recorder(MockMonitor):
             request.retainOnDelete,
             request.provider,
             ignore_changes=tuple(request.ignoreChanges),
-            outlives=bool(parent and parent.outlives) if said is None else said,
+            outlives=bool(parent and parent.outlives) if retain is None else retain,
             request=request,
         )
         self.registrations.append(registration)
@@ -104,7 +104,7 @@ class Recorder(MockMonitor):
         return response
 
     def RegisterResourceOutputs(self, request: Any) -> Any:
-        registration = self.by_urn.get(request.urn)  # the stack itself has none
+        registration = self.by_urn.get(request.urn)  # None for the root stack resource
         if registration:
             for name, value in json_format.MessageToDict(request.outputs).items():
                 secret = isinstance(value, dict) and value.get(_special_sig_key) == _special_secret_sig
@@ -131,7 +131,7 @@ def without_unused_sdk_work():
 def build(
     program: Callable[[], Any], stack: str, *, preview: bool = False, mocks: Mocks | None = None
 ) -> list[Registration]:
-    """Everything that `program` registers; its outputs are awaited, in an event loop of its own."""
+    """Run `program` in a new event loop, await its outputs and return its registrations."""
     mocks = mocks or Outputs()
     recorder = Recorder(mocks)
     loop = asyncio.new_event_loop()
@@ -143,34 +143,34 @@ def build(
             pulumi.runtime.test(program)()
     finally:
         loop.close()
-    # The stack itself is registered when the loop gets to it, which may be never: no program asks for it.
-    return [one for one in recorder.registrations if one.type != "pulumi:pulumi:Stack"]
+    # The root stack resource is registered only if the loop runs long enough, so leave it out.
+    return [resource for resource in recorder.registrations if resource.type != "pulumi:pulumi:Stack"]
 
 
 def of_type(found: Iterable[Registration], kind: str) -> dict[str, Registration]:
-    """Resources, not components, by name; `kind` is the end of their type: `Group`, or `autoscaling/group:Group`."""
-    return {one.name: one for one in found if one.custom and one.type.endswith(f":{kind}")}
+    """Return custom resources by name. `kind` is a type suffix, such as `Group` or `autoscaling/group:Group`."""
+    return {resource.name: resource for resource in found if resource.custom and resource.type.endswith(f":{kind}")}
 
 
 def inputs_of(found: Iterable[Registration], kind: str) -> dict[str, dict[str, Any]]:
-    """The inputs of the same."""
-    return {name: one.inputs for name, one in of_type(found, kind).items()}
+    """Return the inputs of the custom resources of a type, by name."""
+    return {name: resource.inputs for name, resource in of_type(found, kind).items()}
 
 
 def only(found: Iterable[Registration], kind: str) -> Registration:
-    """The resource of a type of which there is one."""
-    (one,) = of_type(found, kind).values()
-    return one
+    """Return the only resource of a type."""
+    (resource,) = of_type(found, kind).values()
+    return resource
 
 
 def plane(found: Iterable[Registration]) -> Registration:
-    """The component of the control plane."""
-    (one,) = (one for one in found if one.type.endswith(":ControlPlane"))
-    return one
+    """Return the control plane component."""
+    (resource,) = (resource for resource in found if resource.type.endswith(":ControlPlane"))
+    return resource
 
 
 def value(given: Any, path: str) -> Any:
-    """What is at a path among inputs, such as `pools.0.count`, or None."""
+    """Return the value at a dotted path, such as `pools.0.count`, or None."""
     for part in path.split("."):
         given = given[int(part)] if part.isdigit() else given.get(part)
         if given is None:

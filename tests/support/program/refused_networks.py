@@ -1,4 +1,4 @@
-"""Existing networks that are refused, and what is said of them."""
+"""Invalid settings for existing networks, with the expected error messages."""
 
 from typing import Any
 
@@ -32,8 +32,8 @@ NETWORKS: list[tuple[dict[str, Any], str]] = [
         "kube-ha:network.existing.publicSubnets: does not apply to EKS; remove it",
     ),
     *[
-        ({**cloud, "network": {"existing": {**existing, **said}, **more}}, f"kube-ha:network.{says}")
-        for cloud, existing, said, more, says in (
+        ({**cloud, "network": {"existing": {**existing, **overrides}, **more}}, f"kube-ha:network.{message}")
+        for cloud, existing, overrides, more, message in (
             (
                 AWS,
                 EXISTING,

@@ -1,4 +1,4 @@
-"""Settings that are refused, and what is said of them."""
+"""Invalid settings, with the expected error messages."""
 
 from typing import Any
 
@@ -16,7 +16,7 @@ FAILOVER = {
 
 
 def open_to(count: int) -> dict[str, Any]:
-    """An endpoint for so many ranges of clients."""
+    """Return settings for a public endpoint with `count` client CIDRs."""
     return {"loadBalancer": {"public": True, "cidrs": [f"203.0.{n}.0/24" for n in range(count)]}}
 
 

@@ -1,4 +1,4 @@
-"""Worker groups that are refused, and what is said of them."""
+"""Invalid worker groups, with the expected error messages."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""The stacks of the repository: their settings and their program, for tests that build them without an engine."""
+"""Helpers that load the repository's stacks and build their programs without the engine."""
 
 import gc
 import json
@@ -21,7 +21,7 @@ NAMES = tuple(path.name.removeprefix("Pulumi.").removesuffix(".yaml") for path i
 
 
 def as_engine_hands_it(config: dict[str, Any]) -> dict[str, str]:
-    """A stack's configuration: what is not text is JSON."""
+    """Return the configuration as the engine passes it, with non-string values encoded as JSON."""
     return {key: value if isinstance(value, str) else json.dumps(value) for key, value in config.items()}
 
 
@@ -30,24 +30,24 @@ def config_of(stack: str) -> dict[str, Any]:
 
 
 def settings_of(stack: str, **changes: Any) -> Settings:
-    """Those of `stacks/Pulumi.<stack>.yaml`, with some keys said otherwise."""
+    """Return the settings of `stacks/Pulumi.<stack>.yaml`, with `changes` applied."""
     config = config_of(stack)
     return load(as_engine_hands_it({**config, **{f"kube-ha:{name}": value for name, value in changes.items()}}))
 
 
 def varied(stack: str, **changes: Any) -> tuple[str, Settings]:
-    """A stack of the repository with other settings, and the longest name."""
+    """Return the stack name padded to the maximum length, and the stack's settings with `changes` applied."""
     return stack.ljust(MAX_LENGTH, "x"), settings_of(stack, **changes)
 
 
 def machine_document(user_data: str) -> Any:
-    """The one that a machine's cloud-init writes."""
+    """Return the machine document that the cloud-init user data writes."""
     files = yaml.load(user_data, yaml.CSafeLoader)["write_files"]
     return json.loads(next(file["content"] for file in files if file["path"].endswith("machine.json")))
 
 
 def workers(zone: str, *types: str) -> dict[str, Any]:
-    """Two groups of workers that say everything between them: one of a fixed size, and one of spot machines."""
+    """Return two worker groups, one of fixed size and one of spot instances, that together use every setting."""
     general = {"name": "general", "count": 3, "labels": {"example.com/team": "shop"}}
     batch = {
         "name": "applications",

@@ -9,7 +9,7 @@ from kube_ha.toolchain.cache import MissingToolError, binary
 
 @pytest.fixture(scope="module")
 def made() -> None:
-    """What machines fetch is there."""
+    """Build the artifacts that machines download, or skip the test."""
     try:
         binary("pulumi")
         artifacts.load()

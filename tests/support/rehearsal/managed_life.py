@@ -1,4 +1,4 @@
-"""The life of a managed stack under the real engine: create, change, destroy, create again."""
+"""Lifecycle of a managed stack under the real engine: create, change, destroy, create again."""
 
 import os
 from collections.abc import Callable
@@ -22,14 +22,14 @@ from tests.support.rehearsal.previewing import project
 
 MANAGED: Final = [stack for stack in cloud_stack_names() if settings_of(stack).control_plane is Management.MANAGED]
 QUICKEST = "dev-gke"
-"""The stack of the integration tier."""
+"""Stack that the integration tier runs."""
 TYPED: Final = "small-eks"
-"""Ends by `make down`; the others by the engine alone."""
+"""Stack that is destroyed with `kube-ha down`. The others use `pulumi destroy`."""
 
 
 @pytest.fixture
 def make_down(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[Lifecycle], None]:
-    """`make down` of a rehearsed stack, as its owner types it."""
+    """Return a function that runs `kube-ha down` on an emulated stack."""
     monkeypatch.setattr(down, "confirm", lambda *_: None)
     monkeypatch.setattr(down, "kubeconfig_path", lambda stack: tmp_path / stack)
 
@@ -45,30 +45,30 @@ def make_down(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[[Life
 
 
 def goes_on(life: Lifecycle, stage: Eks, make_down: Callable[[Lifecycle], None]) -> None:
-    """A destroy that EKS stops in the middle, since somebody's nodes are in the cluster, is gone on with."""
+    """Check that `kube-ha down` resumes after a node group outside the stack made EKS block the deletion."""
     cluster, role = stage.cluster, stage.nodes[0]["nodeRole"]
-    strange = {"clusterName": cluster["name"], "nodegroupName": "somebodys"}
+    foreign_group = {"clusterName": cluster["name"], "nodegroupName": "somebodys"}
     subnets = cluster["resourcesVpcConfig"]["subnetIds"]
-    stage.aws("eks", "create_nodegroup", **strange, nodeRole=role, subnets=subnets)
+    stage.aws("eks", "create_nodegroup", **foreign_group, nodeRole=role, subnets=subnets)
     before = len(life.engine.resources())
     with pytest.raises(EngineError):
         make_down(life)
     assert 0 < len(life.engine.resources()) < before
-    stage.aws("eks", "delete_nodegroup", **strange)
+    stage.aws("eks", "delete_nodegroup", **foreign_group)
     make_down(life)
     assert not life.engine.resources()
     stage.describe_retained()
 
 
 def show(step: Step) -> None:
-    """What it took, for whoever runs it with `-s`."""
+    """Print the step's duration and summary, which `pytest -s` shows."""
     print(f"{step.title}: {step.outcome.seconds:.0f} s, {step.summary}")
 
 
 def live(stack: str, tmp_path: Path, make_down: Callable[[Lifecycle], None]) -> None:
-    made = project(tmp_path, stack)
-    with scene(made, made.settings) as stage:
-        life = Lifecycle(Engine(made, stage.environment), stage)
+    stack_project = project(tmp_path, stack)
+    with scene(stack_project, stack_project.settings) as stage:
+        life = Lifecycle(Engine(stack_project, stage.environment), stage)
         life.policy_options = ()  # the long group `policies` checks the stacks
         show(life.create("create"))
         show(life.change())

@@ -1,4 +1,4 @@
-"""A stack previewed on the stand-ins by the real engine, without an account."""
+"""Previews a stack with the real engine on mock providers, without a cloud account."""
 
 import os
 import subprocess
@@ -12,7 +12,7 @@ from tests.emulation.runs.project import Project
 
 
 def project(folder: Path, stack: str) -> Project:
-    """The stack's project; the test is skipped where there is no engine."""
+    """Return the stack's project, or skip the test if Pulumi is not installed."""
     try:
         binary("pulumi")
     except MissingToolError as error:
@@ -21,7 +21,7 @@ def project(folder: Path, stack: str) -> Project:
 
 
 def preview(project: Project, given: Mapping[str, str], *options: str) -> subprocess.CompletedProcess[str]:
-    """What the engine says of a stack that it has not seen yet."""
+    """Create the stack and run `pulumi preview`."""
     env = {**os.environ, **given}
     pulumi = [str(binary("pulumi")), "--non-interactive", "--cwd", str(project.folder)]
     subprocess.run([*pulumi, "stack", "init", project.stack], env=env, check=True, capture_output=True)

@@ -1,4 +1,4 @@
-"""What `make bench` computes from what it measures."""
+"""Tests of the statistics that the benchmark computes."""
 
 from argparse import ArgumentTypeError
 from collections import Counter
@@ -38,28 +38,28 @@ def test_a_row_has_min_median_and_max_in_one_unit() -> None:
     assert spread.row("time", [3, 1, 2, 100], "s") == ("time", "1.0 s", "2.5 s", "100.0 s", "4")
 
 
-def test_memory_is_the_proportional_one_summed_by_name(tmp_path: Path) -> None:
+def test_memory_is_pss_summed_by_process_name(tmp_path: Path) -> None:
     for pid, (name, size) in enumerate([("etcd", 100), ("etcd", 50), ("kubelet", 70)], start=1):
         (tmp_path / str(pid)).mkdir()
         (tmp_path / str(pid) / "comm").write_text(f"{name}\n")
         (tmp_path / str(pid) / "smaps_rollup").write_text(f"Rss:   9999 kB\nPss:    {size} kB\nPss_Anon:  1 kB\n")
-    gone = 99
-    assert usage.by_name(usage.memory, [1, 2, 3, gone], tmp_path) == {"etcd": 150, "kubelet": 70}
+    exited_pid = 99
+    assert usage.by_name(usage.memory, [1, 2, 3, exited_pid], tmp_path) == {"etcd": 150, "kubelet": 70}
     (tmp_path / "1/smaps_rollup").write_text("")
     assert usage.memory(tmp_path / "1") == 0
 
 
-def test_processor_time_is_a_processs_own_and_that_of_its_children(tmp_path: Path) -> None:
+def test_cpu_time_includes_child_processes(tmp_path: Path) -> None:
     for pid, name in enumerate(["etcd", "etcd", "a (b) c"], start=1):
         (tmp_path / str(pid)).mkdir()
         (tmp_path / str(pid) / "comm").write_text(f"{name}\n")
         (tmp_path / str(pid) / "stat").write_text(f"{pid} ({name}) S {' '.join(map(str, range(1, 50)))}\n")
-    spent = 11 + 12 + 13 + 14
-    gone = 99
-    assert usage.by_name(usage.cpu_ticks, [1, 2, 3, gone], tmp_path) == {"etcd": 2 * spent, "a (b) c": spent}
+    ticks = 11 + 12 + 13 + 14
+    exited_pid = 99
+    assert usage.by_name(usage.cpu_ticks, [1, 2, 3, exited_pid], tmp_path) == {"etcd": 2 * ticks, "a (b) c": ticks}
 
 
-def test_the_largest_are_shown_and_nothing_is_lost() -> None:
+def test_largest_consumers_are_listed_and_the_rest_are_summed() -> None:
     samples = [Counter(a=4096, b=2048, c=1024), Counter(a=1024, b=2048)]
     assert list(spread.rows_by_name("memory", samples, 1, "MiB", 1024)) == [
         ("memory, a", "1.0 MiB", "2.5 MiB", "4.0 MiB", "2"),
@@ -68,7 +68,7 @@ def test_the_largest_are_shown_and_nothing_is_lost() -> None:
     ]
 
 
-def test_a_master_counts_as_replaced_only_when_its_successor_is_ready() -> None:
+def test_node_counts_as_replaced_only_when_its_successor_is_ready() -> None:
     old = view("master-1", 1, ready=True)
     assert not replacement.is_replaced([old], old)
     assert not replacement.is_replaced([view("master-1", 2, ready=False)], old)
@@ -76,18 +76,18 @@ def test_a_master_counts_as_replaced_only_when_its_successor_is_ready() -> None:
     assert replacement.is_replaced([view("master-1", 2, ready=True)], old)
 
 
-def test_a_stack_without_machines_is_not_whole() -> None:
+def test_all_ready_is_false_without_machines_or_with_an_unready_machine() -> None:
     assert not replacement.all_ready([])
     assert not replacement.all_ready([view("master-1", 1, ready=True), view("master-2", 1, ready=False)])
 
 
-def test_what_never_becomes_ready_is_named_with_what_it_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeout_error_names_the_unready_machine_and_its_status(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(replacement, "TIMEOUT_SECONDS", 0.0)
     with pytest.raises(RefusedError, match="master-1: phase waits for etcd"):
         replacement.wait_for_machines(lambda: [view("master-1", 1, ready=False)], replacement.all_ready)
 
 
 @pytest.mark.parametrize("text", ["0", "-1", "three"])
-def test_a_number_of_runs_that_measures_nothing_is_refused(text: str) -> None:
+def test_run_count_must_be_a_positive_integer(text: str) -> None:
     with pytest.raises(ArgumentTypeError, match=f"got '{text}'; a number from 1 on"):
         positive_int(text)

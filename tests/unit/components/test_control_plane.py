@@ -1,4 +1,4 @@
-"""A control plane in somebody's own program is the one of a stack, as a child."""
+"""Tests that the generic ControlPlane component wraps the same resources that a stack creates."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.support.program.stacks import program, settings_of
 
 
 class Engine(Outputs):
-    """One whose stack was never up."""
+    """Mocks for a stack that has never been deployed."""
 
     def call(self, args: Any) -> Any:
         return {"outputs": {}}
@@ -28,22 +28,25 @@ def tools(tmp_path: Path) -> Iterator[None]:
 
 
 def built(make: Any) -> dict[tuple[str, str], Registration]:
-    return {(one.type, one.name): one for one in build(make, "local", mocks=Engine())}
+    return {(resource.type, resource.name): resource for resource in build(make, "local", mocks=Engine())}
 
 
-def test_it_makes_what_a_stack_makes() -> None:
+def test_component_creates_the_same_resources_as_a_stack() -> None:
     def mine() -> list[pulumi.Output[Any]]:
-        made = ControlPlane("local", {"cloud": "local", "scenario": "production"})
-        return [made.endpoint, made.kubeconfig]
+        plane = ControlPlane("local", {"cloud": "local", "scenario": "production"})
+        return [plane.endpoint, plane.kubeconfig]
 
-    ours, theirs = built(mine), built(lambda: program("local", settings_of("local", workers=[])))
-    assert set(ours) - set(theirs) == {("kube-ha:index:ControlPlane", "local"), ("pulumi:index:Stash", "local")}
-    assert set(theirs) <= set(ours)
-    assert all(ours[key].inputs == theirs[key].inputs for key in theirs)
-    assert ours["kube-ha:local:ControlPlane", "local"].parent.endswith("kube-ha:index:ControlPlane::local")
+    from_component, from_stack = built(mine), built(lambda: program("local", settings_of("local", workers=[])))
+    assert set(from_component) - set(from_stack) == {
+        ("kube-ha:index:ControlPlane", "local"),
+        ("pulumi:index:Stash", "local"),
+    }
+    assert set(from_stack) <= set(from_component)
+    assert all(from_component[key].inputs == from_stack[key].inputs for key in from_stack)
+    assert from_component["kube-ha:local:ControlPlane", "local"].parent.endswith("kube-ha:index:ControlPlane::local")
 
 
-def test_settings_that_cannot_be_are_refused_by_name() -> None:
+def test_invalid_setting_is_rejected_by_name() -> None:
     with pytest.raises(pulumi.RunError, match=r"^stack local:\nkube-ha:etcd\.members: .*4"):
         built(
             lambda: ControlPlane(
@@ -52,5 +55,5 @@ def test_settings_that_cannot_be_are_refused_by_name() -> None:
         )
 
 
-def test_values_from_other_languages_are_read_as_those_of_a_stack_file() -> None:
+def test_values_from_other_languages_are_encoded_like_stack_config() -> None:
     assert (config_text(3.0), config_text("1.36"), config_text({"members": 5})) == ("3", "1.36", '{"members": 5}')

@@ -1,4 +1,4 @@
-"""The typed components in a user's own program, under the mocks of `kube_ha.testing`."""
+"""Tests of the typed components in a user's program, with the mocks from `kube_ha.testing`."""
 
 import inspect
 import json
@@ -34,10 +34,10 @@ ZONES = ("eu-west-1a", "eu-west-1b")
 
 
 def create(platform, opts=None, **args):
-    """Create a development cluster with a provider of the caller's."""
+    """Create a development cluster with a caller-supplied provider."""
     component, package, config = PLATFORMS[platform]
-    ours = pulumi.ResourceOptions(providers=[pulumi.ProviderResource(package, "mine", config)])
-    return component("shop", **{"scenario": "development", **args}, opts=ours.merge(opts))
+    options = pulumi.ResourceOptions(providers=[pulumi.ProviderResource(package, "mine", config)])
+    return component("shop", **{"scenario": "development", **args}, opts=options.merge(opts))
 
 
 def register(program, *, preview=False, mocks=None):
@@ -56,13 +56,15 @@ def registered(platform):
 
 def test_every_resource_uses_the_callers_provider(platform, registered):
     package = PLATFORMS[platform][1]
-    assert {one.provider.split("::")[-2] for one in registered if one.type.startswith(f"{package}:")} == {"mine"}
-    assert [one.name for one in registered if one.type.startswith("pulumi:providers:")] == ["mine"]
+    assert {
+        resource.provider.split("::")[-2] for resource in registered if resource.type.startswith(f"{package}:")
+    } == {"mine"}
+    assert [resource.name for resource in registered if resource.type.startswith("pulumi:providers:")] == ["mine"]
 
 
-def test_the_outputs_are_the_declared_ones(platform, registered):
+def test_outputs_match_the_declared_outputs(platform, registered):
     component = PLATFORMS[platform][0]
-    (outputs,) = (one.outputs for one in registered if one.type == component._resource_type)
+    (outputs,) = (resource.outputs for resource in registered if resource.type == component._resource_type)
     assert outputs.keys() == {*OUTPUTS, *map(to_camel, inspect.get_annotations(component))}
     assert outputs["clusterName"] == "shop"
 
@@ -71,12 +73,12 @@ def test_the_outputs_are_the_declared_ones(platform, registered):
     ("cloud", "kind", "key", "mark"),
     [("aws", "Volume", "tags", "kube-ha:cluster"), ("gcp", "Topic", "labels", "kube-ha-cluster")],
 )
-def test_the_callers_provider_gets_the_tags_that_ours_adds_by_default(cloud, kind, key, mark):
+def test_default_tags_are_also_set_with_a_caller_supplied_provider(cloud, kind, key, mark):
     (resource,) = of_type(register(lambda: create(cloud, tags={"cost_centre": "web"})), kind).values()
     assert resource.inputs[key].items() >= {mark: "shop", "cost_centre": "web"}.items()
 
 
-def test_the_released_class_takes_an_inherited_provider_and_outputs_on_eks():
+def test_generic_component_accepts_an_inherited_provider_and_outputs_on_eks():
     def program():
         providers = [pulumi.ProviderResource("aws", "mine", AWS)]
         parent = pulumi.ComponentResource("my:index:Team", "team", None, pulumi.ResourceOptions(providers=providers))
@@ -90,9 +92,11 @@ def test_the_released_class_takes_an_inherited_provider_and_outputs_on_eks():
     assert ROLE in result.outputs["kubeconfig"]
 
 
-def test_without_a_provider_everything_is_the_components_descendant_on_eks():
+def test_all_resources_descend_from_the_component_without_a_provider_on_eks():
     registered = register(lambda: EksControlPlane("shop", scenario="development", region="eu-west-1"))
-    roots = [one.type for one in registered if "kube-ha:" not in one.parent and "aws:" not in one.parent]
+    roots = [
+        resource.type for resource in registered if "kube-ha:" not in resource.parent and "aws:" not in resource.parent
+    ]
     assert roots == ["kube-ha:index:EksControlPlane"]
 
 
@@ -109,13 +113,13 @@ def test_without_a_provider_everything_is_the_components_descendant_on_eks():
         ("gcp", "gcp:serviceaccount/account:Account", "shop", {"project": "111111111111"}),
     ],
 )
-def test_a_cluster_in_another_account_than_its_provider_is_refused(cloud, type_, name, outputs):
+def test_provider_for_a_different_account_than_the_cluster_is_rejected(cloud, type_, name, outputs):
     urn = f"urn:pulumi:prod::p::kube-ha:index:ControlPlane$kube-ha:{cloud}:ControlPlane${type_}::{name}"
     state = {"outputs": {urn: {"type": type_, "outputs": outputs}}}
     mocks = Mocks({"pulumi:pulumi:readStackResourceOutputs": state})
     with pytest.raises(pulumi.RunError, match=f"is in .* 111111111111, but its provider is for {OTHER_ACCOUNT}"):
         run(lambda: create(cloud), mocks=mocks)
-    assert not [one for one in mocks.resources if one.type.startswith(type_.partition(":")[0])]
+    assert not [resource for resource in mocks.resources if resource.type.startswith(type_.partition(":")[0])]
 
 
 @pytest.mark.parametrize(
@@ -131,7 +135,7 @@ def test_a_cluster_in_another_account_than_its_provider_is_refused(cloud, type_,
         (lambda: {"region": "us-east-1"}, "region: got us-east-1, but the provider .* is for eu-west-1"),
     ],
 )
-def test_a_refusal_names_the_argument_on_aws(args, message):
+def test_validation_error_names_the_argument_on_aws(args, message):
     with pytest.raises(pulumi.RunError, match=f"^SelfManagedControlPlane shop:\n{message}"):
         run(lambda: create("aws", **args()))
 
@@ -151,18 +155,23 @@ def network(platform):
 
 
 @pytest.mark.parametrize("cloud", CLOUDS)
-def test_a_preview_of_unknown_inputs_plans_the_cluster_and_shows_no_placeholder(cloud):
+def test_preview_with_unknown_inputs_plans_the_cluster_without_placeholders(cloud):
     def program():
         more = {"machines": {"image": unknown()}} if cloud == "aws" else {"administrators": [unknown()]}
         return create(cloud, **network(cloud), **more, tags={"team": unknown()})
 
     registered = register(program, preview=True)
-    assert any(one.type.endswith((":Cluster", ":ManagedCluster", ":Group")) and one.custom for one in registered)
-    shown = [(one.type, one.request.object, ":index:" in one.type and one.outputs) for one in registered]
+    assert any(
+        resource.type.endswith((":Cluster", ":ManagedCluster", ":Group")) and resource.custom for resource in registered
+    )
+    shown = [
+        (resource.type, resource.request.object, ":index:" in resource.type and resource.outputs)
+        for resource in registered
+    ]
     assert [name for name, *values in shown if UNKNOWN in str(values) or "ffffffff-" in str(values)] == []
 
 
-def test_a_network_from_outside_the_program_is_described_to_the_mocks_on_eks():
+def test_external_network_must_be_added_to_the_mocks_on_eks():
     subnets = {zone: f"subnet-{zone[-1]}" for zone in ZONES}
     mocks = Mocks()
     with pytest.raises(LookupError, match=r"no aws:ec2/vpc:Vpc vpc-1. .* Mocks.add"):
@@ -176,7 +185,7 @@ def test_a_network_from_outside_the_program_is_described_to_the_mocks_on_eks():
 
 
 class SlowAssociation(Mocks):
-    """An AWS in which the subnet's route table appears after the first lookup."""
+    """AWS mocks in which the subnet's route table appears only after the first lookup."""
 
     def __init__(self):
         super().__init__()
@@ -190,7 +199,7 @@ class SlowAssociation(Mocks):
         return super().call(args)
 
 
-def test_an_update_waits_for_a_route_table_only_if_the_network_is_from_the_same_program_on_aws():
+def test_route_table_lookup_is_retried_only_for_a_subnet_from_the_same_program():
     def cluster(subnet):
         return create("aws", vpc_id="vpc-1", private_subnet_ids={ZONES[0]: subnet})
 
@@ -200,9 +209,9 @@ def test_an_update_waits_for_a_route_table_only_if_the_network_is_from_the_same_
     assert {tag.inputs["resourceId"] for tag in result.of_type("aws:ec2/tag:Tag")} == {"rtb-a"}
 
 
-def test_without_deletion_protection_only_the_caller_protects_anything_on_gke():
+def test_deletion_protection_off_leaves_only_the_callers_protect_option_on_gke():
     plain = register(lambda: create("gcp", scenario="production", deletion_protection=False))
-    assert [one.name for one in plain if one.protect or one.inputs.get("deletionProtection")] == []
+    assert [resource.name for resource in plain if resource.protect or resource.inputs.get("deletionProtection")] == []
 
     protected = register(lambda: create("gcp", pulumi.ResourceOptions(protect=True), deletion_protection=False))
     assert of_type(protected, "CryptoKey")["shop"].protect
@@ -213,7 +222,7 @@ def test_the_generated_files_are_current():
     assert generate.REFERENCE.read_text() == generate.reference_page(), generate.COMMAND
 
 
-def test_a_run_sees_neither_the_outputs_nor_the_configuration_of_the_run_before():
+def test_runs_do_not_share_outputs_or_configuration():
     first = run(lambda: pulumi.export("first", pulumi.Config().get("size")), config={"size": 3})
     second = run(lambda: pulumi.export("second", pulumi.Config().get("size")))
     assert (first.outputs, second.outputs) == ({"first": "3"}, {"second": None})

@@ -1,4 +1,4 @@
-"""What is scraped, and as whom."""
+"""Tests of the scrape targets, the scraper's permissions and the generated monitoring files."""
 
 import json
 from pathlib import Path
@@ -16,10 +16,10 @@ from tests.support.rendering.fixtures import MEMBERS, STACKS
 ALL = ("local-development", "local", "local-critical", "prod-aws", "prod-eks", "prod-gke")
 
 
-def test_the_account_reads_metrics_and_finds_targets_and_no_more() -> None:
-    (rights,) = (made for made in objects.identity() if made["kind"] == "ClusterRole")
-    assert {verb for rule in rights["rules"] for verb in rule["verbs"]} == {"get", "list", "watch"}
-    resources = {resource for rule in rights["rules"] for resource in rule.get("resources", ())}
+def test_service_account_can_only_read_metrics_and_discover_targets() -> None:
+    (role,) = (manifest for manifest in objects.identity() if manifest["kind"] == "ClusterRole")
+    assert {verb for rule in role["rules"] for verb in rule["verbs"]} == {"get", "list", "watch"}
+    resources = {resource for rule in role["rules"] for resource in rule.get("resources", ())}
     assert resources == {"nodes/metrics", "nodes", "services", "pods", "endpointslices"}
 
 
@@ -35,30 +35,32 @@ def test_every_job_that_a_query_names_is_scraped(stack: str) -> None:
     assert named <= jobs
 
 
-def test_members_that_are_no_nodes_are_found_with_their_zone() -> None:
+def test_external_etcd_members_are_discovered_with_their_zone() -> None:
     service, *slices = monitoring.manifests(STACKS["critical"])
     assert service["spec"]["clusterIP"] == "None"
-    found = {
-        (slice_["metadata"]["labels"][monitoring.ZONE], one["hostname"], *one["addresses"])
+    discovered = {
+        (slice_["metadata"]["labels"][monitoring.ZONE], endpoint["hostname"], *endpoint["addresses"])
         for slice_ in slices
-        for one in slice_["endpoints"]
+        for endpoint in slice_["endpoints"]
     }
-    assert found == {(member.zone, member.name, member.address) for member in MEMBERS}
+    assert discovered == {(member.zone, member.name, member.address) for member in MEMBERS}
 
 
-def test_a_zone_that_has_lost_its_members_keeps_none_of_their_addresses() -> None:
+def test_endpoint_slice_of_a_zone_without_members_is_empty() -> None:
     machine = STACKS["critical"]
     fewer = machine.etcd.model_copy(update={"members": machine.etcd.members[:1]})
     slices = monitoring.manifests(machine.model_copy(update={"etcd": fewer}))[1:]
     assert [len(slice_["endpoints"]) for slice_ in slices] == [1, 0, 0]
 
 
-def test_the_files_are_written_where_they_are_wanted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_monitoring_files_are_written_to_the_given_directory(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     folder = tmp_path / "of ours"
     assert command_line.main(["monitoring", "prod-aws", str(folder)]) == 0
     configuration = yaml.safe_load((folder / "prometheus.yaml").read_text())
     assert [job["job_name"] for job in configuration["scrape_configs"]][-2:] == ["kube-ha-members", "kubelet-resources"]
-    kinds = [made["kind"] for made in yaml.safe_load_all((folder / "operator.yaml").read_text())]
+    kinds = [manifest["kind"] for manifest in yaml.safe_load_all((folder / "operator.yaml").read_text())]
     assert kinds.count("ScrapeConfig") == len(configuration["scrape_configs"])
     page = json.loads((folder / "grafana/etcd.json").read_text())
     assert {"row", "timeseries"} == {panel["type"] for panel in page["panels"]}
@@ -76,6 +78,6 @@ def test_cloud_monitoring_accepts_the_dashboard_of_a_gke_stack(tmp_path: Path) -
     assert all("{${cluster}" in line["timeSeriesQuery"]["prometheusQuery"] for line in lines)
 
 
-def test_an_aks_stack_has_a_dashboard_for_azures_prometheus(tmp_path: Path) -> None:
+def test_aks_stack_has_an_azure_monitor_dashboard(tmp_path: Path) -> None:
     assert command_line.main(["monitoring", "prod-aks", str(tmp_path)]) == 0
     assert "controlplane-apiserver" in (tmp_path / "azure-monitor.json").read_text()

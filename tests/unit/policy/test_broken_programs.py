@@ -1,4 +1,4 @@
-"""Every rule refuses a program that breaks its promise, and no other rule does."""
+"""Tests that each noncompliant program violates exactly one rule."""
 
 from collections import defaultdict
 
@@ -14,33 +14,33 @@ from tests.support.policy.programs import as_stack, check
 
 
 def findings(stack: Stack, scenario: Scenario = Scenario.CRITICAL) -> dict[str, list[str]]:
-    """Rule → what it says of a stack, undecided ones among them."""
-    said: defaultdict[str, list[str]] = defaultdict(list)
+    """Return the violations of a stack by rule, including undecidable results."""
+    violations: defaultdict[str, list[str]] = defaultdict(list)
     for rule in RULES.values():
         for resource in stack.of_type(*rule.types):
-            said[rule.name] += judge(rule, check(rule, resource, stack), scenario, strict=True).violations
-    return {rule: lines for rule, lines in said.items() if lines}
+            violations[rule.name] += judge(rule, check(rule, resource, stack), scenario, strict=True).violations
+    return {rule: lines for rule, lines in violations.items() if lines}
 
 
 @pytest.mark.parametrize("preview", [True, False], ids=["preview", "up"])
 @pytest.mark.parametrize("good", GOOD)
-def test_a_good_program_passes(good: str, preview: bool) -> None:
+def test_compliant_program_passes(good: str, preview: bool) -> None:
     assert findings(as_stack(GOOD[good](), preview=preview)) == {}
 
 
 @pytest.mark.parametrize("preview", [True, False], ids=["preview", "up"])
 @pytest.mark.parametrize("broken", TABLE, ids=str)
-def test_a_broken_program_is_refused_by_exactly_its_rule(broken: Broken, preview: bool) -> None:
-    said = findings(as_stack(broken.program, preview=preview))
-    assert set(said) == {broken.rule}, said
+def test_noncompliant_program_violates_only_its_rule(broken: Broken, preview: bool) -> None:
+    violations = findings(as_stack(broken.program, preview=preview))
+    assert set(violations) == {broken.rule}, violations
 
 
-def test_every_rule_has_a_broken_program() -> None:
+def test_every_rule_has_a_noncompliant_program() -> None:
     assert {broken.rule for broken in TABLE} == set(RULES)
 
 
-def test_every_type_that_a_rule_judges_is_in_a_good_program() -> None:
-    """A rule that misses a type because of how it is written would pass everything."""
+def test_every_checked_resource_type_occurs_in_a_compliant_program() -> None:
+    """A rule with a misspelled resource type would pass every program."""
     seen = [resource for build in GOOD.values() for resource in as_stack(build()).resources]
-    judged = {kind for rule in RULES.values() for kind in rule.types}
-    assert {kind for kind in judged if not any(found.is_a(kind) for found in seen)} == set()
+    checked_types = {kind for rule in RULES.values() for kind in rule.types}
+    assert {kind for kind in checked_types if not any(found.is_a(kind) for found in seen)} == set()

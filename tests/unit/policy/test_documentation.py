@@ -1,4 +1,4 @@
-"""docs/policies.md says what the rules say."""
+"""Tests that docs/policies.md matches the rules."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ def test_the_page_is_current() -> None:
 
 
 @pytest.mark.parametrize("rule", RULES.values(), ids=lambda rule: rule.name)
-def test_a_rule_says_why_and_how_in_one_sentence_each(rule: Rule) -> None:
+def test_rule_has_a_short_rationale_and_remediation(rule: Rule) -> None:
     assert rule.why.endswith(".")
     assert len(rule.why) < 160
     assert rule.satisfy.endswith(".")

@@ -1,4 +1,4 @@
-"""What a finding does: by the rule's level in the scenario, and by whether anybody reads advice."""
+"""Tests of how the scenario and strict mode turn a finding into a violation or an advisory."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -33,7 +33,7 @@ def findings() -> Iterator[str]:
         (Scenario.DEVELOPMENT, True, [], ["wrong", "undecided"]),
     ],
 )
-def test_a_finding_is_as_serious_as_the_rule_is_in_the_scenario(
+def test_enforcement_level_depends_on_the_scenario_and_strict_mode(
     scenario: Scenario, strict: bool, violations: list[str], advice: list[str]
 ) -> None:
     judgement = judge(rule(levels=NOT_IN_DEVELOPMENT), findings(), scenario, strict=strict)
@@ -47,12 +47,12 @@ def test_every_rule_is_mandatory_for_a_critical_control_plane() -> None:
 
 
 def test_no_rule_is_laxer_in_a_stricter_scenario() -> None:
-    for each in RULES.values():
-        levels = [each.levels[scenario] is Level.MANDATORY for scenario in Scenario]
-        assert levels == sorted(levels), each.name
+    for policy_rule in RULES.values():
+        levels = [policy_rule.levels[scenario] is Level.MANDATORY for scenario in Scenario]
+        assert levels == sorted(levels), policy_rule.name
 
 
-def test_privacy_is_not_a_matter_of_cost() -> None:
+def test_exposure_rules_are_mandatory_in_every_scenario() -> None:
     private = ("snapshot-buckets-are-private", "nobody-has-ssh-from-everywhere", "apis-name-their-clients")
     assert all(RULES[name].levels == ALWAYS for name in private)
 
@@ -61,7 +61,7 @@ def seen(name: str, kind: str, parent: str = "", **properties: object) -> Resour
     return Resource(type=kind, name=name, urn=name, parent=parent, properties=Properties(properties))
 
 
-def test_a_resource_is_held_to_the_scenario_of_the_control_plane_that_made_it() -> None:
+def test_resource_inherits_the_scenario_of_its_control_plane() -> None:
     ancestry = Ancestry()
     for resource in (
         seen("stack", "pulumi:pulumi:Stack"),
@@ -77,30 +77,30 @@ def test_a_resource_is_held_to_the_scenario_of_the_control_plane_that_made_it() 
     assert ancestry.scenario("never-seen") is Scenario.PRODUCTION
 
 
-def test_what_a_component_declares_decides_where_a_document_is_not_known_yet() -> None:
+def test_component_declaration_is_used_when_a_policy_document_is_unknown() -> None:
     statement = {"Effect": "Allow", "Action": ["s3:*"], "Resource": "unknown"}
     role = seen("role", "aws:iam/rolePolicy:RolePolicy", policy=UNKNOWN)
     declared = replace(role, component=Properties({"policy": {"Statement": [statement]}}))
-    for resource, says in ((role, "cannot be decided yet"), (declared, "a statement allows s3:*")):
-        each = RULES["no-policy-allows-everything"]
-        assert isinstance(each, ResourceRule)
-        (line,) = judge(each, each.check(resource, {}), Scenario.PRODUCTION, strict=True).violations
-        assert line.startswith(says)
+    for resource, expected in ((role, "cannot be decided yet"), (declared, "a statement allows s3:*")):
+        policy_rule = RULES["no-policy-allows-everything"]
+        assert isinstance(policy_rule, ResourceRule)
+        (line,) = judge(policy_rule, policy_rule.check(resource, {}), Scenario.PRODUCTION, strict=True).violations
+        assert line.startswith(expected)
 
 
-def test_a_setting_that_a_rule_does_not_have_is_refused_by_name() -> None:
+def test_unknown_rule_setting_is_rejected_by_name() -> None:
     with pytest.raises(ValueError, match="policy r has no setting moost; accepted: most"):
         rule(schema={"most": {"default": 7}}).configured({"moost": 9})
 
 
-def test_settings_that_are_left_out_have_their_defaults() -> None:
+def test_omitted_rule_settings_get_their_defaults() -> None:
     assert rule(schema={"most": {"default": 7}, "least": {"default": 1}}).configured({"least": 3}) == {
         "most": 7,
         "least": 3,
     }
 
 
-def test_an_unknown_value_is_there_but_cannot_be_read() -> None:
+def test_unknown_value_is_present_but_cannot_be_read() -> None:
     given = Properties({"key": UNKNOWN, "list": ["a", UNKNOWN], "group": {"inner": UNKNOWN}})
     assert given.has("key")
     assert given.has("key.inside")

@@ -1,4 +1,4 @@
-"""From the SDK's requests to the rules and back, without an engine."""
+"""Tests of the policy pack through the SDK's analyzer requests, without the engine."""
 
 from typing import Any
 
@@ -22,28 +22,30 @@ def servicer(*, strict: bool = False) -> Any:
 def request(kind: str, properties: dict[str, Any], parent: str = "") -> Any:
     bag = struct_pb2.Struct()
     bag.update(properties)
-    above = parent.split("::")[2] + "$" if parent else ""
-    asked = analyzer_pb2.AnalyzeRequest(type=kind, name="n", urn=f"urn:pulumi:s::p::{above}{kind}::n", properties=bag)
-    asked.options.parent = parent
-    return asked
+    parent_type = parent.split("::")[2] + "$" if parent else ""
+    analyze_request = analyzer_pb2.AnalyzeRequest(
+        type=kind, name="n", urn=f"urn:pulumi:s::p::{parent_type}{kind}::n", properties=bag
+    )
+    analyze_request.options.parent = parent
+    return analyze_request
 
 
 def plane(scenario: str) -> Any:
-    asked = request("kube-ha:aws:ControlPlane", {"scenario": scenario, "controlPlane": "managed"})
-    asked.urn = PLANE
-    return asked
+    analyze_request = request("kube-ha:aws:ControlPlane", {"scenario": scenario, "controlPlane": "managed"})
+    analyze_request.urn = PLANE
+    return analyze_request
 
 
 def said(response: Any) -> list[tuple[str, str]]:
     levels = {analyzer_pb2.ADVISORY: "advisory", analyzer_pb2.MANDATORY: "mandatory"}
-    return [(levels[found.enforcementLevel], found.policyName) for found in response.diagnostics]
+    return [(levels[diagnostic.enforcementLevel], diagnostic.policyName) for diagnostic in response.diagnostics]
 
 
 FRUGAL = {"loadBalancerType": "network", "enableDeletionProtection": True}
 BALANCER = "aws:lb/loadBalancer:LoadBalancer"
 
 
-def test_the_level_follows_the_control_plane_that_made_the_resource() -> None:
+def test_enforcement_level_follows_the_parent_control_plane() -> None:
     for scenario, expected in (
         ("development", ("advisory", ADVICE)),
         ("critical", ("mandatory", "balancers-span-zones")),
@@ -53,24 +55,24 @@ def test_the_level_follows_the_control_plane_that_made_the_resource() -> None:
         assert said(pack.Analyze(request(BALANCER, FRUGAL, PLANE), None)) == [expected]
 
 
-def test_a_resource_of_nobody_is_held_to_production() -> None:
+def test_resource_outside_a_control_plane_uses_the_production_levels() -> None:
     assert said(servicer().Analyze(request(BALANCER, FRUGAL), None)) == [("mandatory", "balancers-span-zones")]
 
 
-def test_an_unknown_value_is_advice_by_name_or_a_violation_where_nobody_reads_advice() -> None:
+def test_unknown_value_is_an_advisory_or_in_strict_mode_a_violation() -> None:
     unknown = request("aws:iam/rolePolicy:RolePolicy", {"policy": UNKNOWN_STRING_VALUE})
-    told = servicer().Analyze(unknown, None)
-    assert said(told) == [("advisory", ADVICE)]
-    assert "no-policy-allows-everything: cannot be decided yet: policy" in told.diagnostics[0].message
+    response = servicer().Analyze(unknown, None)
+    assert said(response) == [("advisory", ADVICE)]
+    assert "no-policy-allows-everything: cannot be decided yet: policy" in response.diagnostics[0].message
     assert said(servicer(strict=True).Analyze(unknown, None)) == [("mandatory", "no-policy-allows-everything")]
 
 
-def test_an_unknown_value_that_no_rule_reads_stops_nothing() -> None:
+def test_unknown_value_that_no_rule_reads_is_ignored() -> None:
     properties = {**FRUGAL, "enableCrossZoneLoadBalancing": True, "name": UNKNOWN_STRING_VALUE}
     assert said(servicer(strict=True).Analyze(request(BALANCER, properties), None)) == []
 
 
-def test_advice_is_given_once() -> None:
+def test_advisory_is_reported_once() -> None:
     pack = servicer()
     pack.Analyze(plane("development"), None)
     for _ in range(2):
@@ -78,19 +80,19 @@ def test_advice_is_given_once() -> None:
     assert said(pack.AnalyzeStack(analyzer_pb2.AnalyzeStackRequest(), None)) == []
 
 
-def test_stack_rules_see_what_a_value_came_from() -> None:
+def test_stack_rules_see_property_dependencies() -> None:
     zones = ("a", "b")
     subnets = [f"urn:pulumi:s::p::aws:ec2/subnet:Subnet::{zone}" for zone in zones]
-    asked = analyzer_pb2.AnalyzeStackRequest()
+    analyze_request = analyzer_pb2.AnalyzeStackRequest()
     for zone, urn in zip(zones, subnets, strict=True):
-        found = asked.resources.add(type="aws:ec2/subnet:Subnet", name=zone, urn=urn)
+        found = analyze_request.resources.add(type="aws:ec2/subnet:Subnet", name=zone, urn=urn)
         found.properties.update({"availabilityZone": f"eu-west-1{zone}"})
-    cluster = asked.resources.add(
+    cluster = analyze_request.resources.add(
         type="aws:eks/cluster:Cluster", name="c", urn="urn:pulumi:s::p::aws:eks/cluster:Cluster::c"
     )
     cluster.properties.update({"vpcConfig": UNKNOWN_STRING_VALUE})
     cluster.propertyDependencies["vpcConfig"].urns.extend(subnets)
-    messages = [found.message for found in servicer().AnalyzeStack(asked, None).diagnostics]
+    messages = [found.message for found in servicer().AnalyzeStack(analyze_request, None).diagnostics]
     assert any("subnets in 2 zone(s) (eu-west-1a, eu-west-1b)" in message for message in messages)
 
 
@@ -98,8 +100,8 @@ def test_only_ci_is_strict() -> None:
     assert (is_strict({"CI": "true"}), is_strict({"CI": "false"}), is_strict({})) == (True, False, False)
 
 
-def test_the_engine_learns_how_to_satisfy_a_rule_and_its_other_names() -> None:
-    found = {each.name: each for each in servicer().GetAnalyzerInfo(None, None).policies}
+def test_analyzer_info_has_remediation_references_and_config_schema() -> None:
+    found = {policy.name: policy for policy in servicer().GetAnalyzerInfo(None, None).policies}
     assert set(found) == {*RULES, ADVICE, STACK_ADVICE}
     assert "CKV_AWS_38" in found["apis-name-their-clients"].framework.reference
     assert found["masters-span-zones"].remediation_steps == RULES["masters-span-zones"].satisfy
@@ -107,23 +109,29 @@ def test_the_engine_learns_how_to_satisfy_a_rule_and_its_other_names() -> None:
 
 
 def judged(*resources, strict=True):
-    """Return the rules that a preview's resources violate, as a whole stack."""
-    pack, whole = servicer(strict=strict), analyzer_pb2.AnalyzeStackRequest()
-    for one in resources:
-        pack.Analyze(one, None)
-        whole.resources.add(
-            type=one.type, name=one.name, urn=one.urn, properties=one.properties, parent=one.options.parent
+    """Return the names of the stack rules that the resources violate."""
+    pack, stack_request = servicer(strict=strict), analyzer_pb2.AnalyzeStackRequest()
+    for resource in resources:
+        pack.Analyze(resource, None)
+        stack_request.resources.add(
+            type=resource.type,
+            name=resource.name,
+            urn=resource.urn,
+            properties=resource.properties,
+            parent=resource.options.parent,
         )
-    return [name for _, name in said(pack.AnalyzeStack(whole, None))]
+    return [name for _, name in said(pack.AnalyzeStack(stack_request, None))]
 
 
-def test_the_public_component_around_a_control_plane_is_not_judged_as_another_one():
+def test_wrapper_component_is_not_checked_as_a_second_control_plane():
     assert judged(request("kube-ha:aws:ControlPlane", {})) == ["somebody-is-told"]
     assert judged(request("kube-ha:index:ControlPlane", {})) == []
 
 
 @pytest.mark.parametrize(("zones", "refused"), [(["a", "b", "c"], False), (["a", "b"], True)])
-def test_an_eks_cluster_in_existing_subnets_is_judged_by_its_declared_zones(zones, refused):
-    around = request("kube-ha:aws:ControlPlane", {"scenario": "production", "controlPlane": "managed", "zones": zones})
-    cluster = request("aws:eks/cluster:Cluster", {"vpcConfig": {"subnetIds": ["s-1", "s-2", "s-3"]}}, around.urn)
-    assert ("clusters-span-zones" in judged(around, cluster)) is refused
+def test_eks_cluster_in_existing_subnets_is_checked_by_its_declared_zones(zones, refused):
+    component = request(
+        "kube-ha:aws:ControlPlane", {"scenario": "production", "controlPlane": "managed", "zones": zones}
+    )
+    cluster = request("aws:eks/cluster:Cluster", {"vpcConfig": {"subnetIds": ["s-1", "s-2", "s-3"]}}, component.urn)
+    assert ("clusters-span-zones" in judged(component, cluster)) is refused

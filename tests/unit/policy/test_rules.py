@@ -1,4 +1,4 @@
-"""What holds for all rules, whatever they are shown."""
+"""Property tests that apply to all rules."""
 
 from collections.abc import Mapping
 from contextlib import suppress
@@ -51,7 +51,7 @@ def run(rule: Rule, resource: Resource, stack: Stack) -> list[str]:
 
 
 def at_random(value: Any, random: Random) -> Any:
-    """A value of a good program in which anything, at any depth, may be missing, unknown or of another kind."""
+    """Return `value` with random parts, at any depth, missing, unknown or of the wrong type."""
     if random.random() < 0.1:
         return random.choice(ODD)
     if isinstance(value, Mapping):
@@ -64,14 +64,19 @@ def at_random(value: Any, random: Random) -> Any:
 @pytest.mark.parametrize("rule", RULES.values(), ids=lambda rule: rule.name)
 @settings(max_examples=25, deadline=None)
 @given(seed=st.integers(0, 2**32))
-def test_missing_and_odd_properties_never_crash_a_rule(rule: Rule, seed: int) -> None:
+def test_missing_and_malformed_properties_never_crash_a_rule(rule: Rule, seed: int) -> None:
     random = Random(seed)  # noqa: S311 - a draw of hypothesis for each value would be a hundred times slower
-    judged = [found for found in RESOURCES if found.is_a(*rule.types)]
-    beside = [found for found in RESOURCES if not found.is_a(*rule.types)] if isinstance(rule, StackRule) else []
+    checked = [candidate for candidate in RESOURCES if candidate.is_a(*rule.types)]
+    others = (
+        [candidate for candidate in RESOURCES if not candidate.is_a(*rule.types)] if isinstance(rule, StackRule) else []
+    )
     stack = Stack(
         [
-            replace(found, properties=Properties({k: at_random(v, random) for k, v in found.properties.values.items()}))
-            for found in (*judged, *beside)
+            replace(
+                candidate,
+                properties=Properties({k: at_random(v, random) for k, v in candidate.properties.values.items()}),
+            )
+            for candidate in (*checked, *others)
         ]
     )
     for resource in stack.of_type(*rule.types):
@@ -79,7 +84,7 @@ def test_missing_and_odd_properties_never_crash_a_rule(rule: Rule, seed: int) ->
 
 
 @pytest.mark.parametrize("rule", RULES.values(), ids=lambda rule: rule.name)
-def test_nothing_at_all_does_not_crash_a_rule(rule: Rule) -> None:
+def test_resource_without_properties_does_not_crash_a_rule(rule: Rule) -> None:
     for kind in rule.types:
         empty = Resource(type=kind, name="n", urn=f"urn:pulumi:s::p::{kind}::n", properties=Properties({}))
         run(rule, empty, Stack([empty]))
@@ -96,7 +101,7 @@ def test_names_are_unique() -> None:
     assert len(RULES) == sum(len(rules_of(module)) for module in GROUPS.values())
 
 
-def test_what_the_slowest_balancer_can_do_is_what_is_asked_of_all() -> None:
+def test_health_check_limit_equals_the_slowest_load_balancers_detection_time() -> None:
     slowest = max(check.detection_seconds for check in LOAD_BALANCER.values())
     assert RULES["dead-masters-leave-in-time"].defaults["seconds"] == slowest
 
@@ -105,7 +110,7 @@ ZONES = tuple(f"zone-{letter}" for letter in "abcdefg")
 
 
 def made(scenario: Scenario, zones: int, masters: int | None, members: int | None) -> Topology | None:
-    """A topology, unless the program refuses to make it."""
+    """Return the topology, or None if it is invalid."""
     with suppress(TopologyError):
         return plan(scenario, ZONES[:zones], masters=masters, members=members)
     return None
@@ -119,11 +124,11 @@ TOPOLOGIES = [
     for members in (None, *range(1, 8))
     if (topology := made(scenario, zones, masters, members))
 ]
-"""Every topology that the program can make of up to seven zones and nine masters."""
+"""Every valid topology with up to seven zones and nine control plane nodes."""
 
 
 def plane_of(topology: Topology, members: list[dict[str, str]] | None = None) -> Stack:
-    """A control plane that declares a topology, with its members elsewhere if they are given."""
+    """Return a stack with a control plane that declares `topology`. `members` overrides the member placement."""
     facts = {
         **declared("local", str(topology.scenario)),
         "zones": list(topology.zones),
@@ -135,14 +140,14 @@ def plane_of(topology: Topology, members: list[dict[str, str]] | None = None) ->
 
 
 def refused_by(stack: Stack) -> set[str]:
-    """The rules on spread and quorum that refuse a control plane."""
+    """Return the spread and quorum rules that the control plane violates."""
     rules = [rule for module in (spread, quorum) for rule in rules_of(module) if CONTROL_PLANE in rule.types]
     return {rule.name for rule in rules for plane in stack.of_type(CONTROL_PLANE) if run(rule, plane, stack)}
 
 
 @settings(deadline=None)
 @given(st.sampled_from(TOPOLOGIES))
-def test_no_topology_that_the_program_can_make_is_refused(topology: Topology) -> None:
+def test_every_valid_topology_passes_the_spread_and_quorum_rules(topology: Topology) -> None:
     assert refused_by(plane_of(topology)) == set()
 
 
@@ -150,17 +155,17 @@ def test_no_topology_that_the_program_can_make_is_refused(topology: Topology) ->
 @given(
     st.sampled_from([t for t in TOPOLOGIES if t.scenario is not Scenario.DEVELOPMENT]), st.integers(0), st.integers(0)
 )
-def test_moving_a_member_is_refused_exactly_when_its_zone_then_holds_a_majority(
+def test_moving_a_member_is_a_violation_exactly_when_its_zone_gets_a_majority(
     topology: Topology, member: int, zone: int
 ) -> None:
     members = machine_placements(topology.members)
-    crowd = topology.zones[zone % len(topology.zones)]
-    members[member % len(members)]["zone"] = crowd
-    crowded = sum(each["zone"] == crowd for each in members) > len(members) // 2
-    assert ("no-zone-holds-a-majority" in refused_by(plane_of(topology, members))) is crowded
+    target_zone = topology.zones[zone % len(topology.zones)]
+    members[member % len(members)]["zone"] = target_zone
+    has_majority = sum(placement["zone"] == target_zone for placement in members) > len(members) // 2
+    assert ("no-zone-holds-a-majority" in refused_by(plane_of(topology, members))) is has_majority
 
 
-def test_moving_one_member_can_be_enough() -> None:
+def test_moving_one_of_three_members_violates_the_majority_rule() -> None:
     topology = plan(Scenario.PRODUCTION, ZONES[:3])
     members = machine_placements(topology.members)
     members[0]["zone"] = members[1]["zone"]

@@ -1,4 +1,4 @@
-"""Every stack of the repository passes every rule, as its own program registers it."""
+"""Tests that every stack of the repository passes every rule."""
 
 from dataclasses import replace
 from typing import Any
@@ -17,30 +17,31 @@ from tests.unit.policy.test_broken_programs import findings
 
 
 def as_stack(registered: list[Registration]) -> Stack:
-    """Registrations as the pack would see them: with URNs as the engine makes them, of the types of all parents.
-
-    All that a resource waits for counts as a source of each of its properties.
+    """Return the registrations as the pack sees them, with engine-style URNs that include all parent types. Every
+    dependency of a resource counts as a dependency of each of its properties.
     """
-    real: dict[str, str] = {}
-    project = next(found.parent for found in registered if found.parent).split("::")[:2]
-    for found in registered:
-        # The mocks' URNs name the type of the nearest parent alone.
-        above = found.parent.split("::")[2].split("$")[-1] + "$" if found.parent else ""
-        chain = real[found.parent].split("::")[2] + "$" if found.parent in real else ""
-        real["::".join([*project, above + found.type, found.name])] = "::".join(
-            [*project, chain.removeprefix("pulumi:pulumi:Stack$") + found.type, found.name]
+    engine_urns: dict[str, str] = {}
+    project = next(registration.parent for registration in registered if registration.parent).split("::")[:2]
+    for registration in registered:
+        # Mock URNs include only the type of the direct parent.
+        parent_type = registration.parent.split("::")[2].split("$")[-1] + "$" if registration.parent else ""
+        chain = engine_urns[registration.parent].split("::")[2] + "$" if registration.parent in engine_urns else ""
+        engine_urns["::".join([*project, parent_type + registration.type, registration.name])] = "::".join(
+            [*project, chain.removeprefix("pulumi:pulumi:Stack$") + registration.type, registration.name]
         )
     resources = [
         Resource(
-            type=found.type,
-            name=found.name,
+            type=registration.type,
+            name=registration.name,
             urn=urn,
-            properties=Properties(found.inputs),
-            protect=found.protect,
-            parent=real.get(found.parent, ""),
-            dependencies={name: [real[mocked] for mocked in found.dependencies] for name in found.inputs},
+            properties=Properties(registration.inputs),
+            protect=registration.protect,
+            parent=engine_urns.get(registration.parent, ""),
+            dependencies={
+                name: [engine_urns[mocked] for mocked in registration.dependencies] for name in registration.inputs
+            },
         )
-        for found, urn in zip(registered, real.values(), strict=True)
+        for registration, urn in zip(registered, engine_urns.values(), strict=True)
     ]
     ancestry = Ancestry()
     for resource in resources:
@@ -49,10 +50,10 @@ def as_stack(registered: list[Registration]) -> Stack:
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_stack_of_the_repository_passes(stack: str) -> None:
-    seen = as_stack(built(stack))
+def test_repository_stack_passes(stack: str) -> None:
+    resources = as_stack(built(stack))
     scenario = settings_of(stack).topology.scenario
-    assert findings(seen, scenario) == {}
+    assert findings(resources, scenario) == {}
 
 
 @pytest.mark.parametrize(
@@ -64,24 +65,24 @@ def test_a_stack_of_the_repository_passes(stack: str) -> None:
         ("prod-aws", {"addOns": {"podIdentity": True, "loadBalancers": True, "autoscaler": True}}),
     ],
 )
-def test_a_stack_with_groups_of_workers_or_all_add_ons_passes(stack: str, changes: dict[str, Any]) -> None:
+def test_stack_with_worker_groups_or_all_add_ons_passes(stack: str, changes: dict[str, Any]) -> None:
     settings = settings_of(stack, **changes)
     assert findings(as_stack(register(stack, settings)), settings.topology.scenario) == {}
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_the_pack_sees_what_it_judges(stack: str) -> None:
-    """A stack passes also where nothing in it is recognised; so that it is, is a test of its own."""
-    seen = as_stack(built(stack))
+def test_pack_recognizes_the_resources_of_each_stack(stack: str) -> None:
+    """A stack would also pass if the pack recognized none of its resources."""
+    resources = as_stack(built(stack))
     topology = settings_of(stack).topology
-    (plane,) = seen.of_type(CONTROL_PLANE)
+    (plane,) = resources.of_type(CONTROL_PLANE)
     if stack in MANAGED:
-        (cluster,) = seen.of_type(*CLUSTERS)
+        (cluster,) = resources.of_type(*CLUSTERS)
         assert cluster.in_control_plane
         return
     volumes = [
-        volume for volume in seen.of_type("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane
+        volume for volume in resources.of_type("aws:ebs/volume:Volume", "local:index:Volume") if volume.in_control_plane
     ]
     assert len(volumes) == len(topology.members)
-    zones = {zone for found in machine_zones(plane, seen) for zone in found}
+    zones = {zone for found in machine_zones(plane, resources) for zone in found}
     assert zones == set(topology.zones)

@@ -1,4 +1,4 @@
-"""A rotation of the certificate authorities: which steps there are, and what the program makes for each."""
+"""Tests of the CA rotation steps and the resources that the program creates at each step."""
 
 import json
 from functools import partial
@@ -17,9 +17,9 @@ from tests.support.program.ca_rotation import Named, step
 from tests.support.program.recorder import build
 
 
-def understand(one: AuthoritySettings, other: AuthoritySettings) -> bool:
-    """Whether machines of both believe each other's certificates."""
-    return one.signing in other.trusted and other.signing in one.trusted
+def understand(first: AuthoritySettings, second: AuthoritySettings) -> bool:
+    """Return whether machines with either setting trust each other's certificates."""
+    return first.signing in second.trusted and second.signing in first.trusted
 
 
 def configured(value: Any) -> Settings:
@@ -27,25 +27,25 @@ def configured(value: Any) -> Settings:
 
 
 def test_three_steps_lead_to_the_next_generation() -> None:
-    said = [(step(number).signing, step(number).trusted) for number in range(5)]
-    assert said == [(1, (1,)), (1, (1, 2)), (2, (1, 2)), (2, (2,)), (2, (2, 3))]
+    generations = [(step(number).signing, step(number).trusted) for number in range(5)]
+    assert generations == [(1, (1,)), (1, (1, 2)), (2, (1, 2)), (2, (2,)), (2, (2, 3))]
 
 
 @given(st.integers(0, 20), st.integers(0, 20))
-def test_what_may_follow_each_other_believes_each_other(before: int, after: int) -> None:
+def test_only_adjacent_steps_are_reachable_and_they_trust_each_other(before: int, after: int) -> None:
     one, other = step(before), step(after)
     assert other.reachable_from(one) == (abs(before - after) <= 1)
     if other.reachable_from(one):
         assert understand(one, other)
 
 
-def test_a_step_left_out_would_not_be_understood() -> None:
+def test_skipping_a_step_breaks_mutual_trust() -> None:
     assert not understand(step(0), step(2))
     assert not understand(step(1), step(3))
 
 
 @pytest.mark.parametrize("number", range(4))
-def test_every_step_can_be_said_in_a_stack(number: int) -> None:
+def test_every_step_is_a_valid_stack_setting(number: int) -> None:
     wanted = step(number)
     assert configured({"signing": wanted.signing, "trusted": list(wanted.trusted)}).authorities == wanted
 
@@ -63,25 +63,25 @@ def test_every_step_can_be_said_in_a_stack(number: int) -> None:
         ({"generation": 2}, r"authorities\.generation: no such setting; accepted: signing, trusted"),
     ],
 )
-def test_what_is_no_step_is_refused_with_what_is(value: Any, message: str) -> None:
+def test_invalid_generations_are_rejected_with_the_accepted_values(value: Any, message: str) -> None:
     with pytest.raises(SettingsError, match=message):
         configured(value)
 
 
-def test_a_managed_control_plane_keeps_its_own() -> None:
+def test_ca_setting_is_rejected_on_a_managed_control_plane() -> None:
     config = {"cloud": "gcp", "controlPlane": "managed", "region": "europe-west1", "scenario": "development"}
     with pytest.raises(SettingsError, match=r"authorities: does not apply to a managed control plane"):
         load({f"kube-ha:{key}": value for key, value in config.items()} | {"kube-ha:authorities": '{"signing": 1}'})
 
 
-def test_machines_are_replaced_by_a_step_and_balancers_are_not() -> None:
+def test_rotation_step_changes_nodes_and_members_but_not_load_balancers() -> None:
     settings = configured({"trusted": [1, 2]})
-    said = {role: authorities(settings, Identity(role=role)).trusted for role in Role}
-    assert said == {Role.MASTER: (1, 2), Role.MEMBER: (1, 2), Role.BALANCER: (1,)}
+    generations = {role: authorities(settings, Identity(role=role)).trusted for role in Role}
+    assert generations == {Role.MASTER: (1, 2), Role.MEMBER: (1, 2), Role.BALANCER: (1,)}
 
 
 def made(settings: AuthoritySettings) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The secrets, and the inputs of everything by name, as the program makes them."""
+    """Return the secrets and the inputs of every resource, by name."""
     secrets: dict[str, Any] = {}
 
     def remember(name: str, text: str) -> None:
@@ -93,7 +93,7 @@ def made(settings: AuthoritySettings) -> tuple[dict[str, Any], dict[str, Any]]:
         return [*read, pki.kubeconfig("s", "host:6443")]
 
     registered = build(program, "s", mocks=Named())
-    return secrets, {f"{one.type} {one.name}": one.inputs for one in registered}
+    return secrets, {f"{resource.type} {resource.name}": resource.inputs for resource in registered}
 
 
 @pytest.mark.parametrize(
@@ -111,12 +111,12 @@ def test_the_signing_generation_comes_first_with_its_key(number: int, certificat
         assert secrets[name] == {"certificate": certificates.replace("{}", name), "key": key.replace("{}", name)}
 
 
-def test_the_administrator_is_signed_by_the_generation_that_signs() -> None:
+def test_admin_certificate_is_issued_by_the_signing_generation() -> None:
     _, resources = made(step(2))
     assert resources["tls:index/locallySignedCert:LocallySignedCert s-admin"]["caCertPem"] == "s-kubernetes-ca-2\n"
 
 
-def test_a_generation_that_nobody_trusts_is_forgotten() -> None:
+def test_untrusted_generation_is_deleted() -> None:
     _, resources = made(step(3))
     assert "tls:index/privateKey:PrivateKey s-kubernetes-ca-2" in resources
     assert "tls:index/privateKey:PrivateKey s-kubernetes-ca" not in resources

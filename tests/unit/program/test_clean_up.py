@@ -1,4 +1,4 @@
-"""A comment in a program that workers run replaces none of them."""
+"""Tests that changing a comment in a worker script does not replace the workers."""
 
 import pytest
 
@@ -9,11 +9,11 @@ from tests.support.program.stacks import settings_of
 
 def user_data():
     registered = planes.register("local", settings_of("local"))
-    return next(one.inputs["userData"] for one in registered if one.inputs.get("role") == "worker")
+    return next(resource.inputs["userData"] for resource in registered if resource.inputs.get("role") == "worker")
 
 
 @pytest.mark.parametrize("module", [draining, failover])
-def test_only_the_code_of_a_program_is_in_a_local_workers_user_data(module, monkeypatch):
+def test_local_worker_user_data_changes_with_code_but_not_with_comments(module, monkeypatch):
     before, source = user_data(), module.program()
     monkeypatch.setattr(module, "program", lambda: f"{source}# A remark.\n")
     assert user_data() == before

@@ -1,4 +1,4 @@
-"""Every control plane of the repository, self-managed or managed, in every cloud: the same shape from outside."""
+"""Tests that every control plane, self-managed or managed, has the same interface."""
 
 from typing import get_args, get_origin
 
@@ -14,41 +14,43 @@ SOME_HAVE = ("application",)
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_outputs_are_those_of_the_contract_in_name_and_type(stack: str) -> None:
-    given = plane(built(stack)).outputs
-    assert set(given) == set(control_plane.OUTPUTS)
+def test_output_names_and_types_match_the_base_component(stack: str) -> None:
+    outputs = plane(built(stack)).outputs
+    assert set(outputs) == set(control_plane.OUTPUTS)
     for name, hint in control_plane.ControlPlane.__annotations__.items():
         (kind,) = get_args(hint)
-        value = given[name]
+        value = outputs[name]
         if kind is str:
             assert isinstance(value, str), name
             assert value or name in SOME_HAVE, name
         else:
             assert isinstance(value, get_origin(kind)), name
             assert all(isinstance(item, str) for item in value), name
-    assert given["endpoint"].startswith("https://")
+    assert outputs["endpoint"].startswith("https://")
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_the_kubeconfig_is_secret_and_nothing_else_has_to_be(stack: str) -> None:
+def test_only_the_kubeconfig_output_is_secret(stack: str) -> None:
     assert plane(built(stack)).secret_outputs == {"kubeconfig"}
 
 
 @pytest.mark.parametrize("stack", MANAGED)
-def test_a_managed_plane_has_no_machines_of_ours_and_says_what_the_cloud_promises(stack: str) -> None:
-    settings, made = settings_of(stack), plane(built(stack))
-    declared, given = made.inputs, made.outputs
-    assert (given["masters"], given["members"]) == ([], [])
-    assert given["zones"] == list(settings.topology.zones)
+def test_managed_control_plane_declares_no_machines_or_etcd(stack: str) -> None:
+    settings, component = settings_of(stack), plane(built(stack))
+    declared, outputs = component.inputs, component.outputs
+    assert (outputs["masters"], outputs["members"]) == ([], [])
+    assert outputs["zones"] == list(settings.topology.zones)
     assert declared["controlPlane"] == "managed"
     assert declared["endpoint"] == {"public": False, "cidrs": []}
     assert {"etcd", "snapshots", "loadBalancer", "shutdownDelaySeconds"}.isdisjoint(declared)
 
 
 @pytest.mark.parametrize("stack", IN_A_CLOUD)
-def test_a_preview_knows_every_resource_although_values_are_unknown(stack: str) -> None:
+def test_preview_registers_the_same_resources_as_an_update(stack: str) -> None:
     previewed = cloud_of(stack).register(stack, None, preview=True)
-    assert sorted((one.type, one.name) for one in previewed) == sorted((one.type, one.name) for one in built(stack))
+    assert sorted((resource.type, resource.name) for resource in previewed) == sorted(
+        (resource.type, resource.name) for resource in built(stack)
+    )
 
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])

@@ -1,4 +1,4 @@
-"""The output `balancer`: what owners of an F5 or a NetScaler apply follows the stack's nodes."""
+"""Tests of the `balancer` output, which holds the F5 and NetScaler configuration for the stack's nodes."""
 
 import json
 from typing import Any, cast
@@ -22,7 +22,7 @@ ADDRESS = "192.0.2.10"
 
 
 def exported(settings: Settings) -> Any:
-    """By the program of a stack on AWS."""
+    """Return the `balancer` output of an AWS stack with these settings."""
 
     def plane(*_: Any, **__: Any) -> ControlPlane:
         return ControlPlane("s", contract.ControlPlaneArgs(settings=settings, topology=settings.topology))
@@ -40,29 +40,29 @@ def exported(settings: Settings) -> Any:
 
 
 @pytest.mark.parametrize("said", [{"endpoint": ADDRESS}, {"endpoint": "api.example.com", "address": ADDRESS}])
-def test_it_is_what_make_balancer_prints(
+def test_output_matches_the_balancer_command(
     said: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     settings = settings_of("small-aws", loadBalancer=said)
-    found = exported(settings)
+    output = exported(settings)
     monkeypatch.setattr(configuration, "load_settings", lambda _: settings)
     monkeypatch.setattr(configuration, "provider_config", lambda *_: {})
     for kind in ("f5", "citrix"):
         balancer.print_configuration(cast(Engine, mock.Mock(stack="s")), kind, "")
-        assert found[kind] == capsys.readouterr().out
-        assert ADDRESS in found[kind]
+        assert output[kind] == capsys.readouterr().out
+        assert ADDRESS in output[kind]
 
 
 @pytest.mark.parametrize("masters", [3, 5])
-def test_it_has_the_nodes_of_each_up(masters: int) -> None:
+def test_output_lists_the_current_control_plane_nodes(masters: int) -> None:
     settings = settings_of("local", loadBalancer={"endpoint": ADDRESS}, masters=masters)
     config = {**config_of("local"), "kube-ha:loadBalancer": {"endpoint": ADDRESS}, "kube-ha:masters": masters}
-    found = run(ROOT / "__main__.py", config=config).outputs["balancer"]
-    nodes = [one.address for one in balancer.backend_nodes(cast(Engine, None), settings)]
-    assert [one["ip"] for one in json.loads(found["citrix"])["servicegroup_servicegroupmember_binding"]] == nodes
+    output = run(ROOT / "__main__.py", config=config).outputs["balancer"]
+    nodes = [node.address for node in balancer.backend_nodes(cast(Engine, None), settings)]
+    assert [node["ip"] for node in json.loads(output["citrix"])["servicegroup_servicegroupmember_binding"]] == nodes
     assert len(nodes) == masters
 
 
 @pytest.mark.parametrize("said", [{}, {"endpoint": "api.example.com"}])
-def test_there_is_none_without_the_address_of_a_load_balancer(said: dict[str, str]) -> None:
+def test_output_is_absent_without_a_load_balancer_address(said: dict[str, str]) -> None:
     assert exported(settings_of("small-aws", loadBalancer=said)) is None

@@ -1,4 +1,4 @@
-"""Settings and policy say the same of a version whose life is over."""
+"""Tests that settings validation and the policy pack agree about end-of-life Kubernetes versions."""
 
 from datetime import timedelta
 
@@ -27,7 +27,9 @@ AWS = {"cloud": "aws", "region": "eu-west-1"}
         (1, {"cloud": "local"}, "warned"),
     ],
 )
-def test_a_stack_is_warned_and_then_refused(days, said, verdict, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_version_causes_a_warning_before_end_of_life_and_an_error_after(
+    days, said, verdict, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(end_of_life, "today", lambda: OLDEST.end_of_life + timedelta(days))
     settings = load(stack(scenario="production", kubernetesVersion=OLDEST.kubernetes, **said))
     plane = Resource(type="", name="", urn="", properties=Properties(declaration(settings, settings.topology)))

@@ -1,4 +1,4 @@
-"""Which etcd machines get from an `up`, and what is refused."""
+"""Tests of which etcd version an update deploys, and which version changes are rejected."""
 
 from typing import Any
 
@@ -16,11 +16,11 @@ def settings(**said: Any) -> Settings:
 
 
 @pytest.mark.parametrize("said", list(ETCD) + [float(one) for one in ETCD])
-def test_a_minor_version_is_taken_with_quotes_and_without(said: str | float) -> None:
+def test_minor_version_is_accepted_with_or_without_quotes(said: str | float) -> None:
     assert settings(etcd={"version": said}).etcd.version == str(said)
 
 
-def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
+def test_stack_without_a_version_setting_keeps_its_running_version() -> None:
     unnamed = settings(etcd={"heartbeatMs": 50, "electionMs": 500})
     assert versions.keep_running_version(unnamed, {}).etcd.version == NEWEST_ETCD
     kept = versions.keep_running_version(unnamed, {"etcd.version": "3.6"}).etcd
@@ -29,13 +29,13 @@ def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
     assert versions.keep_running_version(named, {"etcd.version": "3.6"}).etcd.version == "3.7"
 
 
-def test_a_stack_of_an_older_program_keeps_what_that_gave() -> None:
+def test_stack_without_a_saved_version_keeps_the_former_default() -> None:
     later = settings().model_copy(update={"etcd": EtcdSettings.model_construct(set(), version="3.8")})
     assert versions.keep_running_version(later, {}).etcd.version == "3.8"
     assert versions.keep_running_version(later, {"cloud": "local"}).etcd.version == "3.7"
 
 
-def test_a_version_that_is_not_there_any_more_is_followed_by_the_newest() -> None:
+def test_unsupported_running_version_falls_back_to_the_newest() -> None:
     assert versions.keep_running_version(settings(), {"etcd.version": "3.5"}).etcd.version == NEWEST_ETCD
 
 
@@ -51,8 +51,8 @@ def test_a_version_that_is_not_there_any_more_is_followed_by_the_newest() -> Non
         ("3.6", {}, "on machines of a version that cannot go back. Bring it up with 3.7 first, and with 3.6 when"),
     ],
 )
-def test_etcd_goes_to_a_neighbour_on_machines_that_prepare_it(
+def test_version_changes_by_one_minor_and_downgrades_need_machine_support(
     wanted: str, before: dict[str, Any], says: str | None
 ) -> None:
-    refused = versions.version_change_error(wanted, before)
-    assert refused is None if says is None else says in str(refused)
+    error = versions.version_change_error(wanted, before)
+    assert error is None if says is None else says in str(error)

@@ -1,4 +1,4 @@
-"""A rotation of the keys of service accounts and of Secrets: what the program makes for each step, and for no step."""
+"""Tests of the resources for each step of a rotation of the service account and encryption keys."""
 
 import json
 from functools import partial
@@ -22,11 +22,11 @@ RELEASED = {
     "random:index/randomBytes:RandomBytes s-encryption-at-rest",
     "tls:index/privateKey:PrivateKey s-service-account",
 }
-"""What the first released version registers for these keys; another name would replace them in every cluster."""
+"""Resources that the first release created for these keys. Renaming them would replace the keys in every cluster."""
 
 
 class Keys(Named):
-    """Random bytes that say whose they are as well."""
+    """Mocks that also return the resource's name as its random bytes."""
 
     def new_resource(self, args: Any) -> tuple[str, dict[str, Any]]:
         identity, outputs = super().new_resource(args)
@@ -34,7 +34,7 @@ class Keys(Named):
 
 
 def made(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
-    """The secrets, and everything of these keys that is registered."""
+    """Return the secrets and the registered resources of the two keys."""
     secrets: dict[str, Any] = {}
 
     def remember(name: str, text: str) -> None:
@@ -44,11 +44,11 @@ def made(settings: AuthoritySettings) -> tuple[dict[str, Any], set[str]]:
         pki = Pki("s", PkiArgs(keys=settings))
         return [pki.secrets[name].apply(partial(remember, name)) for name in (SERVICE, ENCRYPTION)]
 
-    registered = {f"{one.type} {one.name}" for one in build(program, "s", mocks=Keys())}
-    return secrets, {one for one in registered if SERVICE in one or ENCRYPTION in one}
+    registered = {f"{resource.type} {resource.name}" for resource in build(program, "s", mocks=Keys())}
+    return secrets, {resource for resource in registered if SERVICE in resource or ENCRYPTION in resource}
 
 
-def test_a_stack_of_the_released_version_goes_on_with_its_keys() -> None:
+def test_stack_from_the_first_release_keeps_its_keys() -> None:
     secrets, registered = made(AuthoritySettings())
     assert registered == RELEASED
     assert secrets == {
@@ -61,32 +61,32 @@ def test_a_stack_of_the_released_version_goes_on_with_its_keys() -> None:
     ("number", "public", "signs", "encrypts"),
     [(1, "{}\n{}-2\n", "{}\n", "{}"), (2, "{}-2\n{}\n", "{}-2\n", "{}-2"), (3, "{}-2\n", "{}-2\n", "{}-2")],
 )
-def test_what_signs_comes_first_and_no_key_of_secrets_is_forgotten(
+def test_signing_key_comes_first_and_all_encryption_keys_are_kept(
     number: int, public: str, signs: str, encrypts: str
 ) -> None:
     secrets, registered = made(step(number))
     assert secrets[SERVICE] == {"public": public.replace("{}", f"s-{SERVICE}"), "key": signs.format(f"s-{SERVICE}")}
-    every = {"key1": f"s-{ENCRYPTION}", "key2": f"s-{ENCRYPTION}-2"}
-    assert secrets[ENCRYPTION] == {"key": encrypts.format(f"s-{ENCRYPTION}"), **every}
+    all_keys = {"key1": f"s-{ENCRYPTION}", "key2": f"s-{ENCRYPTION}-2"}
+    assert secrets[ENCRYPTION] == {"key": encrypts.format(f"s-{ENCRYPTION}"), **all_keys}
     assert (f"tls:index/privateKey:PrivateKey s-{SERVICE}" in registered) == (number < 3)
-    assert registered >= {one for one in RELEASED if ENCRYPTION in one}
+    assert registered >= {resource for resource in RELEASED if ENCRYPTION in resource}
 
 
-def test_a_cluster_that_goes_on_elsewhere_keeps_its_generation(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its Secrets bear the name of the key that they were encrypted with."""
+def test_recovered_cluster_keeps_its_key_generation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each stored Secret refers to its encryption key by name."""
     pairs = {name: dict.fromkeys(fields, name) for name, fields in recovery.FIELDS.items()}
-    kept = {**pairs, ENCRYPTION: {"key": "second", "key1": "first", "key2": "second"}}
-    assert recovery.generation(recovery.parse(json.dumps(kept))) == 2
-    monkeypatch.setattr(pulumi.Config, "get", lambda *_: json.dumps(kept))
+    recovered = {**pairs, ENCRYPTION: {"key": "second", "key1": "first", "key2": "second"}}
+    assert recovery.generation(recovery.parse(json.dumps(recovered))) == 2
+    monkeypatch.setattr(pulumi.Config, "get", lambda *_: json.dumps(recovered))
     secrets, registered = made(step(3))
-    assert secrets == {SERVICE: kept[SERVICE], ENCRYPTION: kept[ENCRYPTION]}
+    assert secrets == {SERVICE: recovered[SERVICE], ENCRYPTION: recovered[ENCRYPTION]}
     assert registered == set()
     secrets, _ = made(step(4))
     assert secrets[SERVICE] == {"public": f"{SERVICE}s-{SERVICE}-3\n", "key": SERVICE}
-    assert secrets[ENCRYPTION] == {**kept[ENCRYPTION], "key3": f"s-{ENCRYPTION}-3"}
+    assert secrets[ENCRYPTION] == {**recovered[ENCRYPTION], "key3": f"s-{ENCRYPTION}-3"}
 
 
-def test_only_masters_are_replaced_by_a_step() -> None:
-    given = {"kube-ha:cloud": "local", "kube-ha:scenario": "critical", "kube-ha:keys": '{"trusted": [1, 2]}'}
-    said = {role: keys(load(given), Identity(role=role)).trusted for role in Role}
-    assert said == {Role.MASTER: (1, 2), Role.MEMBER: (1,), Role.BALANCER: (1,)}
+def test_key_rotation_step_changes_only_control_plane_nodes() -> None:
+    config = {"kube-ha:cloud": "local", "kube-ha:scenario": "critical", "kube-ha:keys": '{"trusted": [1, 2]}'}
+    trusted = {role: keys(load(config), Identity(role=role)).trusted for role in Role}
+    assert trusted == {Role.MASTER: (1, 2), Role.MEMBER: (1,), Role.BALANCER: (1,)}

@@ -1,4 +1,4 @@
-"""Which version of Kubernetes machines get from each `up`, on the way up and back, and what is refused."""
+"""Tests of which Kubernetes version each update deploys during upgrades and downgrades."""
 
 from typing import Any, Final
 
@@ -20,39 +20,39 @@ def settings(version: str, **said: Any) -> Settings:
 
 
 def ups(version: str, before: dict[str, Any], **said: Any) -> list[Versions]:
-    """What each `up` gives, until another one would change nothing."""
-    given: list[Versions] = []
-    while not given or given[-1] != versions.versions_to_deploy(settings(version, **said), before):
-        given.append(versions.versions_to_deploy(settings(version, **said), before))
-        before = versions.versions_to_save(given[-1], before)
-    return given
+    """Return the versions that successive updates deploy, until an update changes nothing."""
+    deployed: list[Versions] = []
+    while not deployed or deployed[-1] != versions.versions_to_deploy(settings(version, **said), before):
+        deployed.append(versions.versions_to_deploy(settings(version, **said), before))
+        before = versions.versions_to_save(deployed[-1], before)
+    return deployed
 
 
-def test_a_newer_checkout_upgrades_no_stack_that_names_no_version() -> None:
+def test_stack_without_a_version_setting_keeps_its_running_minor_version() -> None:
     unnamed = load(stack())
     assert versions.keep_running_version(unnamed, {}).kubernetes_version == NEWEST
-    fix_before = f"{OLDER.rpartition('.')[0]}.0"
-    assert versions.keep_running_version(unnamed, {"kubernetesVersion": fix_before}).kubernetes_version == OLDER
+    earlier_patch = f"{OLDER.rpartition('.')[0]}.0"
+    assert versions.keep_running_version(unnamed, {"kubernetesVersion": earlier_patch}).kubernetes_version == OLDER
     assert versions.keep_running_version(settings(NEWEST), {"kubernetesVersion": OLDER}).kubernetes_version == NEWEST
 
 
-def test_a_minor_version_that_is_not_there_any_more_is_followed_by_the_newest() -> None:
+def test_unsupported_running_version_falls_back_to_the_newest() -> None:
     assert versions.keep_running_version(load(stack()), {"kubernetesVersion": "1.30.1"}).kubernetes_version == NEWEST
 
 
 @pytest.mark.parametrize("said", [{}, {"workers": WORKERS}, AWS, {**AWS, "workers": WORKERS}])
 @pytest.mark.parametrize(("start", "wanted"), [(OLDER, NEWEST), (NEWEST, OLDER)])
 def test_no_kubelet_is_ever_newer_than_an_api_server(start: str, wanted: str, said: dict[str, Any]) -> None:
-    given = ups(wanted, {"kubernetesVersion": start}, **said)
-    assert given[-1] == Versions(wanted, wanted)
-    assert all(minor(one.workers) <= minor(one.control_plane) for one in given)
-    # Machines of both kinds that change in the same `up` do so side by side, but for local ones on the way up.
-    for before, now in zip([Versions(start, start), *given], given, strict=False):
+    deployed = ups(wanted, {"kubernetesVersion": start}, **said)
+    assert deployed[-1] == Versions(wanted, wanted)
+    assert all(minor(update.workers) <= minor(update.control_plane) for update in deployed)
+    # Control plane nodes and workers that change in one update change concurrently, except in a local upgrade.
+    for before, now in zip([Versions(start, start), *deployed], deployed, strict=False):
         both = before.control_plane != now.control_plane and before.workers != now.workers
         assert not (both and "workers" in said) or ("region" not in said and wanted == NEWEST)
 
 
-def test_a_first_up_gives_all_the_same() -> None:
+def test_first_update_deploys_one_version_everywhere() -> None:
     assert ups(OLDER, {}, workers=WORKERS) == [Versions(OLDER, OLDER)]
 
 
@@ -72,19 +72,19 @@ def test_a_first_up_gives_all_the_same() -> None:
         ("1.37.2", {"kubernetesVersion": "1.36.4", "highestVersion": "1.37.2"}, None),
     ],
 )
-def test_a_control_plane_goes_to_a_neighbour_that_reads_what_it_stored(
+def test_control_plane_moves_one_minor_to_a_version_that_reads_its_data(
     wanted: str, before: dict[str, Any], says: str | None
 ) -> None:
-    refused = versions.version_change_error(wanted, before, managed=False)
-    assert refused is None if says is None else says in str(refused)
+    error = versions.version_change_error(wanted, before, managed=False)
+    assert error is None if says is None else says in str(error)
 
 
-def test_the_newest_version_that_a_stack_has_had_is_remembered() -> None:
+def test_highest_deployed_version_is_saved() -> None:
     before = versions.versions_to_save(Versions("1.37.2", "1.37.2"), {"kubernetesVersion": "1.36.4"})
     assert versions.versions_to_save(Versions("1.36.4", "1.36.4"), before)["highestVersion"] == "1.37.2"
 
 
-def test_only_a_version_that_the_file_names_and_some_machines_lack_is_an_upgrade() -> None:
+def test_change_is_requested_only_by_an_explicit_version_not_fully_deployed() -> None:
     older, half = {"kubernetesVersion": OLDER}, {"kubernetesVersion": NEWEST, "workersVersion": OLDER}
     assert [versions.requested_change(settings(NEWEST), before) for before in (older, half)] == [NEWEST, NEWEST]
     assert versions.requested_change(settings(OLDER), older) is None

@@ -1,4 +1,4 @@
-"""What a running stack cannot become is refused, with the way there; everything else is a change like any other."""
+"""Tests of the settings that cannot change on a running stack."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ MOVE = "create another stack and deploy the workloads there"
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_stack_that_says_the_same_is_accepted(name: str) -> None:
+def test_unchanged_settings_are_accepted(name: str) -> None:
     settings = settings_of(name)
     now = immutable.settings_to_save(settings, settings.topology)
     immutable.validate_changes(now, {})
@@ -85,12 +85,12 @@ def test_a_stack_that_says_the_same_is_accepted(name: str) -> None:
         ),
     ],
 )
-def test_what_a_running_stack_cannot_become_is_refused_with_the_way(
+def test_change_of_an_immutable_setting_is_rejected_with_a_remedy(
     before: dict[str, Any], now: dict[str, Any], says: str
 ) -> None:
-    with pytest.raises(SettingsError) as refused:
+    with pytest.raises(SettingsError) as error:
         immutable.validate_changes(said(**now), said(**before))
-    assert says in str(refused.value)
+    assert says in str(error.value)
 
 
 @pytest.mark.parametrize(
@@ -110,7 +110,7 @@ def test_what_a_running_stack_cannot_become_is_refused_with_the_way(
         ({"etcd": {"version": "3.6"}}, {"etcd": {"version": "3.7"}}),
     ],
 )
-def test_what_it_can_become_is_accepted(before: dict[str, Any], now: dict[str, Any]) -> None:
+def test_change_of_a_mutable_setting_is_accepted(before: dict[str, Any], now: dict[str, Any]) -> None:
     immutable.validate_changes(said(**now), said(**before))
 
 
@@ -130,16 +130,16 @@ def test_what_it_can_become_is_accepted(before: dict[str, Any], now: dict[str, A
         ),
     ],
 )
-def test_members_leave_only_machines_that_can_take_them_out(
+def test_scale_down_is_rejected_on_machines_that_cannot_remove_members(
     before: dict[str, Any], now: dict[str, Any], says: str
 ) -> None:
-    with pytest.raises(SettingsError) as refused:
+    with pytest.raises(SettingsError) as error:
         immutable.validate_changes(now, before)
-    assert says in str(refused.value)
+    assert says in str(error.value)
     immutable.validate_changes(now, {**before, "members": []})
 
 
-def test_of_a_stack_that_an_older_program_made_little_is_known() -> None:
+def test_stack_from_an_older_version_is_checked_only_against_known_settings() -> None:
     immutable.validate_changes(said(network={"serviceCidr": "10.97.0.0/16"}), {"zones": ["zone-a", "zone-b"]})
     with pytest.raises(SettingsError, match=r"loadBalancer\.endpoint: got api\.example\.com:6443, and"):
         immutable.validate_changes(said(loadBalancer={"endpoint": "api.example.com"}), {"zones": ["zone-a", "zone-b"]})
@@ -147,7 +147,7 @@ def test_of_a_stack_that_an_older_program_made_little_is_known() -> None:
         immutable.validate_changes(said(), {"zones": ["zone-a", "zone-d"]})
 
 
-def test_etcd_goes_back_on_machines_that_can_alone() -> None:
+def test_etcd_downgrade_is_rejected_on_machines_that_do_not_support_it() -> None:
     now = said(etcd={"version": "3.6"})
     immutable.validate_changes(now, {})
     older = {key: value for key, value in said().items() if key != "etcd.version"}
@@ -156,7 +156,7 @@ def test_etcd_goes_back_on_machines_that_can_alone() -> None:
         immutable.validate_changes(now, older)
 
 
-def test_roles_for_pods_wait_for_api_servers_that_take_their_tokens() -> None:
+def test_pod_identity_requires_api_servers_that_already_support_it() -> None:
     now = said(**AWS, addOns={"podIdentity": True})
     immutable.validate_changes(now, {})
     immutable.validate_changes(now, said(**AWS))

@@ -1,4 +1,4 @@
-"""docs/levers.md says what the tables of the code say."""
+"""Tests that docs/levers.md matches the availability settings in the code."""
 
 from dataclasses import fields
 from datetime import timedelta
@@ -22,7 +22,7 @@ def test_the_page_is_up_to_date() -> None:
 
 
 @pytest.mark.parametrize("cloud", [Cloud.AWS, Cloud.AZURE, Cloud.GCP])
-def test_every_lever_of_every_scenario_has_its_worth_and_cost(cloud: Cloud) -> None:
+def test_every_availability_setting_documents_its_benefit_and_cost(cloud: Cloud) -> None:
     levers = import_module(f"kube_ha.components.{cloud}.managed.levers")
     assert set(levers.LEVERS) == set(MANAGED_PLANS[cloud]) == set(Scenario)
     assert set(levers.WORTH) == {field.name for field in fields(levers.Levers)}
@@ -32,7 +32,7 @@ def test_every_lever_of_every_scenario_has_its_worth_and_cost(cloud: Cloud) -> N
 
 
 @pytest.mark.parametrize("cloud", MANAGED_PLANS)
-def test_every_agreement_names_its_source(cloud: Cloud) -> None:
+def test_every_sla_names_its_source(cloud: Cloud) -> None:
     for plane in MANAGED_PLANS[cloud].values():
         assert plane.agreement.source.startswith("https://")
         assert plane.agreement.figure == "none" or plane.agreement.figure.endswith(" %")
@@ -49,5 +49,5 @@ def test_every_agreement_names_its_source(cloud: Cloud) -> None:
         ((Tier(timedelta(hours=1), timedelta(days=7)),), "every 1 h, keep 7 d"),
     ],
 )
-def test_settings_are_written_as_people_read_them(value: object, read: str) -> None:
+def test_values_are_formatted_for_readers(value: object, read: str) -> None:
     assert format_value(value) == read

@@ -1,4 +1,4 @@
-"""Every local stack of the repository, built without an engine."""
+"""Tests of the repository's local stacks, built without the engine."""
 
 from hashlib import sha256
 from pathlib import Path
@@ -24,17 +24,17 @@ def of(stack: str, kind: str) -> dict[str, Registration]:
 
 
 def with_agents(stack: str) -> dict[str, Registration]:
-    """Groups of the control plane's machines."""
+    """Return the machine groups that run the agent, which is every group except workers."""
     return {name: group for name, group in of(stack, "MachineGroup").items() if group.inputs["role"] != "worker"}
 
 
 def documents(stack: str) -> dict[str, dict[str, Any]]:
-    """Group → the machine document in its user data."""
+    """Return the machine document of each group."""
     return {name: machine_document(group.inputs["userData"]) for name, group in with_agents(stack).items()}
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_machines_are_those_of_the_topology(stack: str) -> None:
+def test_machines_match_the_topology(stack: str) -> None:
     topology = settings_of(stack).topology
     machines = {slot["machine"] for group in with_agents(stack).values() for slot in group.inputs["slots"]}
     balancers = {"balancer-1", "balancer-2"} if topology.load_balancer else set()
@@ -51,12 +51,12 @@ def test_every_member_has_a_protected_volume_in_its_zone(stack: str) -> None:
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_an_old_agent_can_be_removed_from_the_protected_bucket(stack: str) -> None:
-    assert not any(found.protect for found in of(stack, "BucketObject").values())
+def test_bucket_objects_are_not_protected(stack: str) -> None:
+    assert not any(registered.protect for registered in of(stack, "BucketObject").values())
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_no_machine_boots_before_what_it_fetches_is_there_nor_outlives_it(stack: str) -> None:
+def test_machine_groups_depend_on_the_objects_they_download(stack: str) -> None:
     objects = set(of(stack, "BucketObject"))
     assert objects
     for group in with_agents(stack).values():
@@ -64,23 +64,25 @@ def test_no_machine_boots_before_what_it_fetches_is_there_nor_outlives_it(stack:
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_a_destroy_begins_with_something_protected_that_no_machine_needs(stack: str) -> None:
-    waits = of(stack, "Readiness")
-    assert [wait.protect for wait in waits.values()] == [True]
-    dependents = [found for found in built(stack) if any("Readiness::" in urn for urn in found.dependencies)]
+def test_destroy_hits_a_protected_resource_before_any_machine(stack: str) -> None:
+    readiness = of(stack, "Readiness")
+    assert [check.protect for check in readiness.values()] == [True]
+    dependents = [
+        registered for registered in built(stack) if any("Readiness::" in urn for urn in registered.dependencies)
+    ]
     # Only the saved settings come after the check, and they are protected too.
-    assert [(found.type, found.protect) for found in dependents] == [("pulumi:index:Stash", True)]
+    assert [(registered.type, registered.protect) for registered in dependents] == [("pulumi:index:Stash", True)]
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_no_address_is_given_twice(stack: str) -> None:
+def test_machine_addresses_are_unique(stack: str) -> None:
     slots = [slot for group in of(stack, "MachineGroup").values() for slot in group.inputs["slots"]]
     addresses = [slot["address"] for slot in slots]
     assert len(set(addresses)) == len(addresses)
 
 
 @pytest.mark.parametrize("stack", LOCAL)
-def test_user_data_carries_no_secret_and_fits_a_clouds_limit(stack: str) -> None:
+def test_user_data_has_no_private_key_and_fits_the_cloud_size_limit(stack: str) -> None:
     assert not any("PRIVATE" in group.inputs["userData"] for group in of(stack, "MachineGroup").values())
     for group in with_agents(stack).values():
         assert len(group.inputs["userData"].encode()) < 16 * 1024
@@ -88,12 +90,12 @@ def test_user_data_carries_no_secret_and_fits_a_clouds_limit(stack: str) -> None
 
 @pytest.mark.parametrize("stack", LOCAL)
 def test_a_child_has_its_component_as_parent(stack: str) -> None:
-    for found in built(stack):
-        if found.type.startswith(("local:", "tls:", "random:")):
-            assert "kube-ha:" in found.parent, found.name
+    for registered in built(stack):
+        if registered.type.startswith(("local:", "tls:", "random:")):
+            assert "kube-ha:" in registered.parent, registered.name
 
 
-def test_a_master_of_critical_cannot_make_itself_a_member() -> None:
+def test_control_plane_nodes_cannot_read_the_etcd_peer_ca_in_critical() -> None:
     readers = {s.inputs["name"]: s.inputs["readers"] for s in of("local-critical", "Secret").values()}
     assert readers["etcd-peer-ca"] == ["member"]
     assert readers["kubernetes-ca"] == ["master"]
@@ -104,25 +106,25 @@ def test_balancers_read_no_secret() -> None:
         assert not any("balancer" in secret.inputs["readers"] for secret in of(stack, "Secret").values())
 
 
-def test_the_endpoint_is_the_virtual_address_or_the_only_master() -> None:
+def test_endpoint_is_the_virtual_ip_or_the_only_control_plane_node() -> None:
     assert documents("local")["local-master-1"]["kubernetes"]["endpoint"] == "10.77.0.10:6443"
     assert documents("local-development")["local-development-master-1"]["kubernetes"]["endpoint"] == "10.78.1.21:6443"
 
 
-def test_a_load_balancer_that_a_team_has_is_in_every_certificate_and_configuration() -> None:
-    found = register("local", settings_of("local", loadBalancer={"endpoint": "api.example.com:443"}))
-    groups = {one.name: one.inputs["userData"] for one in found if one.type == "local:index:MachineGroup"}
+def test_external_load_balancer_is_in_every_certificate_and_configuration() -> None:
+    registered = register("local", settings_of("local", loadBalancer={"endpoint": "api.example.com:443"}))
+    groups = {item.name: item.inputs["userData"] for item in registered if item.type == "local:index:MachineGroup"}
     assert not any("balancer" in name for name in groups)
     for number in (1, 2, 3):
         machine = machine_document(groups[f"local-master-{number}"])
         assert machine["kubernetes"]["endpoint"] == "api.example.com:443"
         assert machine["kubernetes"]["certificate_names"] == ["api.example.com"]
     assert "api.example.com:443" in groups["worker-general"]
-    assert plane(found).inputs["loadBalancer"] == {"endpoint": "api.example.com:443"}
+    assert plane(registered).inputs["loadBalancer"] == {"endpoint": "api.example.com:443"}
 
 
 @pytest.mark.parametrize(("kind", "source", "memory"), [("nginx", debian_nginx, 256), ("envoy", envoy, 384)])
-def test_balancers_fetch_their_proxy_and_no_other_machine_changes(
+def test_proxy_kind_changes_only_the_load_balancer_machines(
     tmp_path: Path, kind: str, source: object, memory: int
 ) -> None:
     program = Artifact(
@@ -131,15 +133,15 @@ def test_balancers_fetch_their_proxy_and_no_other_machine_changes(
     )  # fmt: skip
     program.source.touch()
     with mock.patch.object(source, "build", return_value=(program,)):
-        found = register("local", settings_of("local", loadBalancer={"kind": kind}))
-    assert program.key in {one.inputs["key"] for one in found if one.type == "local:index:BucketObject"}
-    groups = {one.name: one.inputs["userData"] for one in found if one.type == "local:index:MachineGroup"}
+        registered = register("local", settings_of("local", loadBalancer={"kind": kind}))
+    assert program.key in {item.inputs["key"] for item in registered if item.type == "local:index:BucketObject"}
+    groups = {item.name: item.inputs["userData"] for item in registered if item.type == "local:index:MachineGroup"}
     before = {name: group.inputs["userData"] for name, group in of("local", "MachineGroup").items()}
     assert {name for name in groups if groups[name] != before[name]} == {"local-balancers"}
     machine = machine_document(groups["local-balancers"])
     assert machine["balancing"]["proxy"] == kind
-    assert [one["path"] for one in machine["artifacts"]] == [program.path]
-    assert [one.inputs["memoryMb"] for one in found if one.inputs.get("role") == "balancer"] == [memory]
+    assert [item["path"] for item in machine["artifacts"]] == [program.path]
+    assert [item.inputs["memoryMb"] for item in registered if item.inputs.get("role") == "balancer"] == [memory]
     assert "proxy" not in documents("local")["local-balancers"]["balancing"]
 
 
@@ -149,7 +151,7 @@ def test_readiness_waits_for_every_machine() -> None:
     assert set(readiness.inputs["templates"]) == set(of("local-critical", "MachineGroup"))
 
 
-def test_the_default_stack_has_a_worker_that_joins_with_a_token_which_masters_write() -> None:
+def test_default_worker_joins_with_a_token_that_control_plane_nodes_write() -> None:
     (worker,) = (group for group in of("local", "MachineGroup").values() if group.inputs["role"] == "worker")
     assert [slot["machine"] for slot in worker.inputs["slots"]] == ["worker-general-1"]
     assert worker.inputs["rolling"]
@@ -159,8 +161,8 @@ def test_the_default_stack_has_a_worker_that_joins_with_a_token_which_masters_wr
 
 
 def test_workers_get_a_new_template_after_the_control_plane() -> None:
-    waited = {urn.rpartition("::")[2] for urn in of("local", "MachineGroup")["worker-general"].dependencies}
-    assert waited >= {name for name, group in with_agents("local").items() if group.inputs["role"] == "master"}
+    dependencies = {urn.rpartition("::")[2] for urn in of("local", "MachineGroup")["worker-general"].dependencies}
+    assert dependencies >= {name for name, group in with_agents("local").items() if group.inputs["role"] == "master"}
 
 
 def test_the_default_stack_fits_the_memory_that_the_readme_states() -> None:
@@ -168,11 +170,11 @@ def test_the_default_stack_fits_the_memory_that_the_readme_states() -> None:
     assert sum(group.inputs["memoryMb"] * len(group.inputs["slots"]) for group in groups) <= 8 * 1024
 
 
-def test_workers_are_replaced_before_new_authorities_sign() -> None:
+def test_workers_are_replaced_before_the_new_cas_sign() -> None:
     templates = set()
     for step in ({}, {"trusted": [1, 2]}):
-        found = register("local", settings_of("local", authorities=step))
-        templates |= {one.inputs["userData"] for one in found if one.custom and one.name == "worker-general"}
+        registered = register("local", settings_of("local", authorities=step))
+        templates |= {item.inputs["userData"] for item in registered if item.custom and item.name == "worker-general"}
     assert len(templates) == 2
 
 
@@ -184,7 +186,7 @@ def test_workers_are_replaced_before_new_authorities_sign() -> None:
     ],
     ids=["Kubernetes", "etcd"],
 )
-def test_another_version_changes_machines_that_run_it_and_no_others(
+def test_version_change_affects_only_machines_that_run_that_software(
     changes: dict[str, Any], same: set[str], tmp_path: Path
 ) -> None:
     source = tmp_path / "libraries"
@@ -196,8 +198,8 @@ def test_another_version_changes_machines_that_run_it_and_no_others(
 
     def groups(**changes: Any) -> dict[str, Any]:
         with mock.patch.object(control_plane, "image_artifacts", built_of):
-            found = register("local", settings_of("local", **changes))
-        return inputs_of(found, "MachineGroup")
+            registered = register("local", settings_of("local", **changes))
+        return inputs_of(registered, "MachineGroup")
 
     before, now = groups(), groups(**changes)
     parts = ("image", "userData")

@@ -1,4 +1,4 @@
-"""Where the workers of a local stack are: nobody else's place, and for as long as their group is there."""
+"""Tests that the workers of a local stack get unique and stable addresses."""
 
 from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network
@@ -18,25 +18,29 @@ GROUPS = st.lists(
 
 
 def addresses(groups: Sequence[WorkerGroup]) -> dict[str, str]:
-    return {one.name: one.address for found in workers(CIDR, ZONES, groups).values() for one in found}
+    return {worker.name: worker.address for machines in workers(CIDR, ZONES, groups).values() for worker in machines}
 
 
 @given(GROUPS)
-def test_every_worker_has_an_address_of_its_own_in_its_zone_above_all_others(groups: list[WorkerGroup]) -> None:
-    found = [one for of_group in workers(CIDR, ZONES, groups).values() for one in of_group]
-    assert len({one.address for one in found}) == len({one.name for one in found}) == sum(g.count or 0 for g in groups)
-    for one in found:
-        zone, number = IPv4Address(one.address).packed[2:]
-        assert ZONES[zone - 1] == one.zone
+def test_every_worker_has_a_unique_address_in_its_zones_worker_range(groups: list[WorkerGroup]) -> None:
+    machines = [worker for of_group in workers(CIDR, ZONES, groups).values() for worker in of_group]
+    assert (
+        len({worker.address for worker in machines})
+        == len({worker.name for worker in machines})
+        == sum(g.count or 0 for g in groups)
+    )
+    for worker in machines:
+        zone, number = IPv4Address(worker.address).packed[2:]
+        assert ZONES[zone - 1] == worker.zone
         assert FIRST_WORKER <= number < FIRST_WORKER + LOCAL_WORKERS
 
 
 @given(GROUPS)
-def test_a_group_that_is_added_at_the_end_moves_nobody(groups: list[WorkerGroup]) -> None:
+def test_appending_a_group_keeps_existing_addresses(groups: list[WorkerGroup]) -> None:
     assert addresses(groups[:-1]).items() <= addresses(groups).items()
 
 
-def test_a_group_has_a_machine_in_each_of_its_zones_unless_it_says_how_many() -> None:
+def test_group_without_a_count_has_one_machine_per_zone() -> None:
     groups = [WorkerGroup(name="all"), WorkerGroup(name="some", zones=("zone-c",)), WorkerGroup(name="four", count=4)]
-    zones = {name: [one.zone for one in found] for name, found in workers(CIDR, ZONES, groups).items()}
+    zones = {name: [worker.zone for worker in machines] for name, machines in workers(CIDR, ZONES, groups).items()}
     assert zones == {"all": list(ZONES), "some": ["zone-c"], "four": [*ZONES, "zone-a"]}

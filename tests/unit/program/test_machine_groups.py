@@ -1,4 +1,4 @@
-"""Which groups machines are in, for every topology that can be."""
+"""Tests of how machines are grouped, for every valid topology."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -28,7 +28,7 @@ def test_every_machine_is_in_exactly_one_group(topology: Topology) -> None:
 
 
 @given(topologies)
-def test_what_carries_a_member_is_alone_at_its_own_address_and_nothing_else_has_an_identity(topology: Topology) -> None:
+def test_only_etcd_machines_have_their_own_group_name_and_address(topology: Topology) -> None:
     members = {member.name for member in topology.members}
     for group in groups(topology):
         names = [machine.name for machine in group.machines]
@@ -41,6 +41,6 @@ def test_what_carries_a_member_is_alone_at_its_own_address_and_nothing_else_has_
             assert identity == Identity(role=Role.MASTER)
 
 
-def test_members_come_before_the_masters_that_need_them() -> None:
+def test_etcd_groups_come_before_the_control_plane_group() -> None:
     names = [group.name for group in groups(plan(Scenario.CRITICAL, ZONES[:3]))]
     assert names == ["member-1", "member-2", "member-3", "member-4", "member-5", "masters"]

@@ -26,12 +26,12 @@ REWRITE = "python -m tests.unit.program.test_previews"
 REFERENCES = ("parent", "provider", "deletedWith")
 OPTIONS = ("protect", "retainOnDelete", "ignoreChanges", "replaceOnChanges", "customTimeouts")
 CHANGING = re.compile(r"userData|source|image|checksums|\w+Pem")
-"""Inputs that change with the agent, with the folder of the checkout, or with every run."""
+"""Inputs that vary with the agent's code, the checkout path or the run."""
 HASH = re.compile(r"[0-9a-f]{16,}")
 
 
 def steady(given: Any, name: str = "") -> Any:
-    """A value as it is on every machine; a text of JSON, such as a policy, as the document that it is."""
+    """Return the value with host-dependent parts masked and JSON strings, such as policies, parsed."""
     if CHANGING.fullmatch(name):
         return f"<{name}>"
     match given:
@@ -48,41 +48,43 @@ def steady(given: Any, name: str = "") -> Any:
 
 
 def short(urn: str) -> str:
-    """`Vpc dev-aws`, of a URN or of a reference to a provider."""
+    """Shorten a URN or provider reference to type and name, such as `Vpc dev-aws`."""
     _, _, types, name, *_ = urn.split("::")
     return f"{types.rpartition(':')[2]} {name}"
 
 
-def line(one: Registration) -> str:
-    """Type and name, then whatever else a resource says."""
-    asked = MessageToDict(one.request)
-    said = {key: short(asked[key]) for key in REFERENCES if key in asked and ":Stack::" not in asked[key]}
-    said |= {option: asked[option] for option in OPTIONS if option in asked}
-    if one.request.deleteBeforeReplaceDefined:
-        said["deleteBeforeReplace"] = one.request.deleteBeforeReplace
+def line(resource: Registration) -> str:
+    """Return the resource's type, name, options, inputs and outputs as one line."""
+    request = MessageToDict(resource.request)
+    fields = {key: short(request[key]) for key in REFERENCES if key in request and ":Stack::" not in request[key]}
+    fields |= {option: request[option] for option in OPTIONS if option in request}
+    if resource.request.deleteBeforeReplaceDefined:
+        fields["deleteBeforeReplace"] = resource.request.deleteBeforeReplace
     more = {
-        # An SDK names all former types of a resource by itself.
-        "aliases": [alias for alias in asked.get("aliases", ()) if not (one.custom and alias["spec"].get("type"))],
-        "inputs": steady(asked.get("object")),
-        "outputs": steady({**one.outputs, **dict.fromkeys(one.secret_outputs, "<secret>")}),
+        # The SDK adds an alias for each former type of a resource. Leave those out.
+        "aliases": [
+            alias for alias in request.get("aliases", ()) if not (resource.custom and alias["spec"].get("type"))
+        ],
+        "inputs": steady(request.get("object")),
+        "outputs": steady({**resource.outputs, **dict.fromkeys(resource.secret_outputs, "<secret>")}),
     }
-    said |= {key: value for key, value in more.items() if value}
-    parts = (f"{key}={json.dumps(restore_integers(value), sort_keys=True)}" for key, value in said.items())
-    return HASH.sub("<hash>", f"{one.type} {one.name} | {', '.join(parts)}")
+    fields |= {key: value for key, value in more.items() if value}
+    parts = (f"{key}={json.dumps(restore_integers(value), sort_keys=True)}" for key, value in fields.items())
+    return HASH.sub("<hash>", f"{resource.type} {resource.name} | {', '.join(parts)}")
 
 
 def preview(stack: str) -> str:
-    return "".join(sorted(f"{line(one)}\n" for one in built(stack)))
+    return "".join(sorted(f"{line(resource)}\n" for resource in built(stack)))
 
 
 def values(text: str) -> list[str]:
-    """A line for each value, so that a diff shows no more than what changed."""
-    resources = (one.partition(" | ") for one in text.splitlines())
-    return [f"{resource}: {part}" for resource, _, said in resources for part in said.split(", ")]
+    """Return one line per value, so that a diff shows only the changed values."""
+    resources = (entry.partition(" | ") for entry in text.splitlines())
+    return [f"{resource}: {part}" for resource, _, fields in resources for part in fields.split(", ")]
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_a_stack_registers_what_is_stored(stack: str) -> None:
+def test_stack_matches_its_stored_preview(stack: str) -> None:
     stored, now = (FOLDER / f"{stack}.txt").read_text(), preview(stack)
     if now != stored:
         diff = unified_diff(values(stored), values(now), "stored", "registered", n=1, lineterm="")

@@ -1,4 +1,4 @@
-"""The user's own probe reaches control plane nodes, whatever editor saved it, and load balancers hear what it says."""
+"""Tests that a custom probe script is validated, installed on control plane nodes and used by load balancers."""
 
 from pathlib import Path
 
@@ -21,7 +21,7 @@ SCRIPT = "#!/bin/sh\nping -c 1 192.0.2.1\n"
     ],
     ids=["clean", "byte order mark", "Windows", "CR alone"],
 )
-def test_a_script_is_the_same_however_it_was_saved(saved: bytes, tmp_path: Path) -> None:
+def test_byte_order_mark_and_line_endings_are_normalized(saved: bytes, tmp_path: Path) -> None:
     file = tmp_path / "my probe.sh"
     file.write_bytes(saved)
     (found,) = probe.artifacts(str(file))
@@ -41,16 +41,16 @@ def test_a_script_is_the_same_however_it_was_saved(saved: bytes, tmp_path: Path)
     ],
     ids=["missing", "empty", "no interpreter", "UTF-16", "large", "from a web page"],
 )
-def test_what_no_machine_could_run_is_refused(saved: bytes | None, why: str, tmp_path: Path) -> None:
+def test_script_that_cannot_run_is_rejected(saved: bytes | None, why: str, tmp_path: Path) -> None:
     file = tmp_path / "probe.sh"
     if saved is not None:
         file.write_bytes(saved)
-    with pytest.raises(SettingsError, match=r"kube-ha:loadBalancer\.probe: got '.*probe\.sh'") as refused:
+    with pytest.raises(SettingsError, match=r"kube-ha:loadBalancer\.probe: got '.*probe\.sh'") as error:
         probe.artifacts(str(file))
-    assert why in str(refused.value)
+    assert why in str(error.value)
 
 
-def test_on_aws_the_load_balancer_asks_the_agents(tmp_path: Path) -> None:
+def test_aws_load_balancer_checks_the_agents_when_a_probe_is_set(tmp_path: Path) -> None:
     file = tmp_path / "probe.sh"
     file.write_text(SCRIPT)
     found = register("prod-aws", settings_of("prod-aws", loadBalancer={"probe": str(file)}))

@@ -1,4 +1,4 @@
-"""A stack that goes on from another one's snapshot has that one's keys, and etcd's own."""
+"""Tests that a stack restored from another stack's snapshot reuses that stack's keys but creates new etcd CAs."""
 
 import json
 from functools import partial
@@ -14,7 +14,7 @@ from tests.support.program.recorder import build
 KEYS = {name: {field: f"{name} {field}" for field in fields} for name, fields in recovery.FIELDS.items()}
 
 
-def test_recovered_keys_take_the_place_of_new_ones(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_recovered_keys_replace_generated_keys(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "load_recovery_keys", lambda: KEYS)
     secrets: dict[str, Any] = {}
 
@@ -22,11 +22,11 @@ def test_recovered_keys_take_the_place_of_new_ones(monkeypatch: pytest.MonkeyPat
         secrets[name] = json.loads(text)
 
     def program() -> list[Any]:
-        made = Pki("test", PkiArgs())
-        read = [value.apply(partial(remember, name)) for name, value in made.secrets.items()]
-        return [*read, made.kubeconfig("test", "host:6443")]
+        pki = Pki("test", PkiArgs())
+        read = [value.apply(partial(remember, name)) for name, value in pki.secrets.items()]
+        return [*read, pki.kubeconfig("test", "host:6443")]
 
-    names = {found.name for found in build(program, "test")}
+    names = {resource.name for resource in build(program, "test")}
     assert {name: secrets[name] for name in KEYS} == KEYS
     assert not names & {f"test-{name}" for name in KEYS}, "nothing is made that nobody uses"
     assert {"test-etcd-client-ca", "test-etcd-peer-ca", "test-uid", "test-admin"} <= names

@@ -1,4 +1,4 @@
-"""Every error names the key, what it got, and what is accepted."""
+"""Tests of stack settings. Every error names the key, the given value and the accepted values."""
 
 from ipaddress import IPv4Network
 from typing import Any
@@ -28,12 +28,12 @@ def test_every_stack_of_the_repository_loads(name: str) -> None:
     assert bool(settings.topology.masters) is (settings.control_plane == "self-managed")
 
 
-def test_stacks_of_one_machine_do_not_share_addresses() -> None:
+def test_local_stacks_have_distinct_networks() -> None:
     networks = [settings_of(name).network.cidr for name in NAMES if name.startswith("local")]
     assert len(set(networks)) == len(networks)
 
 
-def test_a_new_users_stack_is_two_lines() -> None:
+def test_cloud_and_scenario_are_the_only_required_settings() -> None:
     settings = load(stack())
     assert settings.topology.zones == ("zone-a", "zone-b", "zone-c")
     assert settings.kubernetes_version == KUBERNETES_VERSIONS[0]
@@ -48,23 +48,23 @@ def test_a_new_users_stack_is_two_lines() -> None:
         ("10.77.255.2", "10.77.255.2:6443"),
     ],
 )
-def test_a_load_balancer_that_a_team_has_stands_for_the_stacks_own(said: str, endpoint: str) -> None:
+def test_external_endpoint_replaces_the_stacks_load_balancer(said: str, endpoint: str) -> None:
     settings = load(stack(loadBalancer={"endpoint": said}))
     assert settings.load_balancer.endpoint == endpoint
     assert not settings.topology.load_balancer
     assert load(stack()).topology.load_balancer
 
 
-def test_a_team_that_balances_on_this_machine_is_told_its_address() -> None:
+def test_host_address_in_messages_matches_the_local_provider() -> None:
     network = Addresses(Network(name="local", cidr="10.77.0.0/16", zones=("zone-a",)))
     assert IPv4Network("10.77.0.0/16")[HOST_ON_LOCAL] == network.host_link
 
 
 @pytest.mark.parametrize(("given", "says"), REFUSED)
-def test_an_error_names_key_value_and_what_is_accepted(given: dict[str, Any], says: str) -> None:
-    with pytest.raises(SettingsError) as refused:
+def test_error_names_the_key_the_value_and_the_accepted_values(given: dict[str, Any], says: str) -> None:
+    with pytest.raises(SettingsError) as error:
         load(stack(**given))
-    assert says in str(refused.value)
+    assert says in str(error.value)
 
 
 @pytest.mark.parametrize(
@@ -91,31 +91,31 @@ def test_an_error_names_key_value_and_what_is_accepted(given: dict[str, Any], sa
         {**GCP, **open_to(99)},
     ],
 )
-def test_what_a_cloud_takes_is_accepted(given: dict[str, Any]) -> None:
+def test_values_within_cloud_limits_are_accepted(given: dict[str, Any]) -> None:
     assert load(stack(**given)).cloud == given["cloud"]
 
 
-def test_letters_and_spaces_are_those_that_clouds_take() -> None:
+def test_tag_values_are_unicode_normalized() -> None:
     assert load({**stack(**AWS), "kube-ha:tags": '{"team": "Su\u0308d\u00a01"}'}).tags == {"team": "S\u00fcd 1"}
 
 
-def test_all_errors_come_at_once() -> None:
-    with pytest.raises(SettingsError) as refused:
+def test_all_errors_are_reported_together() -> None:
+    with pytest.raises(SettingsError) as error:
         load(stack(scenario="prod", kubernetesVersion="1.1.1"))
-    assert len(str(refused.value).splitlines()) == 2
+    assert len(str(error.value).splitlines()) == 2
 
 
-def test_other_namespaces_are_left_alone() -> None:
+def test_other_config_namespaces_are_ignored() -> None:
     assert load({**stack(), "aws:region": "eu-west-1"}).scenario is Scenario.PRODUCTION
 
 
-def test_the_newest_minor_of_a_managed_control_plane_is_that_of_our_own_machines() -> None:
+def test_newest_managed_minor_version_equals_the_newest_self_managed() -> None:
     newest = KUBERNETES_VERSIONS[0].rpartition(".")[0]
     assert load(stack(**MANAGED, kubernetesVersion=newest)).managed_version == f"1.{NEWEST_MINOR}" == newest
 
 
 @pytest.mark.parametrize(("given", "asked"), [(None, None), ("1.36", "1.36"), ("v1.35", "1.35")])
-def test_a_managed_version_is_the_clouds_own_default_unless_it_is_named(given: str | None, asked: str | None) -> None:
+def test_managed_version_is_the_cloud_default_unless_set(given: str | None, asked: str | None) -> None:
     assert load(stack(**MANAGED, kubernetesVersion=given)).managed_version == asked
 
 

@@ -1,4 +1,4 @@
-"""Add-ons that a cluster cannot do without stand in several zones, and are never all evicted at once."""
+"""Tests that essential add-ons are spread across zones and have disruption budgets."""
 
 from types import SimpleNamespace
 from typing import Any
@@ -25,11 +25,11 @@ def resource(manifest: dict[str, Any]) -> Resource:
 
 
 @pytest.mark.parametrize("cloud", MANAGED)
-def test_every_add_on_keeps_off_zones_that_have_one_already(cloud: Cloud) -> None:
-    deployments = [found for found in manifests(cloud, 3) if found["kind"] == "Deployment"]
-    assert [found["metadata"]["name"] for found in deployments] == [add_on.name for add_on in ADD_ONS[cloud]]
-    for found in deployments:
-        pod = found["spec"]["template"]["spec"]
+def test_add_on_replicas_prefer_different_zones(cloud: Cloud) -> None:
+    deployments = [manifest for manifest in manifests(cloud, 3) if manifest["kind"] == "Deployment"]
+    assert [manifest["metadata"]["name"] for manifest in deployments] == [add_on.name for add_on in ADD_ONS[cloud]]
+    for manifest in deployments:
+        pod = manifest["spec"]["template"]["spec"]
         (zone, host) = pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
         assert zone["podAffinityTerm"]["topologyKey"] == "topology.kubernetes.io/zone"
         assert zone["weight"] > host["weight"]
@@ -38,28 +38,30 @@ def test_every_add_on_keeps_off_zones_that_have_one_already(cloud: Cloud) -> Non
 
 @pytest.mark.parametrize("cloud", MANAGED)
 def test_no_add_on_gets_a_second_budget(cloud: Cloud) -> None:
-    # With two budgets for a pod no eviction of it succeeds, so no node can be drained.
-    budgets = {found["metadata"]["name"] for found in manifests(cloud, 3) if found["kind"] == "PodDisruptionBudget"}
+    # The eviction API rejects a pod that has two budgets, so its node could not be drained.
+    budgets = {
+        manifest["metadata"]["name"] for manifest in manifests(cloud, 3) if manifest["kind"] == "PodDisruptionBudget"
+    }
     assert budgets == {add_on.name for add_on in ADD_ONS[cloud] if add_on.budget}
 
 
 @pytest.mark.parametrize("cloud", MANAGED)
-def test_what_is_applied_says_nothing_of_containers_and_replicas(cloud: Cloud) -> None:
-    # They are the cloud's: its own controller would fight for them.
-    for found in manifests(cloud, 3):
-        if found["kind"] == "Deployment":
-            assert set(found["spec"]) == {"template"}
-            assert set(found["spec"]["template"]["spec"]) == {"affinity", "topologySpreadConstraints"}
+def test_manifests_do_not_set_containers_or_replicas(cloud: Cloud) -> None:
+    # The cloud's controller owns those fields and would revert them.
+    for manifest in manifests(cloud, 3):
+        if manifest["kind"] == "Deployment":
+            assert set(manifest["spec"]) == {"template"}
+            assert set(manifest["spec"]["template"]["spec"]) == {"affinity", "topologySpreadConstraints"}
 
 
-def test_the_policies_find_nothing_in_them() -> None:
-    stack = Stack([resource(found) for cloud in MANAGED for found in manifests(cloud, 3)])
+def test_manifests_pass_the_policies() -> None:
+    stack = Stack([resource(manifest) for cloud in MANAGED for manifest in manifests(cloud, 3)])
     assert len(stack.resources) > 3
     assert findings(stack, Scenario.CRITICAL) == {}
 
 
 @pytest.mark.parametrize("cloud", MANAGED)
-def test_one_zone_needs_none(cloud: Cloud) -> None:
+def test_single_zone_cluster_gets_no_manifests(cloud: Cloud) -> None:
     assert manifests(cloud, 1) == []
 
 
@@ -68,13 +70,13 @@ def plane(**inputs: Any) -> Any:
     return SimpleNamespace(stack="prod-gke", resources=lambda: declared)
 
 
-def test_they_are_printed_for_the_cluster_that_is_up(capsys: pytest.CaptureFixture[str]) -> None:
+def test_command_prints_the_manifests_for_the_deployed_cluster(capsys: pytest.CaptureFixture[str]) -> None:
     zones = ["europe-west1-b", "europe-west1-c", "europe-west1-d"]
     assert add_ons.print_manifests(plane(controlPlane="managed", cloud="gcp", zones=zones)) == 0
     assert list(yaml.safe_load_all(capsys.readouterr().out)) == manifests(Cloud.GCP, 3)
 
 
-def test_a_stack_without_such_a_cluster_is_refused() -> None:
+def test_command_rejects_an_undeployed_or_self_managed_stack() -> None:
     with pytest.raises(RefusedError, match="stack prod-gke is not up"):
         add_ons.print_manifests(plane())
     with pytest.raises(RefusedError, match="is self-managed"):

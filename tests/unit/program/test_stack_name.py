@@ -1,4 +1,4 @@
-"""A stack's name that a cloud would refuse as the beginning of a resource's is refused first; no other is."""
+"""Tests that a stack name is rejected if a cloud would reject it as a resource name prefix."""
 
 import re
 from typing import Any
@@ -12,7 +12,7 @@ from tests.support.program.stacks import NAMES, settings_of
 
 
 @pytest.mark.parametrize("stack", NAMES)
-def test_the_stacks_of_the_repository_may_be_called_as_they_are(stack: str) -> None:
+def test_repository_stack_names_are_valid(stack: str) -> None:
     check(stack, settings_of(stack).cloud)
 
 
@@ -29,10 +29,10 @@ def test_the_stacks_of_the_repository_may_be_called_as_they_are(stack: str) -> N
         ("internal-aws", Cloud.AWS, "got 'internal-aws'; on AWS no load balancer's name begins with internal-."),
     ],
 )
-def test_a_name_that_a_cloud_would_refuse_is_refused_with_what_is_accepted(name: str, cloud: Any, says: str) -> None:
+def test_invalid_name_is_rejected_with_the_accepted_form(name: str, cloud: Any, says: str) -> None:
     with pytest.raises(SettingsError, match=f"^stack name: {re.escape(says)}"):
         check(name, cloud)
 
 
-def test_only_aws_has_a_use_for_names_that_begin_with_internal() -> None:
+def test_internal_prefix_is_rejected_only_on_aws() -> None:
     check("internal-gke", Cloud.GCP)

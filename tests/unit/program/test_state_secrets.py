@@ -1,4 +1,4 @@
-"""Under which passphrase the keys of a cluster may lie in Pulumi's state."""
+"""Tests of which passphrases may protect a cluster's keys in the Pulumi state."""
 
 import contextvars
 import re
@@ -30,7 +30,7 @@ SALT = "encryptionsalt: v1:x\n"
         (AWS, f"secretsprovider: passphrase\n{SALT}", KNOWN, True, "pulumi stack change-secrets-provider"),
         ({"cloud": "aws"}, "", KNOWN, False, "pulumi stack init"),
         (AWS, "", OWN, False, None),
-        (AWS, "", {}, False, None),  # the engine asks
+        (AWS, "", {}, False, None),  # Pulumi prompts for the passphrase
         (AWS, "secretsprovider: awskms://alias/key\n", KNOWN, False, None),
         (AWS, "", KNOWN, True, None),
         ({**AWS, "kube-ha:controlPlane": "managed"}, "", KNOWN, False, None),
@@ -38,7 +38,7 @@ SALT = "encryptionsalt: v1:x\n"
         ({}, "", KNOWN, False, None),
     ],
 )
-def test_cas_of_a_cluster_in_a_cloud_are_not_kept_under_a_known_passphrase(
+def test_cloud_cluster_cas_are_not_stored_under_a_well_known_passphrase(
     tmp_path: Path,
     config: dict[str, str],
     written: str,
@@ -53,7 +53,7 @@ def test_cas_of_a_cluster_in_a_cloud_are_not_kept_under_a_known_passphrase(
 
 
 @pytest.mark.parametrize(("content", "refused"), [(" local\n", True), ("\n", True), ("mine\n", False)])
-def test_a_passphrase_in_a_file_is_judged_as_the_engine_reads_it(content: str, refused: bool, tmp_path: Path) -> None:
+def test_passphrase_file_is_read_as_pulumi_reads_it(content: str, refused: bool, tmp_path: Path) -> None:
     (tmp_path / "phrase").write_text(content)
     environ = {"PULUMI_CONFIG_PASSPHRASE_FILE": str(tmp_path / "phrase")}
     with pytest.raises(SettingsError) if refused else nullcontext():
@@ -61,7 +61,9 @@ def test_a_passphrase_in_a_file_is_judged_as_the_engine_reads_it(content: str, r
     state_secrets.check("s", AWS, tmp_path / "none", {**environ, **OWN}, service=False)
 
 
-def test_the_program_itself_refuses_whoever_runs_the_engine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_program_rejects_a_well_known_passphrase_without_the_cli(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "stacks").mkdir()
     (tmp_path / "stacks/Pulumi.prod-aws.yaml").write_text(SALT)
     monkeypatch.setattr(pulumi, "get_stack", lambda: "prod-aws")
@@ -77,6 +79,6 @@ def test_the_program_itself_refuses_whoever_runs_the_engine(tmp_path: Path, monk
 
 
 def run_program(config: dict[str, str]) -> None:
-    """As the engine does, with the stack's configuration."""
+    """Run `__main__.py` with the stack's configuration, as the engine does."""
     CONFIG.set(config)
     runpy.run_path(str(ROOT / "__main__.py"))

@@ -1,4 +1,4 @@
-"""A file is read in the encoding that it marks; what is no text, no YAML or a bomb is refused with its place."""
+"""Tests of reading text and YAML files: encodings, syntax errors and alias expansion limits."""
 
 from pathlib import Path
 
@@ -16,24 +16,24 @@ def file(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_an_encoding_that_is_marked_is_understood(file: Path, encoding: str) -> None:
+def test_utf8_and_encodings_with_a_byte_order_mark_are_read(file: Path, encoding: str) -> None:
     file.write_bytes("team: Ärzte\r\n".encode(encoding))
     assert read_yaml(file) == {"team": "Ärzte"}
 
 
-def test_another_encoding_is_refused_with_its_line(file: Path) -> None:
+def test_other_encoding_is_rejected_with_the_line_number(file: Path) -> None:
     file.write_bytes("a: 1\nteam: Ärzte\n".encode("cp1252"))
     with pytest.raises(UnreadableError, match=r"settings.yaml: line 2 is not UTF-8: save the file in that encoding"):
         read(file)
 
 
 def bomb(layers: int) -> str:
-    """Each layer has the one before ten times."""
+    """Return YAML in which each layer has ten aliases of the previous layer."""
     lines = ["a0: &a0 [0]", *(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, layers))]
     return "\n".join(lines)
 
 
-def test_aliases_are_fine_until_they_stand_for_too_much(file: Path) -> None:
+def test_aliases_are_rejected_only_above_the_expansion_limit(file: Path) -> None:
     file.write_text(bomb(4))
     assert len(read_yaml(file)["a3"]) == 10
     file.write_text(bomb(30))
@@ -56,20 +56,20 @@ def test_aliases_are_fine_until_they_stand_for_too_much(file: Path) -> None:
         ("a: 1\nb:\N{NO-BREAK SPACE}2\nc: 3", "line 2 has a no-break space"),
     ],
 )
-def test_what_is_no_document_is_refused_in_a_line(file: Path, text: str, says: str) -> None:
+def test_invalid_yaml_is_rejected_with_a_one_line_error(file: Path, text: str, says: str) -> None:
     file.write_text(text)
-    with pytest.raises(UnreadableError, match=says) as refused:
+    with pytest.raises(UnreadableError, match=says) as raised:
         read_yaml(file)
-    assert "\n" not in str(refused.value)
+    assert "\n" not in str(raised.value)
 
 
-def test_a_date_stays_the_text_that_it_is(file: Path) -> None:
-    """Settings and objects of Kubernetes are JSON, which has no dates."""
+def test_dates_are_read_as_strings(file: Path) -> None:
+    """Settings and Kubernetes objects are JSON, which has no date type."""
     file.write_text("ends: 2027-01-31\nnever: 2027-13-45\n2027-01-31: 2027-01-31T10:00:00Z\n")
     assert read_yaml(file) == {"ends": "2027-01-31", "never": "2027-13-45", "2027-01-31": "2027-01-31T10:00:00Z"}
 
 
-def test_a_key_may_stand_in_for_one_that_was_merged(file: Path) -> None:
+def test_key_may_override_a_merged_key(file: Path) -> None:
     file.write_text("a: &a {x: 1}\nb: &b {<<: *a, x: 2}\nc: {<<: *b, y: 3}\n")
     assert read_yaml(file) == {"a": {"x": 1}, "b": {"x": 2}, "c": {"x": 2, "y": 3}}
 

@@ -1,4 +1,4 @@
-"""The scenario matrix and its rules, for every topology that a stack can ask for."""
+"""Tests of the scenario matrix and its invariants, for every valid topology."""
 
 from collections import Counter
 from contextlib import suppress
@@ -16,7 +16,7 @@ ZONES = tuple(f"zone-{letter}" for letter in "abcdefg")
 
 @st.composite
 def topologies(draw: st.DrawFn) -> Topology:
-    """Any topology that `plan` does not refuse."""
+    """Generate any topology that `plan` accepts."""
     while True:
         with suppress(TopologyError):
             return plan(
@@ -28,12 +28,12 @@ def topologies(draw: st.DrawFn) -> Topology:
 
 
 @given(topologies())
-def test_members_are_odd(topology: Topology) -> None:
+def test_member_count_is_odd(topology: Topology) -> None:
     assert len(topology.members) % 2 == 1
 
 
 @given(topologies())
-def test_no_zone_holds_a_majority_where_there_are_three(topology: Topology) -> None:
+def test_no_zone_holds_a_majority_with_three_or_more_zones(topology: Topology) -> None:
     if len(topology.zones) >= 3:
         per_zone = Counter(member.zone for member in topology.members)
         assert max(per_zone.values()) <= len(topology.members) // 2
@@ -54,12 +54,12 @@ def test_every_zone_with_a_member_has_a_master(topology: Topology) -> None:
 
 
 @given(topologies())
-def test_its_zones_are_those_in_which_something_is(topology: Topology) -> None:
+def test_topology_lists_only_zones_that_have_a_control_plane_node(topology: Topology) -> None:
     assert set(topology.zones) == {master.zone for master in topology.masters}
 
 
 @given(topologies())
-def test_stacked_members_live_on_masters(topology: Topology) -> None:
+def test_stacked_members_run_on_control_plane_nodes(topology: Topology) -> None:
     masters = {master.name: master.zone for master in topology.masters}
     members = {member.name: member.zone for member in topology.members}
     assert (masters == members) is not topology.external_etcd
@@ -74,14 +74,14 @@ def test_critical_has_five_machines_and_a_master_per_zone(topology: Topology) ->
 
 
 @given(topologies())
-def test_what_it_says_it_survives_it_survives(topology: Topology) -> None:
+def test_listed_survivable_failures_match_the_topology(topology: Topology) -> None:
     spare = (len(topology.members) - 1) // 2
     assert any("etcd member" in loss for loss in topology.survives) is (spare > 0)
     assert ("any one zone" in topology.survives) is (topology.scenario is not Scenario.DEVELOPMENT)
 
 
 @given(st.integers(1, 30), st.integers(1, 7))
-def test_spread_is_as_even_as_can_be(count: int, zones: int) -> None:
+def test_machines_are_spread_evenly_across_zones(count: int, zones: int) -> None:
     per_zone = Counter(spread(count, ZONES[:zones]))
     sizes = [per_zone[zone] for zone in ZONES[:zones]]
     assert max(sizes) - min(sizes) <= 1
@@ -122,12 +122,12 @@ def test_scenario_matrix(scenario: Scenario, masters: int, members: int, zones: 
         (Scenario.CRITICAL, 3, {"members": 9}, "set an odd number from 5 to 7"),
     ],
 )
-def test_what_would_break_the_promise_is_refused_by_name(
+def test_topology_that_violates_its_scenario_is_rejected_by_setting(
     scenario: Scenario, zones: int, counts: dict[str, int], says: str
 ) -> None:
-    with pytest.raises(TopologyError) as refused:
+    with pytest.raises(TopologyError) as error:
         plan(scenario, ZONES[:zones], **counts)
-    assert says in str(refused.value)
+    assert says in str(error.value)
 
 
 def test_a_zone_named_twice_is_refused() -> None:

@@ -1,4 +1,4 @@
-"""Which drills let a rehearsal go on."""
+"""Tests of which drill results let an emulated run continue."""
 
 from dataclasses import replace
 from subprocess import CompletedProcess
@@ -23,27 +23,27 @@ FAULT = "zone-silent"
         pytest.param(replace(run(), missing=("master-2 is away",)), False, id="no redundancy"),
     ],
 )
-def test_only_times_may_be_missed(tmp_path, measured, goes_on):
+def test_drill_passes_if_it_missed_only_time_limits(tmp_path, measured, goes_on):
     store.save(replace(drilled(store.next_run_directory(tmp_path, FAULT) / "records.jsonl", 1.0), run=measured))
     assert has_passed(FAULT, tmp_path) is goes_on
 
 
-def test_a_drill_that_broke_off_does_not_hold(tmp_path):
+def test_aborted_drill_does_not_pass(tmp_path):
     store.next_run_directory(tmp_path, FAULT)
     assert not has_passed(FAULT, tmp_path)
 
 
 @pytest.mark.parametrize(("breaks_off", "attempts"), [(0, 1), (1, 2), (9, 3)])
-def test_a_drill_is_run_again_only_while_it_has_no_result(tmp_path, capsys, breaks_off, attempts):
-    made = []
+def test_drill_is_retried_only_while_it_has_no_result(tmp_path, capsys, breaks_off, attempts):
+    results = []
 
     def attempt():
-        made.append(CompletedProcess([], 2, "", "no answer"))
-        if len(made) > breaks_off:
+        results.append(CompletedProcess([], 2, "", "no answer"))
+        if len(results) > breaks_off:
             failed = replace(run(), missing=("master-2 is away",))
             store.save(replace(drilled(store.next_run_directory(tmp_path, FAULT) / "records.jsonl", 1.0), run=failed))
-        return made[-1]
+        return results[-1]
 
-    assert run_with_retries(attempt, FAULT, tmp_path) is made[-1]
-    assert len(made) == attempts
+    assert run_with_retries(attempt, FAULT, tmp_path) is results[-1]
+    assert len(results) == attempts
     assert capsys.readouterr().err.count("is run again: no answer") == attempts - 1

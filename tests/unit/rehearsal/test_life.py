@@ -1,4 +1,4 @@
-"""A rehearsal stops at the first step that does not end as it must, and says what was wrong."""
+"""Tests that an emulated run stops at the first failing step and reports the cause."""
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -27,7 +27,7 @@ SETTINGS: Any = SimpleNamespace(scenario=Scenario.PRODUCTION, topology=SimpleNam
 
 
 class Engine:
-    """Ends each command as it was told to; a destroy is refused until what is protected is not any more."""
+    """Fake engine with scripted results. A destroy fails until the resources are unprotected."""
 
     def __init__(self, **ends: Iterable[Iterable[Operation]]) -> None:
         self.ends: dict[str, Iterator[Iterable[Operation]]]
@@ -52,7 +52,7 @@ class Engine:
 
 
 class Cloud:
-    """Holds a group whose machines may change at an `up`."""
+    """Fake AWS with one Auto Scaling group whose instances may change during an update."""
 
     def __init__(self, *machines: set[str]) -> None:
         self.machines = iter([*machines, *[machines[-1]] * 9])
@@ -65,37 +65,37 @@ class Cloud:
             "list_buckets": {"Buckets": []},
         }
         if operation == "describe_auto_scaling_groups":
-            machines = [{"InstanceId": one} for one in next(self.machines)]
+            machines = [{"InstanceId": instance_id} for instance_id in next(self.machines)]
             return {"AutoScalingGroups": [{"AutoScalingGroupName": "masters", "Instances": machines}]}
         return answers.get(operation, {})
 
 
 class Stage(SelfManagedAws):
-    """Finds everything in order after `up`."""
+    """Stage whose inspection after `up` always succeeds."""
 
     def inspect(self) -> list[str]:
         return ["as promised"]
 
 
 def play(cloud: Cloud | None = None, **ends: Iterable[Iterable[Operation]]) -> list[str]:
-    """What each step says."""
+    """Run the lifecycle and return the title and summary of each step."""
     engine: Any = Engine(**ends)
     aws: Any = cloud or Cloud({"i-1", "i-2", "i-3"})
     stage = Stage(aws, {}, SETTINGS, Path("emulator.log"))
     return [f"{step.title}: {step.summary}" for step in Lifecycle(engine, stage).steps()]
 
 
-def test_a_stack_that_keeps_its_promises_lives_to_its_end() -> None:
+def test_healthy_stack_completes_every_step() -> None:
     titles = [line.partition(":")[0] for line in play()]
     assert titles == ["create", "up again", "change", "refresh", "destroy, protected", "destroy"]
 
 
-def test_a_change_says_which_machines_are_to_be_replaced_and_how() -> None:
+def test_change_step_reports_which_machines_are_replaced_and_how() -> None:
     (change,) = (line for line in play() if line.startswith("change"))
     assert change.endswith("one machine at a time under the cluster's lock: masters")
 
 
-def test_something_to_do_right_after_it_was_done_is_named() -> None:
+def test_changes_in_a_repeated_up_are_reported() -> None:
     with pytest.raises(EmulationError, match=r"found something to do.*\nupdate .*LaunchTemplate masters: userData"):
         play(up=[CREATE, CHANGE])
 
@@ -106,11 +106,11 @@ def test_a_change_that_would_replace_a_group_is_refused(kind: str) -> None:
         play(up=[CREATE, (), [Operation(kind, GROUP, "masters")]])
 
 
-def test_a_change_that_ends_machines_by_itself_is_refused() -> None:
+def test_change_that_terminates_instances_directly_is_rejected() -> None:
     with pytest.raises(EmulationError, match="ended machines by itself: i-2, i-3"):
         play(Cloud({"i-1", "i-2", "i-3"}, {"i-1", "i-4"}))
 
 
-def test_a_refresh_that_misses_nothing_is_refused() -> None:
+def test_refresh_that_misses_the_deleted_alarm_is_rejected() -> None:
     with pytest.raises(EmulationError, match="refresh did not miss agents alone, which was taken away, but nothing"):
         play(refresh=[()])

@@ -1,4 +1,4 @@
-"""A booted stack gets a group of workers only where the host has processors left for it."""
+"""Tests that a booted stack gets a worker group only if the host has enough CPUs."""
 
 import pytest
 
@@ -7,11 +7,11 @@ from tests.support.program.stacks import settings_of
 
 
 @pytest.mark.parametrize(("stack", "processors"), [("dev-aws", 1), ("small-aws", 2), ("prod-aws", 3)])
-def test_there_is_room(stack, processors):
+def test_workers_are_not_skipped_with_enough_cpus(stack, processors):
     assert worker_skip_reason(settings_of(stack).topology, processors) == ""
 
 
-def test_what_is_left_out_is_said_with_what_it_takes():
+def test_skip_reason_states_the_required_cpus():
     assert worker_skip_reason(settings_of("prod-aws").topology, 2).endswith(
         "8 machines that takes 3 processors, and this host has 2"
     )

@@ -1,4 +1,4 @@
-"""The stand-ins really make what the official providers make."""
+"""Tests that the mock tls and random providers create real keys, certificates and random values."""
 
 from base64 import b64decode
 from datetime import UTC, datetime, timedelta
@@ -37,20 +37,20 @@ def authority() -> dict[str, Any]:
     return {**key, **certificate}
 
 
-def test_a_keys_two_halves_belong_together() -> None:
+def test_public_key_matches_the_private_key() -> None:
     key = tls("PrivateKey", algorithm="ECDSA", ecdsaCurve="P256")
     private = load_pem_private_key(key["privateKeyPem"].encode(), None)
     assert private.public_key() == load_pem_public_key(key["publicKeyPem"].encode())
 
 
-def test_an_authority_may_sign(authority: dict[str, Any]) -> None:
+def test_ca_certificate_can_sign(authority: dict[str, Any]) -> None:
     certificate = x509.load_pem_x509_certificate(authority["certPem"].encode())
     assert certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
     assert certificate.extensions.get_extension_for_class(x509.KeyUsage).value.key_cert_sign
     certificate.verify_directly_issued_by(certificate)
 
 
-def test_a_signed_certificate_is_of_its_authority_and_for_its_use(authority: dict[str, Any]) -> None:
+def test_signed_certificate_has_the_requested_issuer_subject_and_usage(authority: dict[str, Any]) -> None:
     key = tls("PrivateKey", algorithm="RSA")
     request = tls("CertRequest", privateKeyPem=key["privateKeyPem"], subject={"commonName": "me", "organization": "us"})
     signed = tls(
@@ -69,7 +69,7 @@ def test_a_signed_certificate_is_of_its_authority_and_for_its_use(authority: dic
     assert not certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
 
 
-def test_a_certificate_is_due_in_its_early_renewal_period() -> None:
+def test_certificate_needs_renewal_in_its_early_renewal_period() -> None:
     end = datetime.now(UTC) + timedelta(hours=5)
     assert not tls_kinds.needs_renewal({"validityEndTime": end.isoformat(), "earlyRenewalHours": 4})
     assert tls_kinds.needs_renewal({"validityEndTime": end.isoformat(), "earlyRenewalHours": 6})
@@ -82,23 +82,23 @@ def test_a_certificate_is_due_in_its_early_renewal_period() -> None:
         ("PrivateKey", {"algorithm": "ECDSA", "ecdsaCurve": "P1"}, "accepted: P256, P384, P521"),
     ],
 )
-def test_what_a_stand_in_does_not_cover_is_refused(token: str, inputs: dict[str, Any], says: str) -> None:
+def test_unsupported_input_is_rejected(token: str, inputs: dict[str, Any], says: str) -> None:
     with pytest.raises(ValueError, match=says):
         tls(token, **inputs)
 
 
 def test_random_bytes_have_their_length_and_are_not_the_id() -> None:
-    made_bytes = made(random_kinds.KINDS, "RandomBytes", length=32.0)
-    assert len(b64decode(made_bytes["base64"])) == 32
-    assert made_bytes["id"] not in made_bytes["hex"]
+    random_bytes = made(random_kinds.KINDS, "RandomBytes", length=32.0)
+    assert len(b64decode(random_bytes["base64"])) == 32
+    assert random_bytes["id"] not in random_bytes["hex"]
 
 
-def test_a_password_keeps_to_its_alphabet() -> None:
+def test_password_uses_only_the_allowed_characters() -> None:
     password = made(random_kinds.KINDS, "RandomPassword", length=200.0, upper=False, special=False)["result"]
     assert len(password) == 200
     assert password.isalnum()
     assert password.islower()
 
 
-def test_an_identity_is_hexadecimal() -> None:
+def test_random_id_is_hexadecimal() -> None:
     assert len(bytes.fromhex(made(random_kinds.KINDS, "RandomId", byteLength=8.0)["hex"])) == 8

@@ -1,4 +1,4 @@
-"""Runs in a copy of kube_ha to which the toy platform was added."""
+"""Script that runs in a copy of kube_ha that includes the toy platform."""
 
 from types import SimpleNamespace
 
@@ -23,7 +23,7 @@ def program():
 result = run(program)
 assert result.outputs == {"zones": ["attic-a", "attic-b", "attic-c"]}
 
-# The agent of a machine
+# The node agent supports the platform.
 user_data = result.of_type("toy:index:Machine")[0].inputs["userData"]
 assert "toy-get" in user_data
 machine = Machine.model_validate(machine_document(user_data))
@@ -31,8 +31,8 @@ assert connect(machine.cloud, machine.bucket).instance().id == "toy-1"
 assert kubelet.region(machine.cloud, machine.zone) == "attic"
 print(*(step.name for step in steps_of(machine)))
 
-# A command
-state = [{"type": one.type, "inputs": one.inputs, "outputs": {"uid": "u"}} for one in result.resources]
+# The CLI supports the platform.
+state = [{"type": resource.type, "inputs": resource.inputs, "outputs": {"uid": "u"}} for resource in result.resources]
 assert (
     snapshots.print_snapshots(open_storage(SimpleNamespace(stack="shop", cluster="shop", resources=lambda: state))) == 0
 )

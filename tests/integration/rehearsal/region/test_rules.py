@@ -1,4 +1,4 @@
-"""Security groups become what nftables lets through."""
+"""Tests of the translation from security groups to nftables rules."""
 
 import subprocess
 import sys
@@ -39,12 +39,12 @@ ONES = [instance(1, security_groups=("sg-masters",)), instance(2, security_group
 
 
 def lines(chain: str) -> list[str]:
-    """What is in one chain."""
+    """Return the rules of one chain."""
     text = ruleset(ONES, AROUND)
     return text.partition(f"chain {chain} {{\n")[2].partition("\n}")[0].splitlines()
 
 
-def test_a_machine_takes_what_a_group_of_its_interface_lets_in_and_no_more() -> None:
+def test_machine_accepts_only_traffic_that_its_security_groups_allow() -> None:
     assert lines(f"in-i{ONES[0].id[-12:]}") == [
         "ip saddr { 10.77.0.0/16 } tcp dport 6443-6443 return",
         "ip saddr { 0.0.0.0/0 } icmp type 3 icmp code 4 return",
@@ -52,7 +52,7 @@ def test_a_machine_takes_what_a_group_of_its_interface_lets_in_and_no_more() -> 
     ]
 
 
-def test_a_group_as_the_other_end_is_its_machines_addresses_and_a_prefix_list_its_ranges() -> None:
+def test_group_and_prefix_list_references_resolve_to_addresses() -> None:
     assert lines(f"out-i{ONES[0].id[-12:]}") == [
         "ip daddr { 10.77.17.2 } tcp dport 2379-2381 return",
         "ip daddr { 52.218.0.0/17 } tcp dport 443-443 return",
@@ -61,13 +61,13 @@ def test_a_group_as_the_other_end_is_its_machines_addresses_and_a_prefix_list_it
     assert lines(f"in-i{ONES[1].id[-12:]}") == ["ip saddr { 10.77.17.1 } return", "drop"]
 
 
-def test_packets_with_foreign_addresses_pass_only_where_the_check_is_off() -> None:
+def test_foreign_source_addresses_pass_only_without_the_source_check() -> None:
     text = ruleset([instance(1), instance(2, checks_source=False)], AROUND)
     assert f'iifname "i{instance(1).id[-12:]}" ip saddr != {{ 10.77.17.1 }} drop' in text
     assert f'iifname "i{instance(2).id[-12:]}" ip saddr' not in text
 
 
-def test_a_zone_that_is_cut_loses_connections_that_are_open_too() -> None:
+def test_zone_partition_also_drops_established_connections() -> None:
     text = ruleset([instance(1, cut=True), instance(2)], AROUND)
     for hook in ("forward", "services", "balancers"):
         chain = text.partition(f"chain {hook} ")[2].partition("\n}")[0]
@@ -76,13 +76,13 @@ def test_a_zone_that_is_cut_loses_connections_that_are_open_too() -> None:
         assert chain[dropped:allowed].rstrip().endswith("drop")
 
 
-def test_the_kernel_takes_the_rules() -> None:
+def test_kernel_accepts_the_ruleset() -> None:
     text = ruleset([*ONES, instance(3, cut=True)], AROUND)
     command = ["unshare", "--net", "nft", "--check", "--file", "-"]
     try:
-        done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+        result = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     except FileNotFoundError:
         pytest.skip("no unshare here")
-    if "Operation not permitted" in done.stderr or "not found" in done.stderr:
-        pytest.skip(f"{sys.platform}: {done.stderr.strip()}")
-    assert done.returncode == 0, done.stderr
+    if "Operation not permitted" in result.stderr or "not found" in result.stderr:
+        pytest.skip(f"{sys.platform}: {result.stderr.strip()}")
+    assert result.returncode == 0, result.stderr

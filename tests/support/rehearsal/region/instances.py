@@ -1,4 +1,4 @@
-"""Instances for tests of a region."""
+"""Instances for tests of the emulated region."""
 
 from ipaddress import IPv4Network
 from typing import Any
@@ -9,9 +9,9 @@ SUBNET = IPv4Network("10.77.16.0/20")
 
 
 def instance(number: int, **said: Any) -> Instance:
-    """The instance with the address 10.77.17.<number>."""
+    """Return an instance with the address 10.77.17.<number>."""
     address = f"10.77.17.{number}"
-    known: dict[str, Any] = {
+    defaults: dict[str, Any] = {
         "id": f"i-{number:017x}",
         "name": f"machine-{number}",
         "mac": f"02:00:00:00:00:{number:02x}",
@@ -23,4 +23,4 @@ def instance(number: int, **said: Any) -> Instance:
         "pods": (),
         "volumes": (),
     }
-    return Instance(**{**known, **said})
+    return Instance(**{**defaults, **said})

@@ -1,4 +1,4 @@
-"""HAProxy checks targets as AWS would, and says how they are."""
+"""Tests that HAProxy emulates AWS target health checks."""
 
 from tests.emulation.runs.region.balancer import health_check_options, parse_server_states
 
@@ -9,7 +9,7 @@ TABLE = """1
 """
 
 
-def test_a_server_that_is_sent_to_is_a_healthy_target() -> None:
+def test_haproxy_server_state_maps_to_target_health() -> None:
     assert parse_server_states(TABLE.splitlines()) == {"i-1": "healthy", "i-2": "unhealthy"}
 
 
@@ -18,7 +18,7 @@ def test_without_servers_there_are_no_targets() -> None:
     assert parse_server_states([]) == {}
 
 
-def test_the_check_has_the_target_groups_own_numbers() -> None:
+def test_health_check_uses_the_target_groups_interval_and_thresholds() -> None:
     group = {
         "HealthCheckProtocol": "HTTPS",
         "HealthCheckIntervalSeconds": 5,

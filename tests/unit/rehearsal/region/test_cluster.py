@@ -1,4 +1,4 @@
-"""When a Node counts as Ready."""
+"""Tests of when a Node counts as Ready."""
 
 from typing import Any
 
@@ -21,10 +21,10 @@ def node(ready: str, *taints: str) -> dict[str, Any]:
         (node("True", "node-role.kubernetes.io/control-plane"), True),
         (node("False"), False),
         (node("Unknown", UNREACHABLE), False),
-        # The cloud's controller manager has not seen it yet.
+        # The cloud controller manager has not initialized the node yet.
         (node("True", UNINITIALIZED), False),
         ({"status": {}, "spec": {}}, False),
     ],
 )
-def test_a_node_is_ready_when_its_kubelet_says_so_and_its_cloud_knows_it(found: dict[str, Any], expected: bool) -> None:
+def test_node_is_ready_when_its_condition_is_true_and_it_is_initialized(found: dict[str, Any], expected: bool) -> None:
     assert is_ready(found) is expected

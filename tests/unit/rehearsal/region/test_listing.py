@@ -1,4 +1,4 @@
-"""A region's machines are what EC2 lists, and nothing else."""
+"""Tests that the emulated region derives its machines from the EC2 API."""
 
 from ipaddress import IPv4Network
 from typing import Any
@@ -32,7 +32,7 @@ def attached(volume: str, device: str) -> dict[str, Any]:
 
 
 def acl(*actions: str) -> dict[str, Any]:
-    """A network ACL of the machine's subnet, which ends with a denial as all do."""
+    """Return a network ACL for the machine's subnet. Every ACL ends with a deny rule."""
     entries = [{"RuleAction": action} for action in (*actions, "deny")]
     return {"Entries": entries, "Associations": [{"SubnetId": "subnet-1"}]}
 
@@ -44,24 +44,24 @@ ANSWERS: dict[str, Any] = {
     "describe_network_interfaces": {"NetworkInterfaces": [INTERFACE]},
     "describe_subnets": {"Subnets": [{"SubnetId": "subnet-1", "CidrBlock": "10.77.16.0/20"}]},
     "describe_volumes": {"Volumes": [attached("vol-root", "/dev/xvda"), attached("vol-etcd", "/dev/sdf")]},
-    # Every zone has a table, and the route is in each.
+    # Each zone has a route table, and each table has the route.
     "describe_route_tables": {"RouteTables": [{"Routes": [ROUTE]}, {"Routes": [ROUTE]}]},
     "describe_network_acls": {"NetworkAcls": [acl("allow")]},
 }
 
 
-def test_a_machine_has_the_addresses_volumes_and_routes_that_are_its_own_now() -> None:
+def test_machine_has_its_current_addresses_volumes_and_routes() -> None:
     aws: Any = lambda service, operation: ANSWERS[operation]  # noqa: E731
-    (found,) = instances(aws)
-    assert (found.id, found.name, found.address) == ("i-1", "dev-aws-master-1", "10.77.17.1")
-    assert found.addresses == ("10.77.17.1", "10.77.16.16")
-    assert found.volumes == (Volume("vol-etcd", 20),)
-    assert found.pods == (IPv4Network("10.244.3.0/24"),)
-    assert not found.checks_source
-    assert not found.cut
+    (machine,) = instances(aws)
+    assert (machine.id, machine.name, machine.address) == ("i-1", "dev-aws-master-1", "10.77.17.1")
+    assert machine.addresses == ("10.77.17.1", "10.77.16.16")
+    assert machine.volumes == (Volume("vol-etcd", 20),)
+    assert machine.pods == (IPv4Network("10.244.3.0/24"),)
+    assert not machine.checks_source
+    assert not machine.cut
 
 
 def test_a_subnet_whose_network_acl_allows_nothing_is_cut_off() -> None:
     answers = {**ANSWERS, "describe_network_acls": {"NetworkAcls": [acl()]}}
     aws: Any = lambda service, operation: answers[operation]  # noqa: E731
-    assert [one.cut for one in instances(aws)] == [True]
+    assert [machine.cut for machine in instances(aws)] == [True]

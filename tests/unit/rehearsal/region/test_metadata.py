@@ -1,4 +1,4 @@
-"""The region's metadata service on a busy host."""
+"""Tests of the emulated metadata service on a busy host."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -7,7 +7,7 @@ from unittest.mock import Mock
 from tests.emulation.runs.region.loop import Region
 
 
-def test_requests_that_wait_for_the_emulator_share_its_answer():
+def test_concurrent_requests_share_one_emulator_lookup():
     tree = {"meta-data/mac": "02:00"}
     region = Mock(_told={}, _telling={})
     region._powered.return_value = [Mock(id="i-1", addresses=("10.0.0.5",))]

@@ -1,4 +1,4 @@
-"""A self-managed control plane whose machines are only their user data."""
+"""Self-managed control plane whose machines consist only of user data."""
 
 import pulumi
 
@@ -13,7 +13,9 @@ AGENT = cloud_init.AgentSource(bundle_key="a", bundle_sha256="0" * 64, libraries
 class ControlPlane(SelfManaged):
     def __init__(self, name, args, opts=None):
         super().__init__(name, args, opts)
-        self.member_addresses = {one.name: f"192.0.2.{number}" for number, one in enumerate(self.topology.members, 11)}
+        self.member_addresses = {
+            member.name: f"192.0.2.{number}" for number, member in enumerate(self.topology.members, 11)
+        }
         self.create_pki()
         for group in machine_groups.groups(self.topology):
             inputs = {"userData": self.pki.uid.apply(lambda uid, group=group: self.user_data(uid, group))}
