@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from kube_ha.cli import recovery_keys
+from kube_ha.cli import recovery_keys, secretbox
 from kube_ha.cli import restore_plan as plan
 from kube_ha.cli.etcd_file import DatabaseError, Summary, summarize
 from kube_ha.cli.object_store import ClusterStorage
@@ -20,7 +20,7 @@ from kube_ha.node.agent.cloud import CloudError
 from kube_ha.node.boot import size
 from kube_ha.node.etcd.record import REVISIONS, RestoreOrder
 from kube_ha.node.etcd.snapshots import Reason, SnapshotKeys
-from kube_ha.node.kubernetes import encryption, failover, secretbox
+from kube_ha.node.kubernetes import encryption, failover
 from kube_ha.releases import ETCD
 from kube_ha.settings.etcd_version import LEGACY_VERSION
 from kube_ha.toolchain.cache import binary

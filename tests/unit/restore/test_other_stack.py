@@ -9,12 +9,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from kube_ha.cli import recovery_keys
+from kube_ha.cli import recovery_keys, secretbox
 from kube_ha.cli.object_store import ClusterStorage
 from kube_ha.cli.refused import RefusedError
 from kube_ha.control_plane import recovery
 from kube_ha.node.agent.backup.recovery_keys import SECRETS
-from kube_ha.node.kubernetes import encryption, secretbox
+from kube_ha.node.kubernetes import encryption
 from tests.support.restore.machines import UID
 from tests.support.restore.other_stack import BOX, BOX_KEY, KEYS
 
